@@ -11,6 +11,7 @@ use jurat_member::{
     internal::{Denial, Door, Screened},
 };
 use jurat_trust::internal::{Payer, WriterMode, stamp_preimage};
+use tokio::time::Instant;
 
 use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::entries_with, unix_millis};
 
@@ -22,6 +23,8 @@ pub(crate) struct Passage<'a> {
     pub(crate) denials: Vec<(usize, Denial)>,
     /// Must be held until the core has the entries.
     pub(crate) under_way: Option<UnderWay<'a>>,
+    /// The time at which to answer, if nothing passed.
+    pub(crate) turn: Option<Instant>,
 }
 
 /// Counts strangers' bytes on their way to the core, so that simultaneous requests don't all get the lowest price.
@@ -61,7 +64,7 @@ impl Handle {
         let bytes = size_of(&entries);
         let shortage = self.shortage(disk, bytes);
         if door.payers().policy.mode == WriterMode::Open && shortage.is_none() {
-            return Ok(Passage { entries, denials: Vec::new(), under_way: None });
+            return Ok(Passage { entries, denials: Vec::new(), under_way: None, turn: None });
         }
 
         let (entries, mut verdicts) = self.find_payers(&door, entries).await?;
@@ -75,8 +78,12 @@ impl Handle {
         let under_way = self.collect_price(&door, of_strangers(&entries, &verdicts), paid);
         let under_way = under_way.map_err(|denial| verdicts.fill(Err(denial))).ok();
 
-        let mut passage =
-            Passage { entries: Vec::with_capacity(entries.len()), denials: Vec::new(), under_way };
+        let mut passage = Passage {
+            entries: Vec::with_capacity(entries.len()),
+            denials: Vec::new(),
+            under_way,
+            turn: None,
+        };
         for (position, (entry, verdict)) in entries.into_iter().zip(verdicts).enumerate() {
             match verdict {
                 Ok(_) => passage.entries.push(entry),
@@ -84,9 +91,7 @@ impl Handle {
             }
         }
         self.entrance.denied.fetch_add(passage.denials.len() as u64, Relaxed);
-        if passage.entries.is_empty() {
-            tokio::time::sleep_until(self.entrance.refusal_time(bytes)).await;
-        }
+        passage.turn = passage.entries.is_empty().then(|| self.entrance.refusal_time(bytes));
         Ok(passage)
     }
 

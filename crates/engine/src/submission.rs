@@ -115,17 +115,19 @@ impl Handle {
             Denial::Growth(rejection) => Outcome::Futile((*rejection).into()),
             _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
         };
-        let outcomes = self.submit_stamped(entries, wait, None).await?;
+        let outcomes = self.submit_stamped(entries, wait, None, |_| ()).await?;
         Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(futile)).collect())
     }
 
     /// Like [`submit`](Self::submit), with the nonce of the request's stamp, and with the reasons of admission.
+    /// If nothing passes, `delay` gets the time at which to answer.
     #[doc(hidden)]
     pub async fn submit_stamped(
         &self,
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,
         stamp: Option<u64>,
+        delay: fn(Instant),
     ) -> Result<Vec<Result<Outcome, Denial>>, SubmitError> {
         let began = Instant::now();
         let leaves = jurat_log::leaf_hashes(&entries);
@@ -162,7 +164,10 @@ impl Handle {
         if !new.is_empty() {
             self.await_quick_rejoin().await;
             self.require_room()?;
-            let Passage { entries, denials, under_way: _under_way } = self.screen(new, paid).await?;
+            let Passage { entries, denials, under_way: _under_way, turn } = self.screen(new, paid).await?;
+            if let Some(turn) = turn {
+                delay(turn);
+            }
             for (position, denial) in denials {
                 taken[places[position]] = Taken::Denied(denial);
             }

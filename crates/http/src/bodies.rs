@@ -18,7 +18,7 @@ use axum::{
 };
 use tokio::time::timeout;
 
-use crate::{ClientAddress, Problem, places::owner_of};
+use crate::{ClientAddress, Problem, delay::Delay, places::owner_of};
 
 /// Maximum size of a body in bytes: some thousand attestations.
 const MAX_BODY_BYTES: usize = 16 << 20;
@@ -146,7 +146,7 @@ impl Room {
         }
         // The limit on connections does not bound such work, so its own bytes count against the memory of all.
         self.take(OWN_BYTES)?;
-        tokio::spawn(work(self)).await.map_err(|error| Problem::internal(&error))?
+        tokio::spawn(Delay::current().scope(work(self))).await.map_err(|error| Problem::internal(&error))?
     }
 }
 

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
 use jurat_member::{EntryBytes, internal::Denial};
 
-use crate::{Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, refusals};
+use crate::{Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, delay::Delay, refusals};
 
 /// The destination of a member's submissions.
 #[derive(Debug)]
@@ -99,8 +99,10 @@ impl Destination for OwnCouncil {
                     Err(problem) => malformed.push((place, problem)),
                 }
             }
-            let outcomes =
-                self.member.submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp).await;
+            let outcomes = self
+                .member
+                .submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until)
+                .await;
             let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
             // A stamp covers the whole request.
             if let Some(Err(unpaid)) =

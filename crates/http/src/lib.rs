@@ -5,6 +5,7 @@ mod attestations;
 mod bodies;
 mod connection;
 mod council;
+mod delay;
 mod deprecated;
 mod open_files;
 mod places;

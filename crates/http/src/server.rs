@@ -11,6 +11,7 @@ use std::{
 
 use axum::{
     Router,
+    body::HttpBody as _,
     http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
@@ -35,6 +36,7 @@ use tracing::{debug, warn};
 use crate::{
     BoxFuture, HttpStats, Problem,
     connection::{AnswerBody, RequestBody, Written, configure},
+    delay::Delay,
     open_files::room_for_connections,
     places::{Place, Places},
 };
@@ -121,7 +123,9 @@ pub async fn serve_with(
         let is_spare = place.is_none();
         let Some(place) = place.or_else(|| spare.take(address.ip())).map(Arc::new) else { continue };
         configure(&stream);
+        let delay = Delay::default();
         let client = Arc::new(Client {
+            delay: delay.clone(),
             service: service.clone(),
             hook: hook.clone(),
             address: address.ip(),
@@ -147,7 +151,7 @@ pub async fn serve_with(
                 polled
             });
             tokio::select! {
-                ended = connection => {
+                ended = delay.scope(connection) => {
                     if let Err(error) = ended {
                         debug!(%error, "HTTP connection ended");
                     }
@@ -164,6 +168,7 @@ pub async fn serve_with(
 
 /// The service for one client's connection.
 struct Client<H> {
+    delay: Delay,
     service: Router,
     hook: H,
     address: IpAddr,
@@ -183,6 +188,12 @@ impl<H: RequestHook> Client<H> {
         let finish = self.hook.begin(request.method(), request.uri().path());
         let mut answer = self.route(request).await?;
         finish(&mut answer);
+
+        let bytes = usize::try_from(answer.body().size_hint().lower()).unwrap_or_default();
+        let displaced = self.delay.wait(&self.place, bytes).await;
+        if displaced > 0 {
+            self.stats.connections_refused.fetch_add(displaced, Ordering::Relaxed);
+        }
         Ok(answer.map(|body| AnswerBody::new(body, self.place.clone(), self.stats.clone())))
     }
 
@@ -217,6 +228,36 @@ mod tests {
     use tokio::io::AsyncReadExt;
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_request_that_waits_for_its_refusal_gives_way() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let send = |path: &str| {
+            let mut client = std::net::TcpStream::connect(address).unwrap();
+            client
+                .write_all(format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").as_bytes())
+                .unwrap();
+            client.set_nonblocking(true).unwrap();
+            tokio::net::TcpStream::from_std(client).unwrap()
+        };
+        let (refused, mut refusals) = tokio::sync::mpsc::unbounded_channel();
+        let refuse = move || {
+            Delay::until(tokio::time::Instant::now() + Duration::from_secs(100));
+            refused.send(()).unwrap();
+            std::future::ready("refused")
+        };
+        let router = Router::new().route("/stranger", axum::routing::get(refuse)).fallback(async || "served");
+        let (_stop, stopped) = watch::channel(false);
+        tokio::spawn(serve(listener, router, 1, Arc::default(), stopped));
+
+        let mut stranger = send("/stranger");
+        refusals.recv().await.unwrap();
+        let mut answer = String::new();
+        send("/").read_to_string(&mut answer).await.unwrap();
+        assert!(answer.ends_with("served"), "{answer}");
+        assert_eq!(stranger.read_to_string(&mut answer).await.unwrap_or(0), 0);
+    }
 
     #[tokio::test]
     async fn a_flood_does_not_displace_a_request_that_has_arrived() {
