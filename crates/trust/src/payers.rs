@@ -24,6 +24,9 @@ const FIXED_ALLOWANCE: u64 = 16 << 20;
 /// The daily allowance for repeats, and the least for commitments, in bytes.
 const SMALL_ALLOWANCE: u64 = 1 << 20;
 
+/// The daily allowance for revocations by strangers' federations, in bytes. Members have rations beyond it.
+const GUESTS_ALLOWANCE: u64 = 64 << 10;
+
 /// The holder of a daily allowance. Federations are named by their places in the registry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Payer {
@@ -108,7 +111,8 @@ impl Payers {
             (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
             (_, Payer::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
             (_, Payer::Repeats) => SMALL_ALLOWANCE,
-            (_, Payer::Admins(_) | Payer::Guests | Payer::Asked(_) | Payer::Seats) => FIXED_ALLOWANCE,
+            (_, Payer::Guests) => GUESTS_ALLOWANCE,
+            (_, Payer::Admins(_) | Payer::Asked(_) | Payer::Seats) => FIXED_ALLOWANCE,
         }
     }
 

@@ -71,6 +71,9 @@ const fn advice_for(payer: Payer) -> &'static str {
             "your federation's allowance for today is used up: submit again after midnight UTC, or ask the council for \
              more ('jurat proposal create --allowance')"
         }
+        Payer::Guests => {
+            "too many revocations arrive at once: submit again in a few seconds, or to another member"
+        }
         _ => "today's allowance for such operations is used up: submit again after midnight UTC",
     }
 }

@@ -11,6 +11,9 @@ use jurat_trust::{
 use super::{Denial, Envelope, Records, Search, Terms, Writing};
 use crate::EntryBytes;
 
+/// Time in which a member's ration grows by several revocations.
+const RATION_WAIT: Duration = Duration::from_secs(10);
+
 /// The terms for clients at one moment. A runtime keeps a copy, to refuse entries before it checks their signatures.
 #[derive(Clone, Debug)]
 pub struct Door {
@@ -46,7 +49,8 @@ impl Door {
         if bytes > allowance {
             return Err(Denial::AboveAllowance);
         }
-        if self.taken(payer, wall) + ahead + bytes > allowance {
+        // Beyond their allowance, the core pays for revocations from its ration.
+        if payer != Payer::Guests && self.taken(payer, wall) + ahead + bytes > allowance {
             Err(self.spent(payer, wall))
         } else {
             Ok(())
@@ -54,6 +58,10 @@ impl Door {
     }
 
     pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {
+        if payer == Payer::Guests {
+            return Denial::Spent { payer, wait: RATION_WAIT };
+        }
+
         let now = wall.saturating_sub(self.renewal_delay);
         let wait = self.terms.end_of_day().checked_sub(now).unwrap_or(MILLIS_PER_DAY - now % MILLIS_PER_DAY);
         Denial::Spent { payer, wait: Duration::from_millis(wait) }

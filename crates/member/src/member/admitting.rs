@@ -173,7 +173,7 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Like [`judge`](Self::judge), but limits the searches of the log that a member causes in vain, and draws on
-    /// its ration of commitments.
+    /// its rations.
     fn judge_for(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> Option<Bill> {
         let may_search = self
             .admitting

@@ -1,6 +1,7 @@
-//! Each member's ration of private commitments, for the rest of a day on which their shared allowance is spent.
+//! Each member's rations of private commitments and of revocations by strangers' federations, for the rest of a day on
+//! which their shared allowance is spent.
 //!
-//! A commitment names no author, so one member can spend that allowance. Only links tell who sends what, so each node
+//! Neither names a known author, so one member can spend that allowance. Only links tell who sends what, so each node
 //! keeps its own count, in memory. Each purpose has room for all that honest members accept for the one before it.
 
 use std::collections::BTreeMap;
@@ -8,20 +9,23 @@ use std::collections::BTreeMap;
 use jurat_crypto::Digest;
 use jurat_gossip::{Budget, Verdict};
 use jurat_pbft::{ReplicaId, RequestDigest};
+use jurat_trust::internal::Payer;
 
 use super::{Core, admitting::Purpose};
-use crate::{CheckedEntry, Ledger};
+use crate::{CheckedEntry, Ledger, validation::Content};
 
 /// Number of commitments that a member may submit in a second.
 const PER_SECOND: u64 = 1;
 /// Number of commitments that a member may submit at once.
 const AT_ONCE: u64 = 100;
+/// Size of a commitment, in bytes. A revocation counts as several, by its size.
+const UNIT_BYTES: usize = 66;
 
-/// The rest of each ration, and the commitments that were paid from one.
+/// The rest of each ration, and the entries that were paid from one.
 #[derive(Debug, Default)]
 pub(super) struct Rations {
-    left: BTreeMap<(ReplicaId, Purpose), Budget>,
-    /// Each commitment has the strictest purpose for which it was paid, until it leaves the pool.
+    left: BTreeMap<(Payer, ReplicaId, Purpose), Budget>,
+    /// Each entry has the strictest purpose for which it was paid, until it leaves the pool.
     pub(super) paid: BTreeMap<Digest, Purpose>,
 }
 
@@ -32,14 +36,24 @@ impl Rations {
 }
 
 impl<L: Ledger> Core<L> {
-    /// Returns true if the entry is a commitment, and a ration pays for it.
+    /// Returns the entry's payer, if members have rations beyond its allowance.
+    fn rationed_payer(&self, entry: &CheckedEntry, purpose: Purpose) -> Option<Payer> {
+        let Content::Operation(operation) = entry.content() else {
+            return entry.is_commitment().then_some(Payer::Commitments);
+        };
+        let recent = self.meter.recent().filter(|_| purpose == Purpose::Vote);
+        recent
+            .chain([&*self.meter.door.terms])
+            .map(|terms| terms.payers.of_operation(&self.registry, operation))
+            .find(|payer| *payer == Payer::Guests)
+    }
+
+    /// Returns true if a ration pays for the entry.
     pub(super) fn take_ration(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> bool {
-        if !entry.is_commitment() {
-            return false;
-        }
+        let Some(kind) = self.rationed_payer(entry, purpose) else { return false };
 
         let council = self.replica.council();
-        // A backup forwards the commitments that faulty members gave to it alone.
+        // A backup forwards the entries that faulty members gave to it alone.
         let forwarded = 1 + council.max_faulty() as u64;
         let (payer, shares) = match purpose {
             Purpose::Vote => (self.replica.primary(), forwarded * council.size() as u64),
@@ -49,11 +63,17 @@ impl<L: Ledger> Core<L> {
             Purpose::Await => (from, 1),
         };
 
+        let units = entry.bytes().0.len().div_ceil(UNIT_BYTES) as u64;
+        // A budget caps the price of a larger entry, and each purpose would do so differently.
+        if units > AT_ONCE {
+            return false;
+        }
+
         let now = self.now.elapsed;
         let rations = &mut self.admitting.rations;
         let full = || Budget::new(shares * PER_SECOND, shares * AT_ONCE, now);
-        let is_paid =
-            rations.left.entry((payer, purpose)).or_insert_with(full).spend(1, now) == Verdict::Take;
+        let is_paid = rations.left.entry((kind, payer, purpose)).or_insert_with(full).spend(units, now)
+            == Verdict::Take;
         if is_paid {
             rations.paid.insert(*entry.leaf(), purpose);
         }
