@@ -207,6 +207,10 @@ impl Ledger for StoredLedger {
         self.reader.entry(index).map(EntryBytes).map_err(ledger_error)
     }
 
+    fn finds_revocations(&self) -> bool {
+        true
+    }
+
     fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
         self.reader.self_revocation(key).map_err(ledger_error)
     }

@@ -78,6 +78,13 @@ pub trait Ledger {
         Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
     }
 
+    /// Returns true if the ledger implements [`self_revocation`](Self::self_revocation). Otherwise the core keeps all
+    /// revocations in memory and in its stored state.
+    #[doc(hidden)]
+    fn finds_revocations(&self) -> bool {
+        false
+    }
+
     /// Returns a key's revocation of itself, if one took effect. The registry lists only the first of these.
     #[doc(hidden)]
     fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {

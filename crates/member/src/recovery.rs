@@ -27,6 +27,9 @@ use super::{
 };
 use jurat_codec as codec;
 
+/// Begins a snapshot that has a block of revocations first, for a ledger that can't find them.
+const WITH_REVOCATIONS: &[u8; 32] = b"jurat: unlisted revocations, v1\n";
+
 /// The state that a member has stored together with its log, so that the earlier journal could be deleted.
 #[derive(Clone, Debug)]
 pub struct State {
@@ -131,10 +134,20 @@ impl StateToStore {
         let digest = registry.digest();
         state.extend_from_slice(digest.as_bytes());
         state.extend(position.usage.iter().flat_map(codec::encode));
-        let snapshot =
-            (stored != Some(operations)).then(|| [&digest.as_bytes()[..], &registry.snapshot()].concat());
+        let snapshot = (stored != Some(operations))
+            .then(|| [&unlisted_block(registry)[..], &digest.as_bytes()[..], &registry.snapshot()].concat());
         Self { state, snapshot, operations }
     }
+}
+
+fn unlisted_block(registry: &Registry) -> Vec<u8> {
+    let unlisted = registry.encode_unlisted();
+    let mut block = Vec::new();
+    if !unlisted.is_empty() {
+        block.extend_from_slice(WITH_REVOCATIONS);
+        push_block(&mut block, &unlisted);
+    }
+    block
 }
 
 impl State {
@@ -142,9 +155,17 @@ impl State {
     /// advanced to the position's time, the digest in the state.
     pub fn decode(state: &[u8], snapshot: Option<&[u8]>) -> Result<Self, StateError> {
         let (position, expected) = Self::split(state)?;
-        let mut reader = Reader::new(snapshot.ok_or(StateError::NoRegistry)?);
+        let snapshot = snapshot.ok_or(StateError::NoRegistry)?;
+        let marked = snapshot.strip_prefix(WITH_REVOCATIONS);
+        let mut reader = Reader::new(marked.unwrap_or(snapshot));
+        let unlisted = marked
+            .map(|_| reader.part("revocations"))
+            .transpose()
+            .map_err(|_| StateError::Short("revocations"))?;
         let own = reader.digest("registry").map_err(|_| StateError::Short("registry"))?;
         let mut registry = Registry::restore_own(reader.rest(), &own)?;
+        registry.recall_encoded(unlisted.unwrap_or_default())?;
+
         // Everything but the time is changed only by operations, after which a new snapshot is stored. A time
         // before the snapshot's has no effect here, so the digests then differ.
         let _ = registry.advance(OrderedTime(position.time));

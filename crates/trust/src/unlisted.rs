@@ -5,12 +5,19 @@
 //! such *unlisted* notices outside its digest and its snapshots. A node makes it forget them, and recalls from the log
 //! those that an entry needs.
 
+use alloc::vec::Vec;
+
 use jurat_crypto::Digest;
 
-use crate::{CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, revocation::Notice};
+use crate::{
+    CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, SnapshotError, revocation::Notice,
+    table::Record as _, wire::Reader,
+};
 
 /// Number of notices from which those of keys without a federation are unlisted.
 const MAX_LISTED: u32 = 1024;
+/// Size of an encoded notice, in bytes.
+const NOTICE_BYTES: usize = 49;
 
 /// Returns the digest by which a node's index finds a key's revocation of itself.
 #[must_use]
@@ -47,6 +54,26 @@ impl Registry {
     #[doc(hidden)]
     pub fn recall(&mut self, notice: Notice) {
         self.keys.unlisted.insert(notice.key, notice);
+    }
+
+    /// Encodes the unlisted notices that the registry remembers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encode_unlisted(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        for notice in self.keys.unlisted.values() {
+            notice.leaf(&mut out);
+        }
+        out
+    }
+
+    /// Remembers [encoded](Self::encode_unlisted) notices. No digest covers them, so they must be the caller's own.
+    #[doc(hidden)]
+    pub fn recall_encoded(&mut self, encoded: &[u8]) -> Result<(), SnapshotError> {
+        for notice in encoded.chunks(NOTICE_BYTES) {
+            self.recall(Notice::read(&mut Reader::new(notice))?);
+        }
+        Ok(())
     }
 
     /// Forgets all unlisted notices. The caller has to [recall](Self::recall) those of each later entry's signers.

@@ -138,7 +138,9 @@ impl<L: Ledger> Core<L> {
         let at = OrderedTime(time.0);
         // The replica's times never decrease.
         let _ = self.registry.advance(at);
-        self.recall_revocations(&entries);
+        if self.ledger.finds_revocations() {
+            self.recall_revocations(&entries);
+        }
         let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
         // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = false;
@@ -173,7 +175,9 @@ impl<L: Ledger> Core<L> {
             });
         }
         folded.logged.append(&mut decisions);
-        self.registry.forget_unlisted();
+        if self.ledger.finds_revocations() {
+            self.registry.forget_unlisted();
+        }
         self.registry.settle();
         self.counters.applied_operations += folded.operations.len() as u64;
         if needs_time {

@@ -2,7 +2,7 @@
 
 use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{CheckedEntry, EntryBytes, Limits, check_entries, internal::Denial};
+use jurat_member::{CheckedEntry, EntryBytes, Limits, State, check_entries, internal::Denial};
 use jurat_pbft::Config;
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
@@ -200,6 +200,7 @@ fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ()
 #[test]
 fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     let mut net = net(0, WriterMode::Open);
+    net.cores.get_mut(&3).unwrap().ledger_mut().finds_revocations = false;
     let revocation = |net: &Net, seed: &[u8; 32], since| {
         let key = SigningKey::from_seed(seed);
         let act = RevocationTerms::new(Some(OrderedTime(since)), false).revoke(key.verifying_key());
@@ -225,6 +226,16 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
         [1025, 1, 2]
     );
     assert_eq!(net.cores[&1].registry().snapshot().len(), size);
+
+    // A member whose ledger has no index agrees, and stores what it can't look up.
+    assert_eq!(net.cores[&3].view().head, net.cores[&1].view().head);
+    let key = SigningKey::from_seed(&[99; 32]).verifying_key();
+    let is_stored = [1, 3].map(|member| {
+        let stored = net.cores[&member].state(None);
+        let state = State::decode(&stored.state, stored.snapshot.as_deref()).unwrap();
+        jurat_member::judge_attestor(&state.registry, &key).is_err()
+    });
+    assert_eq!(is_stored, [false, true]);
 }
 
 #[test]
@@ -248,4 +259,53 @@ fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
     }
     assert_eq!(net.view(), 1);
     assert!(net.cores[&1].view().head.0.value() - before < 500, "{}", net.describe());
+}
+
+#[test]
+fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance() {
+    let mut net = net(0, WriterMode::Limited);
+    let keys = [101, 102, 103].map(|seed| SigningKey::from_seed(&[seed; 32]));
+    let public = keys.each_ref().map(SigningKey::verifying_key);
+    let register = Act::Register(Registration {
+        admin: KeySet::new([public[0]], 1).unwrap(),
+        teams: vec![NewTeam {
+            id: TeamId::new("board").unwrap(),
+            keys: KeySet::new([public[1], public[2]], 1).unwrap(),
+        }],
+        settings: Settings::new(Name::new("x").unwrap()).with_min_team_count(1).unwrap(),
+    });
+    let revoke = |net: &Net, sequence, key: usize| {
+        operation(net, "fed:x", sequence, RevocationTerms::default().revoke(public[key]), &keys[..1])
+    };
+    // The only admin can't be revoked, so each of these is logged as refused.
+    let futile =
+        |net: &Net, batch: u64| (0..100).map(|number| revoke(net, 100 * batch + number, 0)).collect();
+    let batches = propose_until_refused(&mut net, |net, number| match number {
+        1 => vec![operation(net, "fed:x", 1, register.clone(), &keys)],
+        _ => futile(net, number),
+    });
+    assert!((8..30).contains(&batches), "{batches}");
+    net.run(4_000);
+    let before = net.cores[&1].view().head.0.value();
+
+    let flood = futile(&net, 99);
+    net.hand_in(&BACKUPS, &flood);
+    net.run(500);
+    let honest = revoke(&net, 2, 2);
+    let core = &net.cores[&2];
+    assert!(
+        core.door().screen(std::slice::from_ref(honest.bytes()), core.registry(), &|_, _| Vec::new(), START)
+            [0]
+        .is_ok()
+    );
+    net.submit(2, &honest);
+    net.run(3_000);
+
+    assert!(
+        jurat_member::judge_attestor(net.cores[&1].registry(), &public[2]).is_err(),
+        "{}",
+        net.describe()
+    );
+    assert_eq!(net.view(), 1);
+    assert!(net.cores[&1].view().head.0.value() - before < 100, "{}", net.describe());
 }

@@ -16,12 +16,21 @@ pub(crate) struct MemoryLedger {
     pub(crate) refreshed: Option<String>,
     /// Number of sequences at which the log has no room until it is stored.
     pub(crate) room: usize,
+    pub(crate) finds_revocations: bool,
 }
 
 impl MemoryLedger {
     pub(crate) fn new() -> Self {
         let (entries, notes) = (BTreeMap::new(), BTreeMap::new());
-        Self { tree: Frontier::new(), entries, records: Vec::new(), notes, refreshed: None, room: usize::MAX }
+        Self {
+            tree: Frontier::new(),
+            entries,
+            records: Vec::new(),
+            notes,
+            refreshed: None,
+            room: usize::MAX,
+            finds_revocations: true,
+        }
     }
 }
 
@@ -47,7 +56,12 @@ impl Ledger for MemoryLedger {
         all.filter(|bytes| SearchTerm::of_entry(&bytes.0).contains(&term)).take(limit).cloned().collect()
     }
 
+    fn finds_revocations(&self) -> bool {
+        self.finds_revocations
+    }
+
     fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+        assert!(self.finds_revocations);
         let mut with_key =
             self.entries.values().filter(|(_, bytes)| memchr::memmem::find(&bytes.0, &key.0).is_some());
         Ok(with_key.find_map(|(_, bytes)| {
