@@ -85,3 +85,11 @@ tests:
       - {series: 'jurat_disk_reserve_bytes{instance="a"}', values: 1000x60}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS)', eval_time: 60m, exp_samples: [{labels: '{alertname="JuratDiskFilling"}', value: 1}]}
+
+  - name: one step of the rounded free space is no trend
+    interval: 1m
+    input_series:
+      - {series: 'jurat_disk_free_bytes{instance="a"}', values: 1800x1440 1700x720}
+      - {series: 'jurat_disk_reserve_bytes{instance="a"}', values: 500x2160}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS[36h])', eval_time: 36h, exp_samples: []}

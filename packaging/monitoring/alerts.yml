@@ -101,10 +101,12 @@ groups:
           summary: "A node of the council gave {{ $labels.instance }} an answer that does not hold"
           description: The follower's log names the node.
 
+      # Free space falls in steps of up to a sixteenth. A forecast far beyond its window would take one step for a trend.
       - alert: JuratDiskFilling
         expr: >-
           jurat_disk_free_bytes < 1.5 * jurat_disk_reserve_bytes
-          or predict_linear(jurat_disk_free_bytes[6h], 3 * 86400) < jurat_disk_reserve_bytes
+          or predict_linear(jurat_disk_free_bytes[1d], 3 * 86400) < jurat_disk_reserve_bytes
+          or predict_linear(jurat_disk_free_bytes[4h], 12 * 3600) < jurat_disk_reserve_bytes
         for: 15m
         labels: {severity: warning}
         annotations:
