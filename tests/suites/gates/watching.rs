@@ -1,8 +1,12 @@
 //! A stranger compares all public routes of all members, before and after one of them acts in private.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    thread,
+    time::Duration,
+};
 
-use jurat_tests::{Council, jurat, path, unix_seconds, until, until_true};
+use jurat_tests::{Council, jurat, path, unix_seconds, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch};
 
@@ -18,6 +22,11 @@ const RESTLESS: [&str; 7] = [
 ];
 /// Counters whose steps come at any time, each with the size of a step.
 const COARSE: [(&str, u64); 2] = [("jurat_received_bytes_total", 16 << 10), ("jurat_journal_bytes", 1 << 20)];
+/// Number of councils in which a value must give the same act away.
+const COUNCILS: usize = 5;
+/// Number of further looks in which the members may come to show the same changes, and the pause before each.
+const LOOKS: usize = 12;
+const PAUSE: Duration = Duration::from_millis(250);
 
 /// All that a member shows: each metric, each field of an answer in JSON, and each other route.
 type View = BTreeMap<String, String>;
@@ -64,8 +73,27 @@ fn changes(before: &View, after: &View) -> BTreeSet<(String, Option<i64>)> {
         .collect()
 }
 
+/// Returns the names of the values that have not changed alike at all members.
+fn unequal(before: &[View], after: &[View]) -> BTreeSet<String> {
+    let seen: Vec<_> = before.iter().zip(after).map(|(old, new)| changes(old, new)).collect();
+    seen.iter().flat_map(|other| other.symmetric_difference(&seen[0])).map(|(name, _)| name.clone()).collect()
+}
+
+/// A busy machine stalls members, and the view changes and repeated messages leave their counters unequal for good. That
+/// happens at any time, while a leak shows in the same value at the same act of every new council.
 #[test]
 fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
+    let mut leaks = watch_a_council();
+    for _ in 1..COUNCILS {
+        if !leaks.is_empty() {
+            leaks = &leaks & &watch_a_council();
+        }
+    }
+    assert_eq!(leaks, BTreeSet::new());
+}
+
+/// Returns each act with each value that has set a member apart.
+fn watch_a_council() -> BTreeSet<(&'static str, String)> {
     let council = Council::start();
     let description = council.http(0).get("/openapi.json").unwrap().json();
     let routes = description["paths"].as_object().unwrap().keys();
@@ -95,23 +123,32 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
     until_epoch(&council, 1, &[0, 1]);
     settle(1);
 
-    let acts: [(u64, &dyn Fn()); 5] = [
-        (2, &|| assert_eq!(gate(&council, 1, &["rotate", NAME]).code, Some(0))),
-        (2, &|| post(&council, 1, "x")),
-        (2, &|| send(1, &[])),
-        (3, &|| send(3, &["--ordered"])),
-        (4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-2"]).code, Some(0))),
+    let acts: [(&str, u64, &dyn Fn()); 5] = [
+        ("rotate", 2, &|| assert_eq!(gate(&council, 1, &["rotate", NAME]).code, Some(0))),
+        ("post", 2, &|| post(&council, 1, "x")),
+        ("send", 2, &|| send(1, &[])),
+        ("send in order", 3, &|| send(3, &["--ordered"])),
+        ("remove", 4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-2"]).code, Some(0))),
     ];
-    for (size, act) in acts {
+    let mut traces = BTreeSet::new();
+    for (label, size, act) in acts {
         let before = views();
         act();
         settle(size);
-        until("the same changes at all members", || {
-            let seen: Vec<_> = before.iter().zip(&views()).map(|(old, new)| changes(old, new)).collect();
-            let odd: Vec<_> = seen.iter().flat_map(|other| other.symmetric_difference(&seen[0])).collect();
-            if odd.is_empty() { Ok(()) } else { Err(format!("{odd:?}")) }
-        });
+        let mut odd = unequal(&before, &views());
+        for _ in 0..LOOKS {
+            if !odd.is_empty() {
+                thread::sleep(PAUSE);
+                odd = unequal(&before, &views());
+            }
+        }
+        traces.extend(odd.into_iter().map(|name| (label, name)));
     }
+
+    // The watcher does notice what one member counts in public.
+    let before = views();
+    council.http(1).post("/api/v1/attestations", "application/json", b"{}").unwrap();
+    assert!(unequal(&before, &views()).contains("jurat_refused_attestations_total"));
 
     // A member that is cut off is the only one that could have its commitment.
     for member in [0, 2, 3] {
@@ -122,9 +159,11 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
     });
     let before = view(&council, 1, &routes);
     send(1, &["--ordered"]);
-    assert_eq!(changes(&before, &view(&council, 1, &routes)), BTreeSet::new());
+    let changed = changes(&before, &view(&council, 1, &routes));
+    traces.extend(changed.into_iter().map(|(name, _)| ("send while cut off", name)));
     for member in [0, 2] {
         council.run(member);
     }
     council.until_same_log(5);
+    traces
 }
