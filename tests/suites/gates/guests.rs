@@ -151,6 +151,36 @@ fn an_editor_without_the_log_gets_letters_and_tips_after_six_days() {
 }
 
 #[test]
+fn a_tip_through_members_with_different_prices_arrives_once() {
+    let room = Newsroom::start();
+    let ana = room.init("ana", 0, "--without-log --follow URL1 --follow URL2");
+    room.vouch("ana", &ana);
+    let dir = room.council.dir().join("ana");
+    let node = Node::start(&[], &dir, &dir.with_extension("log"), |command| {
+        command.args(["--mirror-interval", "1", "--mail-effort", "1", "--mail-from-anybody", "5"]);
+    });
+    let price = |member| {
+        until("the editor's terms", || {
+            let terms = room.council.http(member).get(&format!("/api/v1/messages?to={ana}")).unwrap();
+            let is_hers = terms.status == 200 && terms.text().contains(&ana);
+            if is_hers { Ok(terms.json()["effort"].as_u64().unwrap()) } else { Err(terms.text().into()) }
+        })
+    };
+    assert_eq!(price(0), price(1));
+    node.kill();
+
+    for _ in 0..3 {
+        room.run(&format!("dm write --node URL2 --to {ana} --text other")).success();
+    }
+    assert!(price(0) < price(1));
+    room.run(&format!("dm write --node URL1 --node URL2 --to {ana} --text snowfall")).success();
+
+    let _node = room.switch_on("ana");
+    room.until_ends("dm inbox ana --all", |ran| ran.stdout.matches("other").count() >= 3);
+    assert_eq!(room.until("dm inbox ana --all", "snowfall").stdout.matches("snowfall").count(), 1);
+}
+
+#[test]
 fn two_editors_share_a_gate_with_three_members_until_one_is_revoked() {
     let room = Newsroom::start();
     let ana = room.init("ana", 0, "--follow URL1 --follow URL4");

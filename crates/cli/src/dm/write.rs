@@ -1,6 +1,6 @@
 //! `jurat dm write`
 
-use std::{io::Read as _, num::NonZeroUsize, path::PathBuf};
+use std::{cmp::Reverse, io::Read as _, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
@@ -172,6 +172,8 @@ impl<'a> Source<'a> {
 
     /// Sends a letter, with the same stamp to all nodes that take it. Returns its id.
     fn send_letter(&mut self, content: &[u8]) -> Result<Digest, Failure> {
+        // A dearer node would refuse a cheaper one's stamp, and the reader would get a second letter.
+        self.hosts.sort_by_key(|host| Reverse(host.terms.message.stamp.effort));
         let mut last = None;
         self.at_each(|host, key, work| host.send_letter(content, &mut last, key, work))
     }

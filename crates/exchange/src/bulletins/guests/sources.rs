@@ -87,6 +87,12 @@ impl BulletinExchange {
     fn hold(&mut self, to: Key, message: &[u8], now: Now) -> Result<Digest, NotReceived> {
         let (_, asked, _) = self.guest_terms(&to, now).ok_or(NotReceived::Closed)?;
         let guests = &mut self.guests;
+        // A source repeats a message if the line breaks. The first copy may have raised the price or filled the room.
+        let is_same = |notice: &Notice| matches!(&notice.content, Content::Message { message: held, .. } if *held.0 == *message);
+        if guests.notices.of_kind(Kind::Message).any(is_same) {
+            return Err(MessageRefusal::Replayed.into());
+        }
+
         let load = guests.load(guests.own, &to);
         if load.used >= load.quota {
             return Err(NotReceived::InboxFull);

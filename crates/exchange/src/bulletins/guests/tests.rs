@@ -323,6 +323,7 @@ fn a_stamp_counts_once_and_each_member_has_room_of_its_own() {
     assert_eq!(refused, Err(MessageRefusal::Cheap { promised: 1, asked: 5 }.into()));
     network.write(0, "fourth").unwrap();
     assert_eq!(network.write(0, "fifth"), Err(NotReceived::InboxFull));
+    assert_eq!(network.nodes[0].receive_message(&first, network.now), Err(MessageRefusal::Replayed.into()));
     network.run();
     network.nodes[1].receive_message(&cheap, network.now).unwrap();
 }
