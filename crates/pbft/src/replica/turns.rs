@@ -24,12 +24,13 @@ pub(super) struct Turns {
 impl Replica {
     /// Records how long the primary took to begin a view.
     pub(super) fn begin_turn(&mut self, view: View) {
-        self.progress.turns.delay = match self.mode {
-            Mode::Changing { deadline: Some(deadline) } if view == self.view => {
-                self.timeout().saturating_sub(deadline.saturating_sub(self.now.elapsed))
-            }
-            _ => 0,
-        };
+        self.progress.turns.delay = if view == self.view { self.time_since_calls() } else { 0 };
+    }
+
+    /// Returns the time for which a quorum has been waiting for the NewView.
+    fn time_since_calls(&self) -> u64 {
+        let Mode::Changing { deadline: Some(deadline) } = self.mode else { return 0 };
+        self.timeout().saturating_sub(deadline.saturating_sub(self.now.elapsed))
     }
 
     /// Returns the time for which a lane's oldest request waited for the NewView. The limit leaves every primary half
@@ -44,7 +45,9 @@ impl Replica {
         let now = self.now.elapsed;
         let primary = self.primary();
         let longest = self.requests.busy().map(|lane| lane.wait(now) + self.wait_for_new_view(lane)).max();
-        if longest >= Some(self.config.view_change_timeout) {
+        // Until a view begins, the lanes show the waits under the previous primary.
+        let used = if self.is_changing_view() { self.time_since_calls() } else { longest.unwrap_or(0) };
+        if used >= self.config.view_change_timeout {
             self.progress.turns.slow.insert(primary, now);
         }
 
