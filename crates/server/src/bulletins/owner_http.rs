@@ -79,7 +79,7 @@ async fn as_problem(response: Response) -> Response {
         return response;
     }
     let (title, detail) = match status {
-        StatusCode::NOT_FOUND => ("no such path", "docs/messages.md lists the paths".into()),
+        StatusCode::NOT_FOUND => ("no such path", "docs/owner-api.md lists the paths".into()),
         StatusCode::METHOD_NOT_ALLOWED => {
             ("no such method here", "the path accepts the methods in the Allow header".into())
         }

@@ -1,10 +1,6 @@
 //! Evidence against members: each piece is stored only once, within limits, and completely in spite of any
 //! fault.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::{
     path::Path,
     sync::{
@@ -15,7 +11,8 @@ use std::{
 
 use jurat_crypto::{Digest, NetworkId};
 use jurat_store::{DataDir, DiskError, EvidenceDir, Fault, Kept, MemFs, Survivors, Vfs};
-use support::outcomes;
+
+use crate::support::outcomes;
 
 fn evidence(fs: &MemFs) -> EvidenceDir {
     let network = NetworkId(Digest::of(b"test"));

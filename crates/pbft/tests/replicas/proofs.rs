@@ -1,17 +1,14 @@
 //! Proofs that third parties verify offline: evidence against members, and the chain of councils. Both have
 //! exactly one encoding, and altered ones must fail.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod forge;
-
-use forge::{batch, certificate, council, council_of, id, key, sign, vote};
 use jurat_crypto::Digest;
 use jurat_pbft::{
     Change, ChangeError, Checkpoint, Council, CouncilError, DecodeError, Epoch, EpochChain, EpochLink,
     Evidence, EvidenceError, LinkError, Phase, ReplicaId, Sequence, StateDigest,
 };
 use proptest::{collection::vec, prelude::*};
+
+use crate::forge::{batch, certificate, council, council_of, id, key, sign, vote};
 
 fn checkpoint(sequence: u64, state: &[u8], next: Option<Digest>) -> Checkpoint {
     Checkpoint { sequence: Sequence(sequence), state: StateDigest(Digest::of(state)), next }
@@ -288,22 +285,30 @@ proptest! {
 fn only_its_own_forgotten_vote_convinces_a_replica_that_its_journal_is_old() {
     use jurat_pbft::{Config, Executed, Input, Message, Replica};
 
-    let council = forge::council(4);
-    let proposed = forge::batch(1, 0);
-    let signed = |member, phase, view| forge::sign(&council, member, forge::vote(phase, view, 1, &proposed));
+    let council = crate::forge::council(4);
+    let proposed = crate::forge::batch(1, 0);
+    let signed = |member, phase, view| {
+        crate::forge::sign(&council, member, crate::forge::vote(phase, view, 1, &proposed))
+    };
     let start = |journal| {
-        Replica::follow(Config::default(), council.clone(), forge::key(1), Executed::default(), journal)
+        Replica::follow(
+            Config::default(),
+            council.clone(),
+            crate::forge::key(1),
+            Executed::default(),
+            journal,
+        )
     };
     let forgot = |replica: &Replica, vote| replica.has_forgotten(council.epoch(), council.digest(), &vote);
 
     let mut replica = start(Vec::new());
     replica.hold_votes();
-    replica.step(forge::at(0), Input::Requests(vec![(forge::request(1), 8)]));
+    replica.step(crate::forge::at(0), Input::Requests(vec![(crate::forge::request(1), 8)]));
     let proposal = Message::PrePrepare(signed(0, Phase::PrePrepare, 0), proposed.clone());
-    replica.step(forge::at(0), Input::Message(forge::id(0), proposal));
+    replica.step(crate::forge::at(0), Input::Message(crate::forge::id(0), proposal));
     assert_eq!(replica.take_ready().sealed, []);
     assert!(forgot(&replica, signed(1, Phase::Prepare, 0)));
-    replica.release_votes(forge::at(0));
+    replica.release_votes(crate::forge::at(0));
 
     let restarted = start(replica.take_ready().records);
     assert!(
@@ -312,6 +317,9 @@ fn only_its_own_forgotten_vote_convinces_a_replica_that_its_journal_is_old() {
     // A hostile member shows a true vote, its own vote, a forged one, and a true one under another epoch.
     assert!(!forgot(&restarted, signed(1, Phase::Prepare, 0)));
     assert!(!forgot(&restarted, signed(2, Phase::Commit, 0)));
-    assert!(!forgot(&restarted, jurat_pbft::Signed { signer: forge::id(1), ..signed(2, Phase::Commit, 0) }));
+    assert!(!forgot(
+        &restarted,
+        jurat_pbft::Signed { signer: crate::forge::id(1), ..signed(2, Phase::Commit, 0) }
+    ));
     assert!(!restarted.has_forgotten(jurat_pbft::Epoch(1), council.digest(), &signed(1, Phase::Prepare, 0)));
 }

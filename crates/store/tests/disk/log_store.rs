@@ -1,7 +1,5 @@
 //! The observable behaviour of the log store on a working disk.
 
-mod support;
-
 use std::{path::Path, sync::Arc};
 
 use jurat_log::{Fetch, TileCoord, TileKind, UnixMillis};
@@ -9,7 +7,8 @@ use jurat_store::{
     Batch, DataDirError, DiskError, Fault, Journal, JournalError, LogEntry, LogError, LogHead, LogStore,
     MemFs, StdFs, Vfs as _, fsck, repair, scrub,
 };
-use support::{
+
+use crate::support::{
     Model, batch, bundle, data_dir, entry, flush, flushed, index, note, open, outcomes, record, size,
 };
 

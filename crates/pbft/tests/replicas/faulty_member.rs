@@ -2,17 +2,15 @@
 //! member: it receives everything, chooses the recipients and times of its messages, and signs only with its
 //! own key.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod cluster;
-mod forge;
-
-use cluster::{Cluster, Lie, Weather};
-use forge::{EPOCH_MS, id, request, sign, vote};
 use jurat_crypto::Signature;
 use jurat_pbft::{
     Batch, BatchTime, Change, CheckpointCertificate, Config, Council, Message, Phase, PreparedCertificate,
     ReplicaId, RequestDigest, Sequence, Signed, View, ViewChange, Vote,
+};
+
+use crate::{
+    cluster::{Cluster, Lie, Weather},
+    forge::{EPOCH_MS, id, request, sign, vote},
 };
 
 /// A council whose member 0, the primary of view 0, is controlled by the test. Messages and disks take a
@@ -76,7 +74,7 @@ fn execute_all(mut cluster: Cluster, requests: &[RequestDigest], within: u64) {
 /// against the decisions of that epoch.
 #[test]
 fn a_call_from_the_epoch_before_outvotes_nobody() {
-    let (mut cluster, old) = (with_puppet(5), forge::council(5));
+    let (mut cluster, old) = (with_puppet(5), crate::forge::council(5));
     cluster.nodes[4].sync = Some(40);
     let leave = Change::Remove(id(4));
     let mut requests = vec![cluster.submit_change(1, 1, leave)];
@@ -130,7 +128,7 @@ fn a_call_from_the_epoch_before_outvotes_nobody() {
 /// that both prepared it. They forget the batch. Member 0 presents its certificate in every call for a view.
 #[test]
 fn a_certificate_for_a_batch_that_nobody_else_has_holds_up_nobody() {
-    let (mut cluster, council) = (with_puppet(4), forge::council(4));
+    let (mut cluster, council) = (with_puppet(4), crate::forge::council(4));
     cluster.nodes[2].sync = Some(3);
     let wanted = cluster.submit(1, 1);
     let hidden = batch([1], 1_000);
@@ -162,7 +160,7 @@ fn a_certificate_for_a_batch_that_nobody_else_has_holds_up_nobody() {
 /// differently.
 #[test]
 fn nobody_is_shown_a_vote_that_may_be_forgotten() {
-    let (mut cluster, council) = (with_puppet(4), forge::council(4));
+    let (mut cluster, council) = (with_puppet(4), crate::forge::council(4));
     let wanted = cluster.submit(1, 1);
     cluster.run_until(12);
     let proposed = batch([1], 12);
@@ -210,7 +208,7 @@ fn nobody_is_shown_a_vote_that_may_be_forgotten() {
 /// Returns the time for which a primary stays in place if it proposes a batch of `next` every 0.9 s while
 /// other requests wait.
 fn reign(waiting: u64, next: impl Fn(u64) -> u64) -> u64 {
-    let (mut cluster, council) = (with_puppet(4), forge::council(4));
+    let (mut cluster, council) = (with_puppet(4), crate::forge::council(4));
     cluster.submit(1, 0);
     let mut requests = Vec::new();
     for sequence in 1.. {
@@ -244,7 +242,7 @@ fn a_primary_that_trickles_loses_its_place() {
 /// The primary orders all requests but one fast enough.
 #[test]
 fn a_primary_that_leaves_one_request_out_loses_its_place() {
-    let (mut cluster, council) = (with_puppet(4), forge::council(4));
+    let (mut cluster, council) = (with_puppet(4), crate::forge::council(4));
     let left_out = cluster.submit(1, 0);
     for sequence in 1..20 {
         let numbers = 600 * sequence..600 * (sequence + 1);
@@ -268,7 +266,7 @@ fn a_primary_that_leaves_one_request_out_loses_its_place() {
 #[test]
 fn batches_dated_as_late_as_allowed_hold_up_nobody() {
     for behind in [0, 5_000, 20_000] {
-        let (mut cluster, council) = (with_puppet(4), forge::council(4));
+        let (mut cluster, council) = (with_puppet(4), crate::forge::council(4));
         cluster.nodes[3].skew = -behind;
         let first = cluster.submit(1, 1);
         cluster.run_until(20);

@@ -10,20 +10,15 @@
 //!
 //! Agreement also counts as broken if an honest member halts or can be convicted by its votes.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::print_stdout,
-    reason = "a test fails by panicking, and prints its findings"
-)]
+#![expect(clippy::print_stdout, reason = "the check prints its findings")]
 
-mod forge;
-mod model;
-
-use forge::{id, key};
 use jurat_pbft::Change;
-use model::{Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore, walk};
 use stateright::Checker as _;
+
+use crate::{
+    forge::{id, key},
+    model::{Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore, walk},
+};
 
 /// A council of four members with these traitors.
 fn four(traitors: &[usize]) -> World {

@@ -1,10 +1,6 @@
 //! Tests searching for entries by subject and by attestor.
 
-#![allow(clippy::unwrap_used)]
-
-#[path = "search/erasure.rs"]
 mod erasure;
-mod support;
 
 use std::{path::Path, sync::Arc};
 
@@ -15,7 +11,8 @@ use jurat_log::{
 };
 use jurat_store::{Batch, BatchOrigin, LogEntry, LogStore, MAX_FOUND, MemFs, fsck};
 use proptest::{collection::vec, prelude::*};
-use support::{data_dir, flush, index, open};
+
+use crate::support::{data_dir, flush, index, open};
 
 /// Returns the test subject with number `s`.
 fn subject(s: u8) -> Digest {

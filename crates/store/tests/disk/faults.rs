@@ -1,9 +1,5 @@
 //! The table of faults: everything that a node does with its disk, with a fault at every step.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod support;
-
 use std::{
     error::Error,
     path::Path,
@@ -16,7 +12,8 @@ use jurat_store::{
     Survivors, Vfs as _,
 };
 use proptest::prelude::*;
-use support::{Model, ROOT, data_dir, flush, flushed, note, open, outcomes, size};
+
+use crate::support::{Model, ROOT, data_dir, flush, flushed, note, open, outcomes, size};
 
 /// A journal and a log, used as in a node: a batch is written to the journal, then appended to the log, and
 /// removed from the journal after a flush.
@@ -179,7 +176,8 @@ fn check(fs: &MemFs, promised: &Promised) -> Result<(), String> {
     found.check(&reader).map_err(|error| format!("can't be read: {error}"))?;
     let certain = promised.model.checkpoints.iter().take(promised.checkpoints);
     for (leaves, note) in certain {
-        let covering = reader.checkpoint_covering(support::index(leaves - 1)).map_err(|e| e.to_string())?;
+        let covering =
+            reader.checkpoint_covering(crate::support::index(leaves - 1)).map_err(|e| e.to_string())?;
         if covering != Some((size(*leaves), note.as_str().into())) {
             return Err(format!("the checkpoint of {leaves} is gone"));
         }
@@ -259,7 +257,7 @@ fn all_whole(fs: &MemFs, dir: &Path) -> Result<(), String> {
         let (coord, bytes) = (coord.map_err(|error| error.to_string())?, fs.read(&path, u64::MAX).unwrap());
         let is_whole = match coord.kind() {
             TileKind::Hashes(_) => Tile::from_bytes(coord, &bytes).is_ok(),
-            TileKind::Entries => bytes == support::bundle(coord),
+            TileKind::Entries => bytes == crate::support::bundle(coord),
         };
         if !is_whole {
             return Err(format!("{} isn't whole", path.display()));

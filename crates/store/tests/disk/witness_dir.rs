@@ -1,9 +1,5 @@
 //! Tests the records of a witness with a fault at every step.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::{
     path::Path,
     sync::{
@@ -17,7 +13,8 @@ use jurat_log::Origin;
 use jurat_store::{
     Fault, MAX_LOG_KEYS, MemFs, Operation, StdFs, Survivors, Vfs, WitnessDir, WitnessDirError,
 };
-use support::outcomes;
+
+use crate::support::outcomes;
 
 fn key(name: &str, seed: u8) -> Vkey {
     let key = SigningKey::from_seed(&[seed; 32]).verifying_key();

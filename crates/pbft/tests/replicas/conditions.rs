@@ -1,17 +1,14 @@
 //! Conditions that must be met before a replica takes its next step.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod forge;
-
-use forge::{
-    EPOCH_MS, at, batch, certificate, commit_proof, council, id, key, prepared, request, sign, vote,
-};
 use jurat_crypto::Digest;
 use jurat_pbft::{
     Batch, BatchTime, Change, Checkpoint, Config, Council, EpochLink, Executed, Halt, Input, Message,
     NewView, Now, Phase, PreparedCertificate, Ready, Recipient, Record, Refusal, Replica, Sequence, Signed,
     StateDigest, Status, View, ViewChange,
+};
+
+use crate::forge::{
+    EPOCH_MS, at, batch, certificate, commit_proof, council, id, key, prepared, request, sign, vote,
 };
 
 /// A backup without any requests.

@@ -1,23 +1,23 @@
 //! A council in virtual time: replicas, journals that lose unsynced records, a network that drops, repeats,
 //! delays and blocks messages, and up to f lying members. Each seed gives exactly one history.
 
-#![allow(dead_code, reason = "each test uses only a part")]
-
 mod app;
 mod lies;
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
+};
 
+use app::App;
 use jurat_pbft::{
     Batch, BatchTime, Change, Config, Council, Decision, EpochChain, Evidence, Input, Message, Now, Outbound,
     Phase, Ready, Recipient, Record, Replica, RequestDigest, Sequence, Transfer, Vote,
 };
+pub(crate) use lies::Lie;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::forge::{self, EPOCH_MS, id, key};
-use app::App;
-pub(crate) use lies::Lie;
 
 /// Behaviour of the network and the members. Each test derives it from the seed.
 #[derive(Clone, Debug)]

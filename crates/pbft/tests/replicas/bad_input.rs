@@ -1,17 +1,11 @@
 //! Invalid messages of every kind, with every error that the kind allows. Each must be refused and counted
 //! under its reason, without a vote, record or panic, and the replica must continue unaffected.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod forge;
-
-use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
-
-use forge::{
-    at, batch, certificate, commit_proof, council, council_of, id, key, prepared, request, sign, signatures,
-    vote,
+use std::{
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash, Hasher},
 };
+
 use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{
     Batch, BatchTime, Change, Checkpoint, Config, Council, EpochLink, Executed, Input, Message, NewView,
@@ -19,6 +13,11 @@ use jurat_pbft::{
     ViewChange,
 };
 use proptest::prelude::*;
+
+use crate::forge::{
+    at, batch, certificate, commit_proof, council, council_of, id, key, prepared, request, sign, signatures,
+    vote,
+};
 
 /// The replica under test: a backup of views 0 and 1.
 const ME: usize = 2;
@@ -139,7 +138,7 @@ fn pre_prepares() -> Vec<Case> {
     let too_many = Config::default().max_batch_requests as u64 + 1;
     let twice = Batch { requests: vec![request(1), request(1)], ..batch.clone() };
     let undated = Batch { time: BatchTime(0), ..batch.clone() };
-    let late = forge::batch(1, 31_000);
+    let late = crate::forge::batch(1, 31_000);
     let valid = || sign(&home, 0, vote(Phase::PrePrepare, 0, 1, &batch));
     let prepare = sign(&home, 0, vote(Phase::Prepare, 0, 1, &batch));
     let pass = |name: &str, vote, reason| case(name, 0, Message::PrePrepare(vote, batch.clone()), reason);
@@ -161,7 +160,7 @@ fn pre_prepares() -> Vec<Case> {
         pass("another signer", claimed(valid(), 1), Refusal::NotPrimary),
         pass("a stranger", claimed(valid(), 4), Refusal::NotPrimary),
         pass("a prepare for a proposal", prepare, Refusal::NotPrimary),
-        case("another batch", 0, Message::PrePrepare(valid(), forge::batch(2, 0)), Refusal::BadBatch),
+        case("another batch", 0, Message::PrePrepare(valid(), crate::forge::batch(2, 0)), Refusal::BadBatch),
         case("from a stranger's link", 4, Message::PrePrepare(valid(), batch.clone()), Refusal::BadSignature),
         case("from oneself", ME, Message::PrePrepare(valid(), batch.clone()), Refusal::BadSignature),
     ]
@@ -298,7 +297,7 @@ fn calls_on_bad_certificates() -> Vec<(&'static str, Signed<ViewChange>)> {
         |name, stable, prepared| (name, sign(&home, 1, ViewChange { view: View(2), stable, prepared }));
     let of = |sequence| prepared(&home, &[1, 3], 0, sequence, &batch);
     let mut another_batch = of(1);
-    another_batch.batch = forge::batch(2, 0).digest();
+    another_batch.batch = crate::forge::batch(2, 0).digest();
     let mut another_view = of(1);
     another_view.view = View(1);
     let next = home.successor(&add(), Sequence(32)).unwrap();
@@ -388,7 +387,7 @@ fn new_views() -> Vec<Case> {
             statement.pre_prepares = pre_prepares.collect();
         })
     };
-    let (null, other) = (Batch::null(), forge::batch(2, 0));
+    let (null, other) = (Batch::null(), crate::forge::batch(2, 0));
     let right = with_proposals(&[(1, &null), (2, &batch)]);
     let mut moved = right.clone();
     moved.statement.pre_prepares[1].signature = moved.statement.pre_prepares[0].signature;
@@ -454,7 +453,7 @@ fn new_views_on_bad_certificates() -> Vec<Case> {
     };
     let of = |council: &Council, signers: &[usize]| prepared(council, signers, 0, 1, &batch);
     let mut altered = of(&home, &[1, 3]);
-    altered.batch = forge::batch(2, 0).digest();
+    altered.batch = crate::forge::batch(2, 0).digest();
     let stable = |council: &Council, signers: &[usize]| Some(certificate(council, signers, checkpoint(32)));
     let accepted = |message| {
         let mut replica = fresh();
@@ -514,7 +513,7 @@ fn catching_up() -> Vec<Case> {
         decided("at the last", commit_proof(&home, &[0, 1, 3], 0, u64::MAX, &batch), Refusal::OutOfWindow),
         decided(
             "another batch",
-            commit_proof(&home, &[0, 1, 3], 0, 1, &forge::batch(2, 0)),
+            commit_proof(&home, &[0, 1, 3], 0, 1, &crate::forge::batch(2, 0)),
             Refusal::BadBatch,
         ),
         decided("by too few", commit_proof(&home, &[0, 1], 0, 1, &batch), bad),
@@ -841,7 +840,7 @@ fn a_large_council_votes_within_a_shorter_window() {
         replica.step(at(0), Input::Message(id(0), Message::PrePrepare(proposal, batch(1, 0))));
         assert_eq!(replica.refused().get(&Refusal::OutOfWindow), refused, "sequence {sequence}");
     }
-    assert_eq!((window, Config::default().window_of(&forge::council(61))), (51, 128));
+    assert_eq!((window, Config::default().window_of(&crate::forge::council(61))), (51, 128));
 }
 
 #[test]

@@ -2,8 +2,6 @@
 
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation)]
 
-mod support;
-
 use std::{
     path::Path,
     sync::{
@@ -17,7 +15,8 @@ use jurat_log::{Checkpoint, Note, Policy, RightEdge, TileCoord, TileKind, TreeSi
 use jurat_store::{
     Fault, MemFs, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog, Operation, StdFs, Survivors, Vfs,
 };
-use support::{outcomes, size};
+
+use crate::support::{outcomes, size};
 
 const NAME: &str = "a.example/log";
 /// Sizes of the copy, with one publication each. The partial tiles of the first size become full.

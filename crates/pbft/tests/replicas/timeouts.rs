@@ -1,14 +1,11 @@
 //! Timeouts: cases in which a replica must give up on its primary, and cases in which it must not.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod forge;
-
-use forge::{at, batch, council, id, key, request, sign, vote};
 use jurat_pbft::{
     Config, Executed, Input, Message, NewView, Phase, Refusal, Replica, Sequence, StateDigest, View,
     ViewChange,
 };
+
+use crate::forge::{at, batch, council, id, key, request, sign, vote};
 
 /// A backup with links to all others. Since time 1 it has a request that its primary never proposes.
 fn waiting_backup() -> Replica {
@@ -172,7 +169,7 @@ fn the_time_that_executing_takes_is_not_the_primarys() {
     let patience = Config::default().view_change_timeout;
     replica.step(at(100), Input::Requests(vec![(request(2), 1)]));
     let batch = batch(1, 500);
-    let proof = forge::commit_proof(&council(4), &[0, 1, 3], 0, 1, &batch);
+    let proof = crate::forge::commit_proof(&council(4), &[0, 1, 3], 0, 1, &batch);
     replica.step(at(500), Input::Message(id(1), Message::Decided(batch, proof)));
     assert_eq!(replica.take_ready().decisions.len(), 1);
     replica.step(at(9_000), Input::Tick);

@@ -1,16 +1,12 @@
 //! Councils that change during operation: members join and leave under load and network faults.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
-mod cluster;
-mod forge;
-
-use cluster::{Cluster, Lie, Weather};
 use jurat_pbft::{Change, Config, RequestDigest};
 use rand::RngExt;
 
+use crate::cluster::{Cluster, Lie, Weather};
+
 /// Number of seeds if it differs from that in CI: `PBFT_SEEDS=2000 cargo test -p jurat-pbft --test
-/// membership`.
+/// replicas membership`.
 const SEEDS: Option<&str> = option_env!("PBFT_SEEDS");
 
 fn seeds(usual: u64) -> std::ops::Range<u64> {
@@ -67,7 +63,7 @@ impl Story {
         let council = chain.last();
         // The new member's id, and therefore its key, depends on the number of earlier members.
         let next = chain.councils().flat_map(jurat_pbft::Council::members).max().unwrap().0 + 1;
-        let join = forge::key(usize::from(next)).verifying_key();
+        let join = crate::forge::key(usize::from(next)).verifying_key();
         let honest: Vec<_> = council
             .members()
             .filter(|id| self.cluster.nodes.get(usize::from(id.0)).is_some_and(|node| node.lie.is_none()))
@@ -119,14 +115,14 @@ impl Story {
 fn a_member_joins_and_another_leaves_without_a_view_change() {
     let mut story = Story::new(4, 1, Weather::calm());
     story.submit(20);
-    story.change(Change::Add(forge::key(4).verifying_key()));
+    story.change(Change::Add(crate::forge::key(4).verifying_key()));
     story.submit(20);
     story.run(200);
     assert_eq!(story.cluster.chain().last().size(), 5);
     assert_eq!(story.cluster.welcome(), Some(4));
     story.submit(20);
     story.run(1_000);
-    story.change(Change::Remove(forge::id(0)));
+    story.change(Change::Remove(crate::forge::id(0)));
     story.submit(20);
     story.run(1_000);
     assert!(story.cluster.nodes[0].is_retired());
@@ -150,10 +146,10 @@ fn a_dead_member_is_replaced_in_one_change() {
     story.run(500);
     story.cluster.kill(3);
     story.cluster.nodes[3].lie = Some(Lie::Silence);
-    story.change(Change::Replace { leave: forge::id(3), join: forge::key(4).verifying_key() });
+    story.change(Change::Replace { leave: crate::forge::id(3), join: crate::forge::key(4).verifying_key() });
     story.run(1_000);
     let council = story.cluster.chain().last().clone();
-    assert_eq!(council.members().collect::<Vec<_>>(), [0, 1, 2, 4].map(forge::id));
+    assert_eq!(council.members().collect::<Vec<_>>(), [0, 1, 2, 4].map(crate::forge::id));
     // The remaining three members already form a quorum.
     let request = story.cluster.submit(0, 1_000);
     story.run(1_000);
@@ -176,7 +172,7 @@ fn an_epoch_begins_in_view_0_whatever_the_one_before_ended_in() {
         (0..4).map(|i| story.cluster.nodes[i].replica.as_ref().unwrap().view().0).collect()
     };
     assert_eq!(views(&story), [1; 4]);
-    story.change(Change::Add(forge::key(4).verifying_key()));
+    story.change(Change::Add(crate::forge::key(4).verifying_key()));
     story.run(200);
     assert_eq!(story.cluster.chain().last().epoch().0, 1);
     assert_eq!(views(&story), [0; 4]);
@@ -231,7 +227,7 @@ fn who_joins_with_nothing_executes_all_that_was_decided_before_it_votes() {
     story.cluster.newcomers_follow = true;
     story.submit(60);
     for new in [4, 5] {
-        story.change(Change::Add(forge::key(new).verifying_key()));
+        story.change(Change::Add(crate::forge::key(new).verifying_key()));
         story.submit(60);
         story.run(1_000);
     }
@@ -259,7 +255,7 @@ fn who_joins_with_nothing_executes_all_that_was_decided_before_it_votes() {
     for i in [4, 5] {
         let replica = cluster.nodes[i].replica.as_ref().unwrap();
         assert!(!replica.is_following());
-        assert_eq!(replica.id(), forge::id(i));
+        assert_eq!(replica.id(), crate::forge::id(i));
         assert_eq!(cluster.nodes[i].app.executed, cluster.nodes[1].app.executed);
     }
     assert_eq!(cluster.installed, 0);
@@ -276,13 +272,13 @@ fn who_was_away_for_several_epochs_catches_up() {
         story.cluster.kill(4);
         story.cluster.keep = keep;
         for new in [5, 6, 7] {
-            story.change(Change::Add(forge::key(new).verifying_key()));
+            story.change(Change::Add(crate::forge::key(new).verifying_key()));
             story.run(300);
             assert_eq!(story.cluster.welcome(), Some(new));
             story.submit(30);
             story.run(1_500);
         }
-        story.change(Change::Remove(forge::id(1)));
+        story.change(Change::Remove(crate::forge::id(1)));
         story.run(2_000);
         story.cluster.start(4);
         story.submit(5);
@@ -302,7 +298,7 @@ fn a_removed_member_that_lagged_learns_of_it() {
         story.cluster.cut(4, other);
     }
     story.submit(20);
-    story.change(Change::Remove(forge::id(4)));
+    story.change(Change::Remove(crate::forge::id(4)));
     story.run(1_000);
     story.cluster.heal();
     story.run(3_000);

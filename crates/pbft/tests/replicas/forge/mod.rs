@@ -1,8 +1,6 @@
 //! Keys, councils and signatures for tests. They are created from the layouts in `docs/formats.md` rather
 //! than with the crate's own code.
 
-#![allow(dead_code, reason = "each test uses only a part")]
-
 use std::{cell::RefCell, collections::BTreeMap, sync::LazyLock};
 
 use jurat_crypto::{Digest, NetworkId, Signature, SigningKey};

@@ -1,16 +1,13 @@
 //! Tests the subject map: proofs from every earlier size of the log, whichever part of it is on disk.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SearchTerm, SubjectEntries, SubjectRoot, UnixMillis};
 use jurat_store::{Batch, LogEntry, LogError, LogReader, MemFs, Vfs as _, fsck};
 use proptest::{collection::vec, prelude::*};
-use support::{data_dir, flush, flushed, index, open, size};
+
+use crate::support::{data_dir, flush, flushed, index, open, size};
 
 /// Returns the test subject with number `s`.
 fn subject(s: u8) -> Digest {

@@ -1,13 +1,10 @@
 //! Complaints: a member leaves its view only together with f others.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod forge;
-
-use forge::{at, batch, council, id, key, request, sign, vote};
 use jurat_pbft::{
     Config, Epoch, Input, Message, NewView, Phase, Replica, Status, View, ViewChange, ViewChangeReason,
 };
+
+use crate::forge::{at, batch, council, id, key, request, sign, vote};
 
 /// Member 2 of a council, with links to all others, which know complaints.
 struct Backup {
@@ -82,7 +79,7 @@ fn a_member_that_times_out_alone_complains_and_keeps_its_vote() {
     let proposal = sign(&council(4), 0, vote(Phase::PrePrepare, 0, 1, &batch));
     let prepare = sign(&council(4), 2, vote(Phase::Prepare, 0, 1, &batch));
     assert!(backup.hear(0, Message::PrePrepare(proposal, batch.clone())).contains(&Message::Vote(prepare)));
-    let proof = forge::commit_proof(&council(4), &[0, 1, 3], 0, 1, &batch);
+    let proof = crate::forge::commit_proof(&council(4), &[0, 1, 3], 0, 1, &batch);
     backup.hear(1, Message::Decided(batch, proof));
     assert!(!backup.replica.is_complaining());
 

@@ -1,14 +1,10 @@
 //! Councils under network faults, crashes and lies. Honest members always execute the same order, and once
 //! the faults end, they execute everything.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
-mod cluster;
-mod forge;
-
-use cluster::{Cluster, Lie, Weather};
 use jurat_pbft::{Config, RequestDigest};
 use rand::RngExt;
+
+use crate::cluster::{Cluster, Lie, Weather};
 
 fn config() -> Config {
     Config {
@@ -286,7 +282,7 @@ fn equivocation_leaves_evidence() {
         cluster.run_until(cluster.now + 500);
     }
     assert!(!cluster.evidence.is_empty());
-    assert!(cluster.evidence.iter().all(|evidence| evidence.culprit() == forge::id(0)));
+    assert!(cluster.evidence.iter().all(|evidence| evidence.culprit() == crate::forge::id(0)));
 }
 
 /// With f + 1 liars the invariant must break. Otherwise the test would check nothing.

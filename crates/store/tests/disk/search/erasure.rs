@@ -11,10 +11,8 @@ use jurat_log::{
 use jurat_store::{Batch, Fault, LogEntry, LogStore, MemFs, Vfs as _, fsck, scrub};
 use proptest::{collection::vec, prelude::*};
 
-use crate::{
-    entry, subject,
-    support::{ROOT, data_dir, flush, index, note, open, outcomes, size},
-};
+use super::{entry, subject};
+use crate::support::{ROOT, data_dir, flush, index, note, open, outcomes, size};
 
 const MARKER: &[u8] = b"file 4711";
 
