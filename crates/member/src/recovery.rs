@@ -387,7 +387,7 @@ impl<L: Ledger> Core<L> {
         {
             match self.pool.account_of(leaf) {
                 Some(relay @ Account::Relay(_)) => {
-                    foreign.push((relay.source(), RequestDigest(*leaf), entry.0.len()))
+                    foreign.push((relay.source(), RequestDigest(*leaf), entry.0.len()));
                 }
                 _ => own.push((RequestDigest(*leaf), entry.0.len())),
             }

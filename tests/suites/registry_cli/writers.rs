@@ -261,7 +261,9 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     std::thread::scope(|scope| {
         for part in junk[1..].chunks(16) {
             scope.spawn(move || {
-                part.iter().for_each(|junk| assert_eq!(revoke(junk.key(), "?wait=receipt"), 200))
+                for junk in part {
+                    assert_eq!(revoke(junk.key(), "?wait=receipt"), 200);
+                }
             });
         }
     });

@@ -154,7 +154,7 @@ impl<'a> Pack<'a> {
             let missing: String =
                 missing.map(|redaction| line("missing", &describe_missing(redaction))).collect();
             self.conclude(findings, &mut |verdict, text| {
-                report(verdict, format!("{text}\n{missing}").trim_end().into())
+                report(verdict, format!("{text}\n{missing}").trim_end().into());
             });
         }
     }

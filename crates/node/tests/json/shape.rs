@@ -55,14 +55,14 @@ impl Shape {
         match name {
             "bool" => Self::Boolean,
             "u8" | "u16" | "u32" | "u64" | "usize" => Self::Integer,
-            "String" | "str" | "Cow" | "Path" | "PathBuf" => Self::Text,
             "RawValue" | "Value" => Self::Any,
             "Box" => argument(),
             "Option" => Self::Nullable(argument().into()),
             "Vec" | "BTreeSet" => Self::List(argument().into()),
             "BTreeMap" => Self::Map(Self::parse(arguments.split_once(", ").unwrap().1, user).into()),
             // These types serialise themselves.
-            "ActionType" | "Description" | "FederationId" | "Name" | "TeamId" | "Vkey" => Self::Text,
+            "String" | "str" | "Cow" | "Path" | "PathBuf" | "ActionType" | "Description" | "FederationId"
+            | "Name" | "TeamId" | "Vkey" => Self::Text,
             "Opaque" => Self::Base64,
             "ProposalId" => Self::Hex { digits: 64 },
             "Score" => Self::BasisPoints,

@@ -45,6 +45,7 @@ impl Patience {
             && self.is_on.load(Relaxed)
     }
 
+    #[expect(clippy::disallowed_methods, reason = "the system reports no event when a disk has room again")]
     fn retry<T>(&self, attempt: impl Fn() -> Result<T, DiskError>) -> Result<T, DiskError> {
         match attempt() {
             Err(error) if self.waits_after(&error) => warn!(%error, "a write waits for room on the disk"),
