@@ -8,6 +8,9 @@ use super::{CheckedEntry, EntryBytes, LedgerError};
 
 /// A log with synchronous appends and look-ups. Appended entries become durable later; until then, the
 /// journal contains them.
+///
+/// Under the fourth rules, a ledger must also implement `item`, which returns the entry at an index as it is logged.
+/// Otherwise the core halts when a member proposes an erasure, since a guess could set its log apart from the others.
 pub trait Ledger {
     /// Size and root of the log.
     fn head(&self) -> (TreeSize, Digest);

@@ -6,7 +6,7 @@ use alloc::{
 };
 
 use crate::{
-    FederationId, KeyBytes, OrderedTime, ProposalId, ProposalStatus,
+    Action, FederationId, KeyBytes, OrderedTime, ProposalId, ProposalStatus,
     collusion::Windows,
     federation::Federation,
     growth::{FEDERATION_BYTES, TRUST_BYTES, proposal_bytes},
@@ -59,6 +59,8 @@ pub(crate) struct Indexes {
     pub(crate) proposals: BTreeMap<ProposalId, Index<Proposal>>,
     /// Pending proposals by their deadlines.
     pub(crate) deadlines: BTreeSet<(OrderedTime, Index<Proposal>)>,
+    /// The keys that any proposal to recover a federation has named.
+    pub(crate) recovery_keys: BTreeSet<KeyBytes>,
     pub(crate) windows: Windows,
     /// The federation of each link key that a member has, or had, as far as the registry knows.
     pub(crate) seats: BTreeMap<KeyBytes, Index<Federation>>,
@@ -92,6 +94,9 @@ impl Indexes {
     /// Indexes a proposal, but not its collusion windows, which need their times in order.
     pub(crate) fn add_proposal(&mut self, index: Index<Proposal>, proposal: &Proposal) {
         self.proposals.insert(proposal.id, index);
+        if let Some(Action::Recover(recovery)) = proposal.obeyed() {
+            self.recovery_keys.extend(recovery.admin.keys().iter().map(KeyBytes::from));
+        }
         self.links[proposal.proposer.place()].proposed.push(index);
         self.charge(proposal.proposer, proposal_bytes(proposal.body.full_length, proposal.affected.len()));
         if proposal.status == ProposalStatus::Pending {

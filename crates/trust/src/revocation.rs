@@ -164,7 +164,8 @@ impl Registry {
     }
 
     pub(crate) fn revoke_itself(&mut self, notice: Notice, events: &mut Vec<Event>) {
-        if self.may_be_unlisted(&notice.key) {
+        // A recovery's keys don't sign its last approval, so only a listed notice can stop it.
+        if self.may_be_unlisted(&notice.key) && !self.indexes.recovery_keys.contains(&notice.key) {
             return self.recall(notice);
         }
         if let Some(index) = self.keys.find(&notice.key) {

@@ -147,6 +147,10 @@ impl Registry {
 
     /// Restores the registry from a snapshot if its state has this certified digest. Proposals must have their
     /// payloads, since the digest doesn't vouch for them otherwise.
+    ///
+    /// Once the state lists 1 024 revocations, a snapshot lacks further ones of keys without a federation. The restored
+    /// registry takes those keys for unknown, and accepts operations by them that the council refuses. To judge such
+    /// keys, replay the log from its start, or ask a member for `/api/v1/registry/keys/{key}`.
     pub fn restore(bytes: &[u8], certified: &Digest) -> Result<Self, SnapshotError> {
         let registry = Self::read(bytes)?;
         if registry.proposals.iter().any(|(_, proposal)| proposal.body.entry.is_some()) {

@@ -1,11 +1,15 @@
 //! Recovery of federations that lost their admin keys, or had them stolen.
 
 use jurat_trust::{
-    Act, Action, ActionError, KeyBytes, KeyGroup, KeySet, OrderedTime, Recovery, RegistryRules, Rejection,
-    Settings, WitnessRule,
+    Act, Action, ActionError, KeyBytes, KeyGroup, KeySet, KeyStanding, OrderedTime, Recovery, RegistryRules,
+    Rejection, RulesVersion, Settings, WitnessRule,
 };
 
-use crate::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
+use crate::{
+    fourth_rules::restored,
+    revocations::revoke_itself,
+    world::{World, admin_key, fed, public, registration, signed, team, team_key, trust},
+};
 
 /// Creates a world with the federation `g`, which opted in to recovery or did not.
 fn world(opted_in: bool) -> World {
@@ -82,4 +86,32 @@ fn new_keys_are_new_and_prove_themselves() {
     let action = world.registry.proposal_action(&id);
     assert_eq!(action, None);
     assert_eq!(world.registry.proposal(&id).unwrap().team, team(1));
+}
+
+#[test]
+fn a_recovery_does_not_revive_a_key_that_was_revoked_when_the_list_was_full() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    world.run("d", Act::Configure(registration("d").settings.with_recovery(true))).unwrap();
+    world.run("a", trust("e", 5_000)).unwrap();
+    for number in 0..1024 {
+        revoke_itself(&mut world, &format!("junk {number}"), None).unwrap();
+    }
+
+    let admin = KeySet::new([public("found")], 1).unwrap();
+    let action = Action::Recover(Recovery { federation: fed("d"), admin }.into());
+    let draft = world.draft(&["b", "c"], action.name(), action.payload());
+    let act = Act::Propose(draft.with_witness(WitnessRule::BySettings));
+    let operation = signed(world.operation("a", act), &[admin_key("a"), team_key("a", 1), "found".into()]);
+    world.apply(&operation).unwrap();
+    world.registry = restored(&world);
+    revoke_itself(&mut world, "found", None).unwrap();
+
+    let id = jurat_trust::ProposalId(operation.id());
+    world.witness("e", id).unwrap();
+    for name in ["a", "b", "c"] {
+        world.approve(name, id).unwrap();
+    }
+    assert!(world.registry.carried_out(&id).is_none());
+    let report = restored(&world).key_report(&KeyBytes::from(&public("found")));
+    assert!(matches!(report.standing, KeyStanding::Revoked(_)));
 }
