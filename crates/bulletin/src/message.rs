@@ -171,6 +171,14 @@ impl Message {
         Fields::split(message).map(|fields| *fields.dst)
     }
 
+    /// Returns the id and the promised effort of an encoded message, without checking it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn id_and_effort(bytes: &[u8]) -> Option<(Digest, Effort)> {
+        let (promise, message) = Promise::split(bytes)?.ok()?;
+        Some((Fields::split(message)?.id(), promise.effort))
+    }
+
     /// The subject that the stamp is bound to.
     #[must_use]
     pub fn subject(&self, effort: Effort, rules: &Rules) -> StampSubject {
@@ -209,6 +217,10 @@ struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
+    fn id(&self) -> Digest {
+        Digest::of_parts(&[self.src, self.signature, self.body])
+    }
+
     fn split(bytes: &'a [u8]) -> Option<Self> {
         let (dst, rest) = bytes.split_first_chunk()?;
         let (src, rest) = rest.split_first_chunk()?;
@@ -384,7 +396,7 @@ impl Inbox {
         }
         // The signature is part of the id, so a message that is signed again has a new id; but then the author
         // of the letter inside is not the signer.
-        let content = Digest::of_parts(&[fields.src, fields.signature, fields.body]);
+        let content = fields.id();
         self.seen.check(now, &content).map_err(|error| match error {
             ReplayError::Seen => MessageRefusal::Replayed,
             ReplayError::Full { until } => {

@@ -71,7 +71,7 @@ pub mod internal {
     pub use crate::config::later::LaterSettings;
 
     pub use jurat_api::internal::{
-        ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
+        HostJson, ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
     };
     pub use jurat_engine::internal::DiskSpace;
 

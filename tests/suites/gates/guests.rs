@@ -2,6 +2,10 @@
 
 use std::{fs, process::Command};
 
+use jurat::message_json::MessageTermsJson;
+use jurat_bulletin::{Effort, UnixSeconds};
+use jurat_crypto::KeyUse;
+use jurat_exchange::internal::{FileId, Payment};
 use jurat_tests::{Calendar, Council, Finished, Node, Ports, command, finish, path, unix_seconds, until};
 use serde_json::Value;
 
@@ -150,6 +154,23 @@ fn an_editor_without_the_log_gets_letters_and_tips_after_six_days() {
     room.until_saved(&format!("dm fetch --node URL1 --from {ana} --words-file words"), "source", "reply.pdf");
 }
 
+fn assert_payment_buys_one_room(council: &Council, guest: &str) {
+    let terms: MessageTermsJson = serde_json::from_value(jurat_tests::message_terms(council, 0)).unwrap();
+    let rules = terms.stamp.rules().unwrap();
+    let member = council.seed(0).signing_key(KeyUse::Link).verifying_key();
+    let id = FileId::parse(&format!("{guest}00000100")).unwrap();
+    let payment = Payment::new(id, member, UnixSeconds(unix_seconds()), Effort::new(3));
+    let stamps = payment
+        .subjects(&rules)
+        .map(|subject| subject.search(&rules.work).unwrap().try_attempts(0..1 << 20).unwrap());
+    let body = payment.encode(&stamps.collect::<Vec<_>>());
+
+    let route = format!("/api/v1/uploads/{guest}/{id}");
+    let pay = |member| council.http(member).post(&route, "application/octet-stream", &body).unwrap().json();
+    assert_eq!(pay(1)["title"], "no work");
+    assert_eq!(pay(0)["have"], 0);
+}
+
 #[test]
 fn a_tip_through_members_with_different_prices_arrives_once() {
     let room = Newsroom::start();
@@ -167,6 +188,7 @@ fn a_tip_through_members_with_different_prices_arrives_once() {
         })
     };
     assert_eq!(price(0), price(1));
+    assert_payment_buys_one_room(&room.council, &ana);
     node.kill();
 
     for _ in 0..3 {

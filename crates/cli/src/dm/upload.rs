@@ -9,14 +9,14 @@ use data_encoding::HEXLOWER;
 use jurat_bulletin::{Effort, Rules};
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_exchange::internal::{Attachment, CHUNK_BYTES, FileSealer, Payment, SEALED_CHUNK_BYTES, Tally};
-use jurat_server::internal::{ProgressJson, UploadTermsJson};
+use jurat_server::internal::{HostJson, ProgressJson, UploadTermsJson};
 
 use super::line::{Line, parsed};
 use crate::{
     Failure,
     draft::{ContentArguments, too_long},
     output::Output,
-    stamping::{MOST_STAMPS, Work, stamp_time},
+    stamping::{MOST_STAMPS, Work, stamp_time, unknown},
 };
 
 /// Maximum number of answers that show no progress. A node that restarts may have lost its last chunks.
@@ -37,8 +37,6 @@ pub(super) struct Upload {
     to: VerifyingKey,
     file: File,
     store: Store,
-    /// The last payment. One for a guest is good at every member.
-    payment: Option<Vec<u8>>,
 }
 
 impl Upload {
@@ -69,7 +67,7 @@ impl Upload {
         }
         let sealer = FileSealer::of_source(key, &to, &tally);
         let attachment = sealer.attachment(tally).ok_or(io::ErrorKind::FileTooLarge)?;
-        Ok(Self { attachment, to, file, store: Store::Plain(sealer, digests), payment: None })
+        Ok(Self { attachment, to, file, store: Store::Plain(sealer, digests) })
     }
 
     fn of_stream(mut content: impl Read, to: VerifyingKey) -> io::Result<Self> {
@@ -87,7 +85,7 @@ impl Upload {
         for index in chunks..attachment.id.chunks() {
             file.write_all(&sealed(&sealer, index, &[])?)?;
         }
-        Ok(Self { attachment, to, file, store: Store::Sealed, payment: None })
+        Ok(Self { attachment, to, file, store: Store::Sealed })
     }
 
     /// Returns true if another run with the same key continues this upload.
@@ -96,23 +94,19 @@ impl Upload {
     }
 
     /// Pays for the file unless that was done before. Returns the number of chunks that the node has.
-    pub(super) fn pay(&mut self, line: &mut Line, rules: &Rules, work: &mut Work) -> Result<u32, Failure> {
+    pub(super) fn pay(&self, line: &mut Line, rules: &Rules, work: &mut Work) -> Result<u32, Failure> {
         let id = self.attachment.id;
         let path = format!("/api/v1/uploads/{}/{id}", HEXLOWER.encode(self.to.as_bytes()));
         let mut effort = match parsed(line.get(&path)?)? {
             UploadTermsJson::Have(have) => return Ok(have),
             UploadTermsJson::Effort(effort) => effort,
         };
-        if let Some(payment) = &self.payment
-            && let Ok(ProgressJson { have }) = parsed(line.post(&path, payment)?)
-        {
-            return Ok(have);
-        }
+        let member = member_at(line)?;
 
         for _ in 0..MOST_STAMPS {
-            let payment = Payment::new(id, self.to, stamp_time(), Effort::new(effort));
+            let payment = Payment::new(id, member, stamp_time(), Effort::new(effort));
             let stamps = work.stamp(&payment.subjects(rules).collect::<Vec<_>>(), rules)?;
-            let answer = line.post(&path, self.payment.insert(payment.encode(&stamps)))?;
+            let answer = line.post(&path, &payment.encode(&stamps))?;
             match answer.price().filter(|price| *price > effort) {
                 Some(price) => effort = price,
                 None => return parsed(answer).map(|ProgressJson { have }| have),
@@ -159,6 +153,13 @@ impl Upload {
         }
         sealed(sealer, index, &content)
     }
+}
+
+/// Returns the key of the member whose room a payment buys.
+fn member_at(line: &mut Line) -> Result<VerifyingKey, Failure> {
+    let host: HostJson = parsed(line.get("/api/v1/guests")?)?;
+    let bytes = HEXLOWER.decode(host.address.as_bytes()).ok();
+    bytes.and_then(|bytes| VerifyingKey::from_bytes(bytes.try_into().ok()?).ok()).ok_or_else(unknown)
 }
 
 fn sealed(sealer: &FileSealer, index: u32, content: &[u8]) -> io::Result<Vec<u8>> {

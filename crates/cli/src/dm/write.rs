@@ -143,7 +143,7 @@ impl<'a> Source<'a> {
             given.check_length(limit)?;
             let upload =
                 Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
-            return self.upload(upload, new_words);
+            return self.upload(&upload, new_words);
         }
 
         let name = given.file_name();
@@ -159,7 +159,7 @@ impl<'a> Source<'a> {
     }
 
     /// Sends a file, and then the letter with its key. So the reader never sees an upload that was abandoned.
-    fn upload(&mut self, mut upload: Upload, mut new_words: Option<&str>) -> Result<Digest, Failure> {
+    fn upload(&mut self, upload: &Upload, mut new_words: Option<&str>) -> Result<Digest, Failure> {
         self.at_each(|host, _, work| {
             let have = upload.pay(&mut host.line, &host.rules, work)?;
             if let Some(words) = new_words.take().filter(|_| upload.can_resume()) {

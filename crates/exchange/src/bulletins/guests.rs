@@ -200,6 +200,8 @@ impl BulletinExchange {
         self.renew_card(now);
         self.adopt_cards(now);
         if self.guests.is_visitor() {
+            let price = self.mail.message_price(crate::mail::Cargo::Words);
+            self.guests.renew(Content::Price(price.amount()), u64::MAX, now);
             self.collect_orders(now);
         } else {
             self.renew_list(now);

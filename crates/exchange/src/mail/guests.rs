@@ -1,6 +1,6 @@
 //! The part of mail that only the exchange with guests needs.
 
-use jurat_bulletin::{Inbox, PrivatePayload, UnixSeconds};
+use jurat_bulletin::{Effort, Inbox, Load, Message, PrivatePayload, UnixSeconds, price};
 use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
@@ -68,8 +68,25 @@ impl MailExchange {
         }
     }
 
+    /// Returns true if this letter and all dearer unread ones pay for their places, with the cheapest placed first.
+    /// Members hand letters over in any order, and each of them sells the cheap places while the guest is off.
+    fn pays_for_place(&self, cargo: Cargo, paid: Effort, least: Effort) -> bool {
+        let unread = self.unread_of_anybody(cargo).filter_map(|id| self.inbox.get(id));
+        let mut efforts: Vec<_> = unread.map(|filed| filed.paid).chain([paid]).collect();
+        efforts.sort_unstable();
+
+        let asked = |used| price(least, self.rules.work.rule, &[Load { used, quota: self.max_messages }], 0);
+        efforts.into_iter().enumerate().all(|(used, effort)| effort < paid || effort >= asked(used))
+    }
+
     /// Opens a source's message that the members have held. Returns false if it has to wait for room.
-    pub(crate) fn receive_held(&mut self, id: Digest, message: &[u8], now: UnixSeconds) -> bool {
+    pub(crate) fn receive_held(
+        &mut self,
+        id: Digest,
+        message: &[u8],
+        least: Effort,
+        now: UnixSeconds,
+    ) -> bool {
         if self.received.contains_key(&id) {
             return true;
         }
@@ -79,7 +96,9 @@ impl MailExchange {
             self.refuse(MailRefusal::Sealed);
             return true;
         };
-        if self.is_full(Cargo::of(&received.opened.letter.content)) {
+        let cargo = Cargo::of(&received.opened.letter.content);
+        let paid = Message::id_and_effort(message).map_or(least, |(_, effort)| effort);
+        if self.is_full(cargo) || !self.pays_for_place(cargo, paid, least) {
             return false;
         }
 
@@ -88,7 +107,9 @@ impl MailExchange {
         self.store(MailRow::Received(id), until.0.to_be_bytes().to_vec());
         self.counts.messages += 1;
         // It gets no sequence, so the time that the source has signed orders it, and not the member that hands it over.
-        self.keep(id, Filed::message(received, now));
+        let mut filed = Filed::message(received, now);
+        filed.paid = paid;
+        self.keep(id, filed);
         self.store_unless_sealed(MailRow::Message, id, message);
         self.bound_unfinished();
         true

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat_bulletin::{Message, PrivateEvent, PrivatePayload, Received, UnixSeconds};
+use jurat_bulletin::{Effort, Message, PrivateEvent, PrivatePayload, Received, UnixSeconds};
 use jurat_codec as codec;
 use jurat_crypto::{Digest, OpenError, Opened, VerifyingKey};
 use jurat_log::{LeafIndex, PrivateCommitment};
@@ -73,6 +73,8 @@ pub(super) struct Filed {
     pub(super) order: Option<PrivateCommitment>,
     pub(super) content: Zeroizing<Vec<u8>>,
     place: Place,
+    /// The effort of a source's letter to a guest. It is not stored: zero only makes further cheap letters wait.
+    pub(super) paid: Effort,
     /// Time at which its message was read.
     pub(super) read: Option<u32>,
 }
@@ -106,7 +108,18 @@ impl Filed {
         let Opened { author: from, letter } = opened;
         let place = Place::of(&letter.content).0;
         let (time, arrived, content) = (time.0, arrived.0, letter.content);
-        Self { writer, from, time, arrived, sequence: 0, order: None, content, place, read: None }
+        Self {
+            writer,
+            from,
+            time,
+            arrived,
+            sequence: 0,
+            order: None,
+            content,
+            place,
+            paid: Effort::new(0),
+            read: None,
+        }
     }
 
     /// Creates the letter for a message from a non-member.
@@ -129,7 +142,18 @@ impl Filed {
         });
         let (from, place) = (VerifyingKey::from_bytes(from).ok()?, Place::of(&content).0);
         let content = content.into();
-        Some(Self { writer, from, time, arrived, sequence, order, content, place, read: None })
+        Some(Self {
+            writer,
+            from,
+            time,
+            arrived,
+            sequence,
+            order,
+            content,
+            place,
+            paid: Effort::new(0),
+            read: None,
+        })
     }
 
     /// Returns the row that stores the letter. Another row stores that it was read.

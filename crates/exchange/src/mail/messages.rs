@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
-use jurat_bulletin::{Effort, Load, MessageRefusal, UnixSeconds};
+use jurat_bulletin::{Effort, Load, Message, MessageRefusal, UnixSeconds};
 use jurat_crypto::{Digest, MAX_LETTER_BYTES, SignedPrekey, VerifyingKey};
 
 use super::{
@@ -108,12 +108,12 @@ impl MailExchange {
     }
 
     /// Returns the price of a letter. Unfinished messages count, or sending many at once would avoid the rise.
-    fn message_price(&self, cargo: Cargo) -> Effort {
+    pub(crate) fn message_price(&self, cargo: Cargo) -> Effort {
         self.messages.price(Load { used: self.unread_of_anybody(cargo).count(), quota: self.max_messages }, 0)
     }
 
     /// Returns the unread letters of one kind from non-members.
-    fn unread_of_anybody(&self, cargo: Cargo) -> impl Iterator<Item = &Digest> {
+    pub(super) fn unread_of_anybody(&self, cargo: Cargo) -> impl Iterator<Item = &Digest> {
         let is_theirs = move |filed: &Filed| {
             filed.writer == Writer::Anybody && filed.read.is_none() && Cargo::of(&filed.content) == cargo
         };
@@ -158,6 +158,11 @@ impl MailExchange {
         let Some((_, asked)) = self.message_terms(now) else {
             return self.not_received("closed", NotReceived::Closed);
         };
+        // A source repeats a message if the line breaks. The first copy may have raised the price or filled the room.
+        let claimed = Message::id_and_effort(bytes);
+        if claimed.and_then(|(id, _)| self.received.get(&id)).is_some_and(|until| *until >= now) {
+            return self.not_received("replayed", MessageRefusal::Replayed.into());
+        }
         if self.is_full(Cargo::Words) {
             return self.not_received("inbox_full", NotReceived::InboxFull);
         }
@@ -170,7 +175,7 @@ impl MailExchange {
 
         // Only the opened letter shows which room it needs.
         let cargo = Cargo::of(&received.opened.letter.content);
-        let promised = bytes.first_chunk().map_or(0, |word| u32::from_be_bytes(*word) & Effort::MAX.amount());
+        let promised = claimed.map_or(0, |(_, effort)| effort.amount());
         let price = prices.iter().find(|(of, _)| *of == cargo).map_or(asked, |(_, price)| *price).amount();
         let cheap =
             (promised < price).then_some(("cheap", MessageRefusal::Cheap { promised, asked: price }.into()));
@@ -216,8 +221,11 @@ impl MailExchange {
 
     /// Number of refused messages, by reason.
     pub fn messages_refused(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        let refused = self.messages.refused().iter().chain(&self.counts.messages_refused);
-        refused.map(|(reason, count)| (*reason, *count))
+        let mut refused = self.messages.refused().clone();
+        for (&reason, count) in &self.counts.messages_refused {
+            *refused.entry(reason).or_default() += count;
+        }
+        refused.into_iter()
     }
 
     fn not_received(&mut self, reason: &'static str, refusal: NotReceived) -> Result<Digest, NotReceived> {

@@ -161,7 +161,7 @@ impl BulletinExchange {
             let audience = match notice.content {
                 Content::List(_) | Content::Card(_) => Audience::All,
                 Content::Confirmation { to, .. } | Content::Message { to, .. } => Audience::One(to),
-                Content::Claim(_) | Content::FormerPrice(_) => Audience::Nobody,
+                Content::Claim(_) | Content::FormerPrice(_) | Content::Price(_) => Audience::Nobody,
             };
             let is_for_members =
                 notice.author == guests.own || !guests.is_visitor() && takes_part(&notice.author);

@@ -61,7 +61,7 @@ impl BulletinExchange {
                 self.mail.take_notice(&author, &slot.subject, unix_seconds(now));
                 self.guests.drop_message(&slot.author, slot.subject);
             }
-            Kind::FormerPrice | Kind::Claim | Kind::Message => {}
+            Kind::FormerPrice | Kind::Price | Kind::Claim | Kind::Message => {}
         }
         Ok(())
     }
@@ -72,7 +72,9 @@ impl BulletinExchange {
         let guests = &mut self.guests;
         let is_allowed = match &notice.content {
             Content::List(_) | Content::Message { .. } => has_seat,
-            Content::Claim(_) | Content::FormerPrice(_) => guests.is_guest(&author) && !guests.is_visitor(),
+            Content::Claim(_) | Content::FormerPrice(_) | Content::Price(_) => {
+                guests.is_guest(&author) && !guests.is_visitor()
+            }
             _ if has_seat || author == guests.own => true,
             Content::Confirmation { .. } => guests.is_guest(&author),
             Content::Card(card) => {

@@ -45,6 +45,8 @@ pub(super) enum Content {
     },
     /// A guest has raised its price, and still takes the messages that were paid for with this effort.
     FormerPrice(u32),
+    /// The next place for a text in a guest's inbox costs this effort.
+    Price(u32),
 }
 
 /// Everything that others need to write to a node or to invite it.
@@ -67,6 +69,7 @@ pub(super) enum Kind {
     List,
     Card,
     FormerPrice,
+    Price,
     Confirmation,
     Claim,
     Message,
@@ -81,7 +84,7 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    /// Returns the place of an author's card, list or former price. For other kinds, it precedes all places of that author.
+    /// Returns the place of an author's card, list or price. For other kinds, it precedes all places of that author.
     pub(super) const fn only(kind: Kind, author: Key) -> Self {
         Self { kind, author, subject: Digest::from_bytes([0; 32]) }
     }
@@ -92,6 +95,7 @@ impl Content {
         match *self {
             Self::List(_) => Slot::only(Kind::List, author),
             Self::Card(_) => Slot::only(Kind::Card, author),
+            Self::Price(_) => Slot::only(Kind::Price, author),
             Self::FormerPrice(_) => Slot::only(Kind::FormerPrice, author),
             Self::Confirmation { of: subject, .. } => Slot { kind: Kind::Confirmation, author, subject },
             Self::Claim(subject) => Slot { kind: Kind::Claim, author, subject },
@@ -141,7 +145,7 @@ impl Notice {
     /// Returns the end of the notice's life, in milliseconds since the Unix epoch.
     pub(super) fn until(&self) -> u64 {
         let life = match self.slot().kind {
-            Kind::List | Kind::Card => CARD_LIFE,
+            Kind::List | Kind::Card | Kind::Price => CARD_LIFE,
             Kind::Claim | Kind::Message => INBOX_LIFE,
             // A confirmation outlives its letter, which could otherwise be handed in again.
             Kind::Confirmation | Kind::FormerPrice => INBOX_LIFE + PREKEY_LIFE,

@@ -71,7 +71,11 @@ impl BulletinExchange {
         let prekey = self.me.and(self.mail.lasting_prekey(guest, unix_seconds(now)))?;
         let least = Effort::new(card.effort);
         let load = self.guests.load(self.guests.own, guest);
-        Some((prekey, price(least, self.guests.rules.work.rule, &[load], 0), least))
+        let of_inbox = match self.guests.notices.get(&Slot::only(Kind::Price, *guest)) {
+            Some(Notice { content: Content::Price(effort), .. }) => Effort::new(*effort),
+            _ => least,
+        };
+        Some((prekey, price(least, self.guests.rules.work.rule, &[load], 0).max(of_inbox), least))
     }
 
     /// Accepts or refuses a source's message, if it is for a guest.
@@ -122,7 +126,7 @@ impl BulletinExchange {
         }
 
         if self.guests.is_visitor() && *to == self.guests.own {
-            return self.open_message(*id, &message.0, now);
+            return self.open_message(*id, &message.0, least, now);
         }
         if self.guests.is_visitor() || !self.has_seat(&notice.author) || !self.guests.is_guest(to) {
             return Err(Refused::Early);
@@ -134,8 +138,8 @@ impl BulletinExchange {
         Ok(())
     }
 
-    fn open_message(&mut self, id: Digest, message: &[u8], now: Now) -> Result<(), Refused> {
-        if !self.mail.receive_held(id, message, unix_seconds(now)) {
+    fn open_message(&mut self, id: Digest, message: &[u8], least: Effort, now: Now) -> Result<(), Refused> {
+        if !self.mail.receive_held(id, message, least, unix_seconds(now)) {
             return Err(Refused::Full);
         }
         let own = self.guests.own;

@@ -404,3 +404,26 @@ fn a_member_can_plant_no_message_below_a_price_that_the_guest_has_asked() {
         assert_eq!(network.nodes[ANA].mail().content(&id).is_some(), is_taken);
     }
 }
+
+#[test]
+fn cheap_messages_through_many_members_do_not_fill_the_inbox_of_a_guest() {
+    let mut network = Network::new(8, &[(ANA, 0)]);
+    network.connect(&[]);
+    for member in 0..MEMBERS {
+        network.write(member, "cheap").unwrap();
+    }
+    network.connect(&[(ANA, 0)]);
+    assert_eq!(network.inbox(ANA), ["cheap"; 3]);
+
+    let (_, asked, _) = network.nodes[1].guest_terms(address(ANA).as_bytes(), network.now).unwrap();
+    assert_eq!(asked, Effort::new(5));
+    network.write(1, "dear").unwrap();
+    network.run();
+    assert_eq!(network.inbox(ANA), ["cheap", "cheap", "cheap", "dear"]);
+
+    for letter in network.nodes[ANA].mail().letters(|_| Ok(None)).unwrap() {
+        network.nodes[ANA].mail.forget(&letter.id);
+    }
+    network.connect(&[(ANA, 0)]);
+    assert_eq!(network.inbox(ANA), ["cheap"]);
+}

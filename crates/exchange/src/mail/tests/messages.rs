@@ -257,3 +257,14 @@ fn messages_of_one_second_keep_their_order_and_no_erased_id_is_taken_for_a_key()
     }
     assert_eq!(ben.mail.outside_writer(&format!("key:{digits}")), Ok(key));
 }
+
+#[test]
+fn a_message_that_raised_the_price_or_filled_the_inbox_is_recognised() {
+    let [mut ben] = members();
+    ben.mail.limit_messages(4);
+    for text in ["0", "1", "2", "3"] {
+        let message = written(&ben, &stranger(), text, NOW, price(&ben, NOW));
+        take(&mut ben, &message, NOW).unwrap();
+        assert_eq!(take(&mut ben, &message, NOW), Err(REPLAYED));
+    }
+}

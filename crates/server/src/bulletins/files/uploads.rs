@@ -48,7 +48,8 @@ impl Bulletins {
             UploadTermsJson::Effort(price) => Effort::new(price),
         };
         let now = self.second();
-        let payment = Payment::check(payment, *id, *to, price, &self.rules, UnixSeconds(now))?;
+        // A payment that named a guest would buy the room of every member.
+        let payment = Payment::check(payment, *id, self.files.own, price, &self.rules, UnixSeconds(now))?;
         let least = self.upload_price(to).ok_or(FileError::Unknown)?;
 
         let mut shelf = self.files.shelf();
