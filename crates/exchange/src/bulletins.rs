@@ -193,15 +193,20 @@ impl BulletinExchange {
         self.catching_up.retain(|id| others.contains_key(id));
         self.offers.retain(|id| others.contains_key(&id));
         self.admit_guests();
-        if let Some(before) = self.spreader.take() {
-            self.spread_before = combine(self.spread_before, before.counts(), u64::saturating_add);
-        }
+
+        let before = self.spreader.take();
         let seed = self.entropy.next_u64();
         let anchored = |me| {
             let others: Vec<ReplicaId> = others.keys().copied().collect();
             Spreader::new(me, ViewSize::of(1 + others.len()), &others, seed, now.elapsed)
         };
         self.spreader = me.filter(|_| !others.is_empty()).map(anchored);
+
+        let Some(before) = before else { return };
+        self.spread_before = combine(self.spread_before, before.counts(), u64::saturating_add);
+        if let Some(spreader) = &mut self.spreader {
+            spreader.inherit(before);
+        }
     }
 
     /// Reports a link to a member.

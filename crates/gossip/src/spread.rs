@@ -210,6 +210,13 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
+    /// Gives a new spreader the memory of the one that it replaces, whose bodies may not have reached all nodes yet.
+    #[doc(hidden)]
+    pub fn inherit(&mut self, former: Self) {
+        self.seen = former.seen;
+        self.bodies = former.bodies;
+    }
+
     /// Spreads a body of this node, which is assumed to be good. One that was met before is not spread again.
     pub fn broadcast(
         &mut self,

@@ -158,6 +158,17 @@ fn nothing_is_sent_to_who_is_away_and_what_is_over_goes_from_the_disk() {
 }
 
 #[test]
+fn a_posting_between_two_changes_of_the_peers_reaches_all() {
+    let mut council = Council::new(4);
+    let others = [1, 2, 3].map(|id| (ReplicaId(id), key(id).verifying_key())).into();
+    council.members[0].set_council(Some(ReplicaId(0)), &others, council.now);
+    council.post(0, b"between");
+    council.members[0].set_council(Some(ReplicaId(0)), &others, council.now);
+    council.run(10_000);
+    assert!(council.members.iter().all(|member| member.board().len() == 1));
+}
+
+#[test]
 fn a_member_that_floods_is_cut_off_once() {
     let mut council = Council::new(2);
     let before = council.members[0].counts().cut_offs;
