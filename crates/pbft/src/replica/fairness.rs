@@ -148,11 +148,10 @@ impl Replica {
     }
 
     /// Returns true if more than the head of a lane is needed to judge the primary. Copies would worsen an overload, so
-    /// its pace is checked only if the lane's member complains.
+    /// no more are outstanding than its pace covers.
     fn times_rest_of(&self, source: Source, lane: &Lane) -> bool {
-        let complains = matches!(source, Source::Member(member) if self.peers.complainers.contains(&member));
         let is_below = |pace: Amount| lane.outstanding() < pace.requests as u64;
-        self.is_strict(source) || (complains && self.overload_pace(source).is_some_and(is_below))
+        self.is_strict(source) || self.overload_pace(source).is_some_and(is_below)
     }
 
     /// Returns the amount that is forwarded at once from behind the head. A primary can throttle a lane to this rate
