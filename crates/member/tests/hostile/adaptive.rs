@@ -54,6 +54,36 @@ fn a_backlog_is_cleared_in_time_under_a_flood() {
     }
 }
 
+/// Returns the longest wait at half of the council's rate. The primary serves only the head of member 2's lane, in
+/// small batches, and floods its successor from the beat `floods_at` on. In the next view, the clients use `refuges`.
+fn wait_when_clients_move(floods_at: u64, refuges: &[u16]) -> u64 {
+    let mut limits = small_limits();
+    limits.consensus.max_batch_requests = 18;
+    let mut net = Net::with_limits(0, 50, limits);
+    let mut clients = Clients::default();
+    for beat in 0..120 {
+        if beat == floods_at {
+            net.hand_in(&[1], &entries(20_000..21_000));
+        }
+        if beat == 33 {
+            net.hand_in(&[2], &entries(10_000..10_200));
+        }
+        if net.view() == 0 {
+            let batch = if beat == 18 { 1_000_000..1_000_005 } else { beat..beat + 1 };
+            net.propose(&[1, 2, 3], beat + 1, &entries(batch));
+        }
+        let member = if net.view() == 0 { 2 } else { refuges[beat as usize % refuges.len()] };
+        clients.beat(&mut net, member, 12);
+    }
+    clients.longest_wait
+}
+
+#[test]
+fn a_backlog_is_cleared_in_time_although_its_clients_move() {
+    let waits = [(10, &[1, 3][..]), (33, &[3])].map(|(at, to)| wait_when_clients_move(at, to));
+    assert!(waits.iter().all(|wait| *wait <= 5_000), "{waits:?} ms");
+}
+
 #[test]
 fn a_member_refuses_clients_while_its_backlog_outlasts_a_turn() {
     let mut net = slow_net(3);

@@ -12,6 +12,9 @@
 //!
 //! - The primary divides each batch equally among the lanes, by number and by size. This prevents one member's flood
 //!   delaying the others.
+//! - After a slow primary, the f lanes with the oldest backlogs each get the share that they would have among f + 1
+//!   lanes, until the backlog is 5f s old. A member's own slow turn puts its lane last. This prevents a backlog losing
+//!   its share to clients that move to other members.
 //! - An entry that several members send keeps its place in all their lanes, up to their reserved shares. This
 //!   prevents a flooder burying others' entries by sending or proposing them too.
 //! - Entries that a member passes on for others have a lane and room of their own. They stay apart after a restart.

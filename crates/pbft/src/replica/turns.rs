@@ -3,10 +3,19 @@
 //! Every view and epoch restarts the timers of waiting requests. A faulty member must not gain time by sending its
 //! NewView late, nor by rejoining, which returns the council to view 0.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
 
 use super::{Mode, Replica, ViewChangeReason};
-use crate::{ReplicaId, View, requests::Lane};
+use crate::{
+    ReplicaId, View,
+    requests::{Backlogs, Lane, Source},
+};
+
+/// Number of initial timeouts by which each faulty member can delay a request. An older backlog is an overload.
+const DELAY_TIMEOUTS: u64 = 5;
 
 /// The time that primaries have had.
 #[derive(Clone, Hash, Debug, Default)]
@@ -80,6 +89,32 @@ impl Replica {
         if votes && is_skipped && self.own_complaint().is_none() {
             self.give_up_on_primary(ViewChangeReason::Starvation);
         }
+    }
+
+    /// Returns the f lanes that slow primaries have kept waiting longest. If the last of those primaries was faulty,
+    /// too few flooders remain to displace the oldest honest backlog.
+    pub(super) fn backlogs(&self) -> Backlogs {
+        let max_faulty = self.council.max_faulty();
+        let lanes = self.requests.lanes.iter().filter(|(_, lane)| lane.unproposed() > 0);
+        let mut oldest: Vec<_> = lanes
+            .filter_map(|(source, lane)| Some((self.neglected_since(*source, lane)?, *source)))
+            .collect();
+        oldest.sort_unstable();
+
+        let lanes = oldest.into_iter().take(max_faulty).map(|(_, source)| source).collect();
+        Backlogs { lanes, shares: max_faulty + 1 }
+    }
+
+    /// If a lane holds requests from another member's slow turn, returns the time since which others are to blame.
+    fn neglected_since(&self, source: Source, lane: &Lane) -> Option<u64> {
+        let Source::Member(member) = source else { return None };
+        let slow = &self.progress.turns.slow;
+        let age = lane.age(self.now.elapsed);
+        let timeouts = DELAY_TIMEOUTS * self.council.max_faulty() as u64;
+        let max_age = self.config.view_change_timeout.saturating_mul(timeouts);
+
+        let since = (self.now.elapsed - age).max(slow.get(&member).copied().unwrap_or(0));
+        (age < max_age && slow.values().any(|ended| since < *ended)).then_some(since)
     }
 
     /// Returns the time at which the oldest waiting request arrived, or else the present time.
