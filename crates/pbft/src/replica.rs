@@ -16,6 +16,7 @@ mod progress;
 mod proven;
 mod recovery;
 mod rejoin;
+mod shares;
 mod transferring;
 mod turns;
 mod view_changing;

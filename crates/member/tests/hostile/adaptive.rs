@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Fills the played member's lane everywhere, and the relayed lane of one backup.
-fn flood(net: &mut Net) {
+pub(crate) fn flood(net: &mut Net) {
     net.hand_in(&[2], &entries(10_000..10_500));
     net.hand_in(&[0, 1, 2, 3], &entries(20_000..21_000));
 }

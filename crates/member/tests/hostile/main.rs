@@ -17,6 +17,7 @@ mod net;
 mod ordering;
 mod overload;
 mod replay;
+mod shares;
 mod storm;
 #[path = "../support/mod.rs"]
 mod support;

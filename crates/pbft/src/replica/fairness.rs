@@ -29,6 +29,8 @@
 //!   the present one is. The 2 s then hold for as many of its oldest entries as they executed in a second. Misses by
 //!   f other primaries halve that number; the minimum is 256 entries or 512 KiB a second for all lanes. This prevents
 //!   endless view changes under a lasting load, and censorship under its cover.
+//! - If f other primaries gave a late lane less than [its share](super::shares) of their batches, their pace then
+//!   counts at once. This prevents a view change for each halving, after a flooder has cut the pace of its own lane.
 //! - Up to 1.5 s of the wait for a `NewView` count towards those 2 s. This prevents a primary doubling its turn by
 //!   beginning late.
 //! - After a rejoin, backups complain at once about primaries that had a second for the waiting entries. This
@@ -42,6 +44,8 @@
 //! - A node whose own lane is a second behind, although it has a quorum, answers 503 beyond its reserved share. It
 //!   answers 503 beyond one batch if the lane is 4 s behind, or 2/(f + 2) s while it shares full batches or has more
 //!   entries than are timed. This prevents promises that it can't keep in time.
+//! - A wait that arose while the lane got less than its share is added to the 2/(f + 2) s for full batches. This
+//!   prevents a primary turning a node's clients away by holding their entries behind filler.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 

@@ -30,6 +30,8 @@ pub(super) struct Lateness {
     pace: Amount,
     /// Number of times that each later primary has missed the pace.
     misses: BTreeMap<ReplicaId, u32>,
+    /// The last pace of each primary that was late while it gave the lane less than [its share](super::shares).
+    shortfalls: BTreeMap<ReplicaId, Amount>,
     /// Time at which they are forgotten.
     until: u64,
 }
@@ -43,6 +45,14 @@ impl Lateness {
 
         let halvings = misses.iter().rev().skip(max_faulty.saturating_sub(1)).sum();
         self.pace.scaled(1, 2_u64.saturating_pow(halvings))
+    }
+
+    /// Returns the best pace among the f slowest other primaries with a shortfall. They can't all be accomplices.
+    fn short_pace_for(&self, primary: ReplicaId, max_faulty: usize) -> Option<Amount> {
+        let others = self.shortfalls.iter().filter(|(member, _)| **member != primary);
+        let mut paces: Vec<_> = others.map(|(_, pace)| *pace).collect();
+        paces.sort_unstable_by_key(|pace| pace.requests);
+        paces.get(..max_faulty)?.iter().copied().reduce(Amount::at_least)
     }
 }
 
@@ -84,7 +94,21 @@ impl Replica {
         let primary = self.primary();
         let others = lateness.primaries.iter().filter(|late| **late != primary);
         let max_faulty = self.council.max_faulty();
-        (others.count() >= max_faulty).then(|| lateness.pace_for(primary, max_faulty))
+        let pace = (others.count() >= max_faulty).then(|| lateness.pace_for(primary, max_faulty));
+        pace.into_iter().chain(lateness.short_pace_for(primary, max_faulty)).min_by_key(|pace| pace.requests)
+    }
+
+    /// Records the pace of a lane that gets less than its share, if it is late. A flooder can cut its own lane to the
+    /// pace of a relay, and halving would take several views to get there.
+    pub(super) fn note_shortfall(&mut self, source: Source, pace: Amount) {
+        let primary = self.primary();
+        let is_late = |lane: &Lane| lane.wait(self.now.elapsed) >= self.max_wait(lane);
+        if self.is_active()
+            && self.requests.lanes.get(&source).is_some_and(is_late)
+            && let Some(lateness) = self.progress.lateness.get_mut(&source)
+        {
+            lateness.shortfalls.insert(primary, pace);
+        }
     }
 
     /// Records the lanes with which the primary is late. A council that stands still shows nothing about its pace.
@@ -145,7 +169,11 @@ impl Replica {
         let turn = timeout.saturating_mul(TURN_TIMEOUTS);
         let short = timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2);
 
-        let max_age = if self.progress.is_crowded { short } else { turn };
+        let max_age = if self.progress.is_crowded {
+            short.saturating_add(self.progress.withheld).min(turn)
+        } else {
+            turn
+        };
         // The pace may be that of a faulty primary, whose backlog this one is clearing.
         let is_untimed = self.is_active()
             && lane.wait(now) >= short
@@ -167,5 +195,18 @@ mod tests {
         let misses = [(ReplicaId(0), 3), (ReplicaId(1), 2)].into();
         let lateness = Lateness { pace, misses, ..Lateness::default() };
         assert_eq!([0, 1, 2].map(|primary| lateness.pace_for(ReplicaId(primary), 2).requests), [64, 64, 16]);
+    }
+
+    #[test]
+    fn faulty_primaries_cannot_excuse_each_other_by_shortfalls() {
+        let paces = |lateness: &Lateness| {
+            [0, 1, 2].map(|primary| lateness.short_pace_for(ReplicaId(primary), 2).map(|pace| pace.requests))
+        };
+        let shortfalls = [0, 1].map(|id| (ReplicaId(id), Amount::default())).into();
+        let mut lateness = Lateness { shortfalls, ..Lateness::default() };
+        assert_eq!(paces(&lateness), [None, None, Some(0)]);
+
+        lateness.shortfalls.insert(ReplicaId(3), Amount { requests: 9, bytes: 9 });
+        assert_eq!(paces(&lateness), [Some(9), Some(9), Some(0)]);
     }
 }

@@ -15,7 +15,7 @@
 
 use alloc::collections::BTreeMap;
 
-use super::{Mode, Replica, ViewChangeReason, overload::Lateness, turns::Turns, watch::Watch};
+use super::{Mode, Replica, ViewChangeReason, overload::Lateness, shares::Tally, turns::Turns, watch::Watch};
 use crate::{
     Epoch, RequestDigest, Sequence, View,
     requests::{Amount, Lane, Source},
@@ -37,6 +37,9 @@ pub(super) struct Progress {
     pub(super) watches: BTreeMap<Source, Watch>,
     pub(super) lateness: BTreeMap<Source, Lateness>,
     pub(super) turns: Turns,
+    pub(super) tallies: BTreeMap<Source, Tally>,
+    /// The part of the wait in this replica's own lane that arose while the primary denied the lane its share.
+    pub(super) withheld: u64,
     /// True if this replica's own lane has to share full batches with others.
     pub(super) is_crowded: bool,
     /// True if the primary orders requests as they arrive, so that one lane may wait for another.
@@ -68,6 +71,8 @@ impl Progress {
     pub(super) fn stop(&mut self) {
         self.idle_since = None;
         self.watches.clear();
+        self.tallies.clear();
+        self.withheld = 0;
     }
 
     /// Resets the expectations and the timeout.
@@ -161,6 +166,7 @@ impl Replica {
             total += *amount;
         }
         for (source, amount) in removed {
+            self.note_share(source, amount, requests.len());
             if source == Source::Member(self.voter.id) {
                 // A request that waited in several lanes takes only one place in the batch.
                 let places = total.requests.min(requests.len());

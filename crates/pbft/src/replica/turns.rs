@@ -110,11 +110,23 @@ impl Replica {
         let Source::Member(member) = source else { return None };
         let slow = &self.progress.turns.slow;
         let age = lane.age(self.now.elapsed);
-        let timeouts = DELAY_TIMEOUTS * self.council.max_faulty() as u64;
-        let max_age = self.config.view_change_timeout.saturating_mul(timeouts);
 
         let since = (self.now.elapsed - age).max(slow.get(&member).copied().unwrap_or(0));
-        (age < max_age && slow.values().any(|ended| since < *ended)).then_some(since)
+        (age < self.max_delay() && slow.values().any(|ended| since < *ended)).then_some(since)
+    }
+
+    /// Returns true if a slow turn is so recent that the primary may reserve shares for its backlogs.
+    pub(super) fn may_have_backlogs(&self) -> bool {
+        self.progress
+            .turns
+            .slow
+            .values()
+            .any(|ended| self.now.elapsed.saturating_sub(*ended) < self.max_delay())
+    }
+
+    /// Returns the time by which all faulty members together can delay a request.
+    fn max_delay(&self) -> u64 {
+        self.config.view_change_timeout.saturating_mul(DELAY_TIMEOUTS * self.council.max_faulty() as u64)
     }
 
     /// Returns the time at which the oldest waiting request arrived, or else the present time.
