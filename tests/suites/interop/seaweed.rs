@@ -74,14 +74,21 @@ fn a_log_with_three_publishers_only_grows() {
 
     let mut sizes = Vec::<u64>::new();
     let mut entries = 0;
-    until("twelve published checkpoints", || {
-        crate::attest(&council, 3, &Attestor::named(&format!("lab.example/{entries}")), 5);
-        entries += 5;
-        let checkpoint = store.get("/bucket/log/checkpoint").unwrap();
-        sizes.extend(checkpoint.text().lines().nth(1).and_then(|size| size.parse::<u64>().ok()));
-        sizes.dedup();
-        if sizes.len() < 12 { Err(council.status(0).unwrap()["publishing"].to_string()) } else { Ok(()) }
-    });
+    // On a busy disk, ten seconds may pass between two flushes.
+    for count in 1..=12 {
+        until("a further published checkpoint", || {
+            crate::attest(&council, 3, &Attestor::named(&format!("lab.example/{entries}")), 5);
+            entries += 5;
+            let checkpoint = store.get("/bucket/log/checkpoint").unwrap();
+            sizes.extend(checkpoint.text().lines().nth(1).and_then(|size| size.parse::<u64>().ok()));
+            sizes.dedup();
+            if sizes.len() < count {
+                Err(council.status(0).unwrap()["publishing"].to_string())
+            } else {
+                Ok(())
+            }
+        });
+    }
     assert!(sizes.is_sorted(), "{sizes:?}");
 
     for member in 0..3 {
