@@ -106,6 +106,13 @@ fn a_true_file_stays_valid_with_its_earliest_date() {
 }
 
 #[test]
+fn a_file_that_loses_the_date_in_its_name_keeps_its_earliest_receipt() {
+    let solo = Solo::start();
+    let attest = Step::Attest { node: 0, flags: "" };
+    play(&solo, [&solo.url, &solo.url], 0, &[Step::Rename(NAMES[1]), attest, Step::Rename(NAMES[0]), attest]);
+}
+
+#[test]
 fn a_neighbour_neither_spoils_a_true_file_nor_covers_a_false_one() {
     let solo = Solo::start();
     let [plain, dated, _] = NAMES.map(|name| format!("logs/{name}"));

@@ -208,7 +208,9 @@ impl<'a> Matcher<'a> {
     fn add_earlier(&self, findings: &mut Vec<Finding>, target: &Target, digest: &Digest) {
         let has_store = self.demands.arguments.receipts.is_some();
         let strays =
-            self.pool.strays_about(digest).into_iter().filter(|stray| !has_store || is_hidden(&stray.path));
+            self.pool.strays_about(digest, &target.file).into_iter().filter(|stray| {
+                !target.receipts.contains(&stray.path) && (!has_store || is_hidden(&stray.path))
+            });
         for stray in strays.take(MAX_CANDIDATES) {
             let finding = self.by_receipt(&target.file, &stray.path, digest);
             let is_earliest = findings.iter().any(|known| finding.precedes(known))

@@ -37,10 +37,14 @@ impl Pool {
     }
 
     /// Returns the receipts about a digest that were set aside, or whose file has another name by now.
-    pub(super) fn strays_about(&self, digest: &Digest) -> Vec<&Sidecar> {
-        self.find(&self.strays, digest, |sidecar| {
-            sidecar.kind == Kind::Receipt && !sidecar.owners().any(|owner| owner.exists())
-        })
+    ///
+    /// `a.20250131.jurat` is one for the file `a`, which may be the renamed `a.20250131`.
+    pub(super) fn strays_about(&self, digest: &Digest, file: &Path) -> Vec<&Sidecar> {
+        let mut strays = self.find(&self.strays, digest, |sidecar| {
+            sidecar.kind == Kind::Receipt && sidecar.owners().next().is_some_and(|owner| !owner.exists())
+        });
+        strays.retain(|stray| stray.owners().all(|owner| owner == file || !owner.exists()));
+        strays
     }
 
     fn find(
