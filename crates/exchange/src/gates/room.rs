@@ -48,7 +48,7 @@ impl GateExchange {
             && purpose.fits(messages.1, sealed.1, MAX_SEALED_BYTES, MAX_ITEM_BYTES_OF_ONE)
     }
 
-    /// Returns true if a reader's node of an earlier version, which keeps less, would take one more post.
+    /// Returns true if a reader's node of release 4c134ca, which keeps less, would take one more post.
     pub(super) fn has_room_at_any_version(&self) -> bool {
         self.spool.is_below(self.key.verifying_key().as_bytes(), 16)
     }
