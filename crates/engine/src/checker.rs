@@ -2,6 +2,16 @@
 //!
 //! Verifying a signature costs more than everything else that happens to an entry, and in a large batch a
 //! fraction of that. The driver owns the queues, and the [`Batcher`] tells it when a batch is due.
+//!
+//! Clients and members each get at least half of the checker. None of its savings changes a verdict:
+//! - Entries gather, but the core accepts only the type that the checker returns, so waiting is just a delay.
+//! - A batch that fails is halved. A signature is accepted only alone or in a randomly weighted sum that holds, and
+//!   refused only alone.
+//! - `jurat-lanes` sums attestations' signatures, and no others. It can only accept: `curve25519-dalek` checks the
+//!   rest, and tests compare the two.
+//! - A member's further copies of an unchecked entry are ignored. Those of other members are still checked, so nobody
+//!   keeps an entry out by making it wait.
+//! - The faster parsers for compact envelopes accept a subset, and leave all else to the general ones.
 
 mod batcher;
 mod member_queues;

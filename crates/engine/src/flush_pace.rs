@@ -3,8 +3,8 @@
 //! Every flush creates and syncs a dozen files, however few entries it has. Under load, flushes therefore become rarer
 //! instead of taking up the processor. The journal covers what has not been flushed.
 //!
-//! A flush can take seconds. A node that ran into the limit for unflushed data would stall for as long, so it pauses
-//! after each batch well before that, and the longer the more is waiting.
+//! A flush can take seconds. At 128 MiB of unflushed data a node executes nothing until its disk has caught up, so it
+//! pauses after each batch well before that, and the longer the more is waiting.
 
 use std::time::Duration;
 

@@ -3,6 +3,16 @@
 //! Keys are random, so in a B-tree each row would rewrite a page. Here rows are merged in bulk through *levels* of
 //! growing capacity, as in LevelDB. Rows never change or go away, so a look-up simply joins what each level has.
 //! They contain only hashes and indices, and can be [rebuilt](super::rebuild) from the bundles.
+//!
+//! Each level is eight times as large as the last. `index.redb` commits the list of files, and a filter in memory
+//! recognises nearly all new entries.
+//!
+//! The subject map's hashes are never stored. Memory holds the top of the trie, down to *buckets* of at most 64 rows. A
+//! new subject reads its bucket, with one read from each level, and hashes it again. Up to 1.5 million rows, the buckets
+//! stay in memory too.
+//!
+//! The library `fjall` has such levels too, but it opens files and starts threads by itself. The simulator, the tests of
+//! power cuts and the read-only `doctor` need every access to go through the store's file-system trait.
 
 mod block;
 mod filter;
