@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_codec::{self as codec, MAX_ENCODED};
+use jurat_codec::MAX_ENCODED;
 use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
 use jurat_gossip::{Budget, Verdict};
 use jurat_link::Dialer;
@@ -397,11 +397,11 @@ impl Links {
                 Ok(received) => received,
                 Err(error) => return self.count(&error),
             };
-            let (size, decoded) = (bytes.len(), codec::decode::<Frame>(bytes).ok());
+            let size = bytes.len();
             if inflow.pay_for(Inflow::price(size, messages)).await {
                 self.counters.throttled.add();
             }
-            let Some(frame) = decoded.filter(|frame| frame.since() <= version) else {
+            let Some(frame) = inflow.decode(bytes).await.filter(|frame| frame.since() <= version) else {
                 self.counters.undecodable.add();
                 return "a frame that can't be decoded";
             };

@@ -5,8 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_codec::MAX_ENCODED;
+use jurat_codec::{self as codec, MAX_ENCODED};
 use jurat_gossip::{Budget, Verdict};
+use jurat_member::Frame;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::sleep,
@@ -21,6 +22,14 @@ const MIN_PRICE: usize = 16 << 10;
 const MIN_PAUSE: u64 = 10;
 /// Maximum size of the frames that wait for the driver, in bytes. Beyond that, the link is not read.
 const WAITING_BYTES: usize = 2 * MAX_ENCODED;
+/// Decoding a member's frames may take `1 / SHARES` of the time. Many tiny items cost far more than their bytes.
+const SHARES: u32 = 8;
+/// Time for which a member may use that share in advance.
+const ADVANCE: Duration = Duration::from_secs(1);
+/// Maximum time that is charged for a byte, in nanoseconds. The machine may have been paused meanwhile.
+const MAX_NANOS_PER_BYTE: u64 = 20;
+/// Maximum size of a frame that is decoded on the thread of all links, in bytes.
+const QUICK_BYTES: usize = 256 << 10;
 
 /// The limits on frames from one member.
 #[derive(Debug)]
@@ -28,6 +37,8 @@ pub(crate) struct Inflow {
     start: Instant,
     budget: Mutex<Budget>,
     room: Arc<Semaphore>,
+    /// Time until which the share for decoding is used up. It is locked while a frame is decoded.
+    used_until: Arc<tokio::sync::Mutex<Instant>>,
 }
 
 /// The room of a frame that waits for the driver.
@@ -39,6 +50,7 @@ impl Default for Inflow {
             start: Instant::now(),
             budget: Mutex::new(Budget::new(BYTES_PER_SECOND, BYTES_AT_ONCE, 0)),
             room: Arc::new(Semaphore::new(WAITING_BYTES)),
+            used_until: Arc::new(Instant::now().into()),
         }
     }
 }
@@ -49,9 +61,14 @@ impl Inflow {
         messages.saturating_mul(MIN_PRICE).clamp(MIN_PRICE, MAX_ENCODED).max(bytes)
     }
 
-    /// Waits until this many bytes may be received. Returns true if it had to wait.
+    /// Waits until this many bytes may be decoded. Returns true if it had to wait.
     pub(super) async fn pay_for(&self, bytes: usize) -> bool {
-        let mut has_waited = false;
+        let debt = self.used_until.lock().await.saturating_duration_since(Instant::now() + ADVANCE);
+        let mut has_waited = !debt.is_zero();
+        if has_waited {
+            sleep(debt).await;
+        }
+
         loop {
             let now = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX);
             let verdict = self.budget.lock().unwrap_or_else(PoisonError::into_inner).spend(bytes as u64, now);
@@ -59,6 +76,24 @@ impl Inflow {
             has_waited = true;
             sleep(Duration::from_millis(wait.max(MIN_PAUSE))).await;
         }
+    }
+
+    /// Decodes a frame. The time is charged even if the frame is malformed, or if its link ends meanwhile.
+    pub(super) async fn decode(&self, bytes: &[u8]) -> Option<Frame> {
+        let mut used_until = self.used_until.clone().lock_owned().await;
+        let mut decode = move |bytes: &[u8]| {
+            let began = Instant::now();
+            let frame = codec::decode(bytes).ok();
+            let took = began.elapsed().min(Duration::from_nanos(MAX_NANOS_PER_BYTE * bytes.len() as u64));
+            *used_until = began.max(*used_until) + took * SHARES;
+            frame
+        };
+        if bytes.len() <= QUICK_BYTES {
+            return decode(bytes);
+        }
+
+        let bytes = bytes.to_vec();
+        tokio::task::spawn_blocking(move || decode(&bytes)).await.ok()?
     }
 
     /// Waits until there is room for a frame of this many bytes, at most [`MAX_ENCODED`].
@@ -76,6 +111,22 @@ mod tests {
         assert_eq!(Inflow::price(100, 0), MIN_PRICE);
         assert_eq!(Inflow::price(100, 100), 100 * MIN_PRICE);
         assert_eq!(Inflow::price(1 << 20, 17), 1 << 20);
+    }
+
+    #[tokio::test]
+    async fn decoding_is_charged_even_in_vain_and_delays_the_next_frame() {
+        let inflow = Inflow::default();
+        *inflow.used_until.lock().await += Duration::from_hours(1);
+        for count in [QUICK_BYTES / 16, QUICK_BYTES / 4] {
+            let frame = Frame::Entries(vec![codec::EntryBytes([].into()); count]);
+            let bytes = codec::encode(&frame);
+            for (bytes, expected) in [(&bytes[..], Some(frame)), (&bytes[..bytes.len() - 1], None)] {
+                let before = *inflow.used_until.lock().await;
+                assert_eq!(inflow.decode(bytes).await, expected);
+                assert!(*inflow.used_until.lock().await > before);
+            }
+        }
+        assert!(tokio::time::timeout(Duration::from_millis(20), inflow.pay_for(1)).await.is_err());
     }
 
     #[tokio::test]
