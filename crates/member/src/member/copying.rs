@@ -89,7 +89,11 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
         let first = batches.first().map(|decided| decided.proof.sequence);
-        for DecidedBatch { batch, proof, entries } in batches {
+        // One frame must not keep this member busy for seconds. No honest answer has more batches or entries.
+        for (DecidedBatch { batch, proof, mut entries }, _) in
+            batches.into_iter().zip(0..self.limits.consensus.window)
+        {
+            entries.truncate(self.limits.consensus.max_batch_requests.max(batch.requests.len()));
             let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
             let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
             // Parsing costs far more than hashing, so repeated entries are skipped first.

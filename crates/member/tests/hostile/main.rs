@@ -10,6 +10,7 @@
 
 mod adaptive;
 mod admission;
+mod copying;
 mod cosignatures;
 mod evasive;
 mod ledger;
