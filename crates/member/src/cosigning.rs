@@ -71,7 +71,7 @@ fn holds_strictly(line: &NoteSignature, text: &NoteText, key: &Vkey) -> bool {
 #[derive(Debug)]
 struct Pending {
     text: NoteText,
-    /// The checkpoint, while this member waits with its signatures until clocks are compared.
+    /// The checkpoint, while this member waits with its signatures until clocks and logs are compared.
     unsigned: Option<Checkpoint>,
     /// The members of the epoch in which the log grew to this size. Only their signatures count.
     electorate: Arc<Electorate>,

@@ -326,6 +326,7 @@ impl<L: Ledger> Core<L> {
 
     fn on_frame(&mut self, from: ReplicaId, frame: Frame) {
         self.heard.insert(from, self.now.elapsed);
+        self.refresh.hear(from, &frame);
         match frame {
             Frame::Clock(wall) => self.on_clock(from, wall),
             Frame::Consensus(message) => {

@@ -110,7 +110,7 @@ pub(crate) enum WitnessError {
         size: TreeSize,
     },
     /// The checkpoint is the latest, but this member may not date it yet.
-    #[error("the other members have not confirmed this node's clock yet: ask again")]
+    #[error("the other members have not confirmed this node's clock and log yet: ask again")]
     ClockUnconfirmed,
     /// The driver has ended.
     #[error("the node stops")]

@@ -5,7 +5,7 @@ use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
 use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use jurat_trust::RegistryRules;
 
-use super::Core;
+use super::{Core, Standing, refresh::is_old};
 use crate::{Event, Frame, Halt, Ledger, MemberSignatures, Sealed, cosigning::Progress};
 
 impl<L: Ledger> Core<L> {
@@ -42,7 +42,16 @@ impl<L: Ledger> Core<L> {
         let Some(time) = self.cosigning.may_sign(checkpoint.size(), *checkpoint.root(), now)? else {
             return Ok(());
         };
-        if self.may_date() {
+
+        // A member that catches up must not date the past: f liars would complete a fresh "as of" for it.
+        let is_late = is_old(BatchStamp::of(&checkpoint).ok().flatten(), time.min(now));
+        if is_late && checkpoint.size() < self.ledger.head().0 {
+            return Ok(());
+        }
+
+        // A former member gets no statuses, and the last checkpoint of its epoch may need it.
+        let is_latest = !is_late || self.is_up_to_date() || self.standing() == Standing::Former;
+        if is_latest && self.may_date() {
             self.send_signatures(&checkpoint, time);
         } else {
             self.cosigning.postpone(checkpoint);
@@ -73,11 +82,12 @@ impl<L: Ledger> Core<L> {
 
     /// Promises a date for one more cosignature on the whole log. No larger tree was signed by then, and none will get
     /// an earlier date, even if the clock is set back. `now` is in seconds since the Unix epoch. Returns `None` if the
-    /// log has a different tree, or if the other members have not confirmed this machine's clock.
+    /// log has a different tree, or if the other members have not confirmed this machine's clock and log.
     ///
     /// The date may be used once the records of the next [`take_effects`](Self::take_effects) are durable.
     pub fn date_again(&mut self, size: TreeSize, root: Digest, now: u64) -> Option<u64> {
-        if self.ledger.head() != (size, root) || !self.may_date() {
+        let is_latest = !is_old(self.stamp, now) || self.is_up_to_date();
+        if self.ledger.head() != (size, root) || !is_latest || !self.may_date() {
             return None;
         }
         let (time, record) = self.cosigning.date_again(size, root, now)?;

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use jurat_log::{Checkpoint, MAX_SIGNATURES, Note, NoteSignature};
-use jurat_pbft::{Epoch, Recipient, ReplicaId};
+use jurat_log::{BatchStamp, Checkpoint, MAX_SIGNATURES, Note, NoteSignature};
+use jurat_pbft::{Epoch, Message, Recipient, ReplicaId};
 
 use super::{Core, Standing};
 use crate::{Frame, Ledger, Member, MemberSignatures};
@@ -15,6 +15,13 @@ use crate::{Frame, Ledger, Member, MemberSignatures};
 const INTERVAL: u64 = 300;
 /// Silence after which a member's last status no longer counts, in milliseconds.
 const MAX_SILENCE: u64 = 5_000;
+/// Age up to which a batch or a status counts as recent, in seconds. It allows for the differences between clocks.
+const RECENT: u64 = 120;
+
+/// Returns true if a batch is too old to show that its checkpoint is the latest at this time, in seconds.
+pub(super) fn is_old(stamp: Option<BatchStamp>, time: u64) -> bool {
+    stamp.is_some_and(|stamp| time > stamp.time.0 / 1000 + RECENT)
+}
 
 /// The latest signatures of each member on the last certified checkpoint.
 #[derive(Debug, Default)]
@@ -22,6 +29,10 @@ pub(super) struct Refresh {
     /// Date of this member's last renewal since its start, in seconds since the Unix epoch.
     dated: Option<u64>,
     signed: BTreeMap<ReplicaId, (MemberSignatures, [NoteSignature; 2])>,
+    /// The last time that each member has told, in seconds since the Unix epoch.
+    clocks: BTreeMap<ReplicaId, u64>,
+    /// The same at its last status. A status outlasts its link, and may wait in a socket while this machine is paused.
+    reported: BTreeMap<ReplicaId, u64>,
 }
 
 impl<L: Ledger> Core<L> {
@@ -36,9 +47,10 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a quorum has executed no more than this member. One that is cut off must not vouch for its log,
     /// because f liars would complete the f + 1 dates that readers ask for.
-    fn is_up_to_date(&self) -> bool {
+    pub(super) fn is_up_to_date(&self) -> bool {
         let agrees = |id: &ReplicaId| {
             self.silence(*id).is_some_and(|silence| silence < MAX_SILENCE)
+                && self.refresh.reported.get(id).is_some_and(|time| time + RECENT >= self.now.wall.0 / 1000)
                 && self
                     .replica
                     .status_of(*id)
@@ -105,6 +117,17 @@ impl<L: Ledger> Core<L> {
 }
 
 impl Refresh {
+    /// Dates each status by its sender's clock.
+    pub(super) fn hear(&mut self, from: ReplicaId, frame: &Frame) {
+        if let Frame::Clock(wall) = frame {
+            self.clocks.insert(from, wall / 1000);
+        } else if let Frame::Consensus(Message::Status(_)) = frame
+            && let Some(time) = self.clocks.get(&from)
+        {
+            self.reported.insert(from, *time);
+        }
+    }
+
     /// Replaces the lines of a note by the renewed ones, and adds those of further members as far as they fit.
     fn applied_to(&self, first: &Note) -> Option<Note> {
         let mut lines: Vec<_> = first.signatures().iter().collect();

@@ -2,7 +2,8 @@
 
 use jurat_crypto::{KeyUse, Signature};
 use jurat_log::Note;
-use jurat_member::{Frame, MemberSignatures};
+use jurat_member::{Event, Frame, MemberSignatures, Record};
+use jurat_pbft::ReplicaId;
 
 use crate::{
     net::{Net, START, attestation},
@@ -111,4 +112,50 @@ fn an_idle_log_is_cosigned_again_while_it_has_a_quorum_and_receipts_keep_their_d
     net.cores.remove(&2);
     net.run(400_000);
     assert_eq!(refreshed(&net), [600; 3]);
+}
+
+/// The primary cosigns nothing, so the last checkpoint needs the member that returns.
+#[test]
+fn a_member_that_catches_up_dates_only_the_latest_checkpoint() {
+    let mut net = Net::new(0, 1);
+    let absent = net.cores.remove(&1).unwrap();
+    for sequence in 1..=3 {
+        let batch = net.propose(&[2, 3], sequence, &[attestation(sequence, 0)]);
+        net.commit(&[2, 3], sequence, &batch);
+        net.run(100);
+    }
+    net.run(130_000);
+
+    net.cores.insert(1, absent);
+    net.run(5_000);
+    let signed = net.journal.iter().filter_map(|record| match record {
+        Record::Cosigned { size, .. } => Some(*size),
+        _ => None,
+    });
+    assert_eq!(signed.collect::<Vec<_>>(), [3]);
+    assert_eq!(net.cores[&2].view().certified.value(), 3);
+}
+
+#[test]
+fn a_member_that_was_cut_off_dates_nothing_on_request_until_it_has_new_statuses() {
+    let dates_on_request = |net: &mut Net| {
+        let core = net.cores.get_mut(&0).unwrap();
+        let (size, root) = core.view().head;
+        core.date_again(size, root, (START + net.now) / 1000).is_some()
+    };
+    let mut net = Net::new(3, 1);
+    net.submit(0, &attestation(0, 0));
+    net.run(3_000);
+    let others = net.cores.split_off(&1);
+    net.run(130_000);
+    assert!(!dates_on_request(&mut net));
+
+    for member in [1, 2] {
+        net.step(0, Event::Frame(ReplicaId(member), Frame::Clock(START + net.now)));
+    }
+    assert!(!dates_on_request(&mut net));
+
+    net.cores.extend(others);
+    net.run(3_000);
+    assert!(dates_on_request(&mut net));
 }
