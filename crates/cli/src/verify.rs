@@ -407,8 +407,7 @@ impl Demands<'_> {
 
         let existed_by =
             CosignedTimes::of(&verified.endorsement, &rule.policy).map(|times| times.no_later_than);
-        verdict.attestor_key =
-            lookup.standing(verified.attestor.key(), existed_by.or(verified.batch.map(|batch| batch.time)));
+        verdict.attestor_key = lookup.standing(verified.attestor.key(), existed_by);
         verdict.with_withdrawal(lookup.withdrawal(attestation))
     }
 }

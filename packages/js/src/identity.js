@@ -49,7 +49,7 @@ export function identify(signer, { attestors, federations, strangers }) {
 /** @param {api.Valid} verdict @param {api.DatedStanding} [standing] @returns {api.Valid} */
 export function withStanding(verdict, standing) {
   if (!standing) return verdict;
-  const signed = verdict.no_later_than ?? verdict.batch_time;
+  const signed = verdict.no_later_than;
   const isLater = !!standing.stolen_since && !(Date.parse(signed ?? "") <= Date.parse(standing.stolen_since));
   return { ...verdict, attestor_key: { ...standing, proven: false, signed_after_theft: isLater } };
 }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { withStanding } from "../src/identity.js";
 import { readAnchor, updateAnchor, verify } from "../src/index.js";
 
 const { history, conflicting, receipts } = JSON.parse(
@@ -50,3 +51,9 @@ for (const [kind, { history, file, receipt }] of Object.entries(renewed)) {
     assert.throws(() => readAnchor(withEpochs([{ ...first, disaster: !first.disaster }])), /readable fields/);
   });
 }
+
+test("the batch time does not show that a statement is older than a theft", async () => {
+  const verdict = await check(0, readAnchor(until(0)));
+  const isMarked = (of) => withStanding(of, { stolen_since: "2999-01-01T00:00:00Z" }).attestor_key.signed_after_theft;
+  assert.deepEqual([verdict, { ...verdict, no_later_than: null }].map(isMarked), [false, true]);
+});

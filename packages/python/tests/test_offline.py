@@ -1,14 +1,17 @@
 """One anchor through the changes of a real council, hostile inputs, and secrets in the wrong place."""
 
 import base64
+import dataclasses
 import json
 import pathlib
 import traceback
 import unittest
 
 import jurat
+from jurat._identity import Standing
 from jurat._json import TOKEN
 from jurat._manifest import is_excluded
+from jurat._verdict import with_standing
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
 RENEWED = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "new-keys.json").read_bytes())
@@ -89,3 +92,12 @@ class Hostile(unittest.TestCase):
             except (ValueError, OSError):
                 shown = traceback.format_exc()
             self.assertNotIn(line.decode()[-30:-20], shown)
+
+
+class Theft(unittest.TestCase):
+    def test_the_batch_time_does_not_show_that_a_statement_is_older(self):
+        blank = {field.name: None for field in dataclasses.fields(Standing)}
+        standing = Standing(**{**blank, "stolen_since": "2999-01-01T00:00:00Z"})
+        dated = check(0, until(0))
+        verdicts = [with_standing(of, standing) for of in (dated, dataclasses.replace(dated, no_later_than=None))]
+        self.assertEqual([verdict.attestor_key.signed_after_theft for verdict in verdicts], [False, True])

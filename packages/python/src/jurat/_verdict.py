@@ -96,6 +96,6 @@ class Verdict:
 
 def with_standing(verdict: Verdict, standing: Standing | None) -> Verdict:
     if standing and standing.stolen_since:
-        is_later = may_be_later(verdict.no_later_than or verdict.batch_time, standing.stolen_since)
+        is_later = may_be_later(verdict.no_later_than, standing.stolen_since)
         standing = replace(standing, signed_after_theft=is_later)
     return replace(verdict, attestor_key=standing or verdict.attestor_key)
