@@ -24,7 +24,7 @@ impl Clock {
         Now { elapsed: self.elapsed(), wall: UnixMillis(unix_millis()) }
     }
 
-    fn elapsed(&self) -> u64 {
+    pub(crate) fn elapsed(&self) -> u64 {
         u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 

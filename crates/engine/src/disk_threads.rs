@@ -1,17 +1,20 @@
 //! The threads that write the journal and the log.
 
-use std::{io, sync::mpsc as std_mpsc, time::Instant};
+use std::{
+    io,
+    sync::{Arc, atomic::Ordering::Relaxed, mpsc},
+    thread,
+    time::Instant,
+};
 
 use jurat_member::Sealed;
-use jurat_store::Journal;
-use tokio::sync::mpsc;
+use jurat_store::{FlushPlan, Journal};
 use tracing::{debug, error};
 
 use crate::{
-    Handle, Peers,
+    Handle, Job, Released,
     driver::{DiskReport, StoreJob},
     evidence::EvidenceKeeper,
-    histograms::Histograms,
     journal_writer,
 };
 
@@ -20,48 +23,41 @@ use crate::{
 #[cfg(target_os = "linux")]
 const STORE_NICENESS: i32 = 5;
 
-/// The threads that write to the disk, and the senders of their jobs.
-pub(crate) struct DiskThreads {
-    pub(crate) jobs: std_mpsc::Sender<journal_writer::Job>,
-    pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
-    pub(crate) journal_thread: std::thread::JoinHandle<()>,
-    pub(crate) store_thread: std::thread::JoinHandle<()>,
-}
+/// The sender of a thread's jobs, and the thread. It completes all jobs and ends when the sender is dropped.
+type DiskThread<J> = (mpsc::Sender<J>, thread::JoinHandle<()>);
 
-/// Starts the thread that writes the journal, and the one that then stores the log and evidence.
-pub(crate) fn start_disk_threads(
-    journal: Journal,
-    keeper: EvidenceKeeper,
-    handle: &Handle,
-) -> io::Result<DiskThreads> {
-    let Handle { peers, back, .. } = handle;
-    let histograms = handle.histograms.clone();
-    let (stored_later, queue) = std_mpsc::channel();
-    let stored = back.clone();
-    let store_thread = std::thread::Builder::new().name("store".into()).spawn(move || {
+/// Starts the thread that stores the log and evidence.
+pub(crate) fn start_store(keeper: EvidenceKeeper, member: Arc<Handle>) -> io::Result<DiskThread<StoreJob>> {
+    let (sender, jobs) = mpsc::channel();
+    let thread = thread::Builder::new().name("store".into()).spawn(move || {
         give_way();
-        while let Ok(job) = queue.recv() {
+        for job in jobs {
             match job {
-                StoreJob::Flush(plan) => write_flush(&stored, plan, &histograms),
+                StoreJob::Flush(plan) => write_flush(&member, plan),
                 StoreJob::Keep(accusation) => keeper.keep(&accusation),
             }
         }
     })?;
-    let plans = stored_later.clone();
-    let (release_back, failed_back, peers) = (back.clone(), back.clone(), peers.clone());
-    let hooks = journal_writer::JournalHooks {
-        release: Box::new(move |sealed| release(&peers, &release_back, sealed)),
-        flush: Box::new(move |plan| {
-            let _ = plans.send(StoreJob::Flush(plan));
-        }),
-        failed: Box::new(move |message| {
-            let _ = failed_back.send(DiskReport::Failed(message));
-        }),
-        stats: handle.journal_stats.clone(),
-        histograms: handle.histograms.clone(),
-    };
-    let (jobs, journal_thread) = journal_writer::spawn(journal, hooks)?;
-    Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
+    Ok((sender, thread))
+}
+
+/// Starts the thread that writes the journal, and then passes flushes on to `store`.
+pub(crate) fn start_journal(
+    journal: Journal,
+    store: mpsc::Sender<StoreJob>,
+    member: Arc<Handle>,
+) -> io::Result<DiskThread<Job>> {
+    // A start doesn't shorten the journal.
+    member.journal_stats.bytes.store(journal.bytes(), Relaxed);
+    let (sender, jobs) = mpsc::channel();
+    let thread = thread::Builder::new().name("journal".into()).spawn(move || {
+        let release = |released| release(&member, &store, released);
+        if let Err(error) = journal_writer::run(journal, &jobs, &member, release) {
+            error!(error, "the journal can't be written: this node stops");
+            member.report_disk_failure(error);
+        }
+    })?;
+    Ok((sender, thread))
 }
 
 /// Lowers this thread's priority, so that a flush delays votes and receipts less. Systems other than Linux have one
@@ -71,36 +67,38 @@ fn give_way() {
     let _ = rustix::process::nice(STORE_NICENESS);
 }
 
-/// Applies an effect that was released by the journal.
-fn release(peers: &Peers, back: &mpsc::UnboundedSender<DiskReport>, sealed: Sealed) {
-    match sealed {
-        Sealed::Send(to, frame) => peers.send(to, &frame),
-        Sealed::Back(event) => {
-            // This fails only if the driver has stopped with the node.
-            let _ = back.send(DiskReport::Event(event));
+/// Applies effects that waited for the journal. Sending fails only if the node stops, or a client has gone.
+fn release(member: &Handle, store: &mpsc::Sender<StoreJob>, released: Released) {
+    match released {
+        Released::Flush(plan) => drop(store.send(StoreJob::Flush(plan))),
+        Released::Sealed(effects, acks) => {
+            for effect in effects {
+                match effect {
+                    Sealed::Send(to, frame) => member.peers.send(to, &frame),
+                    Sealed::Back(event) => drop(member.back.send(DiskReport::Event(event))),
+                }
+            }
+            for ack in acks {
+                let _ = ack.send(());
+            }
         }
     }
 }
 
 /// Writes a flush of the log and notifies the driver.
-fn write_flush(
-    back: &mpsc::UnboundedSender<DiskReport>,
-    plan: jurat_store::FlushPlan,
-    histograms: &Histograms,
-) {
+fn write_flush(member: &Handle, plan: FlushPlan) {
     let began = Instant::now();
-    let told = match plan.write() {
+    match plan.write() {
         Ok(head) => {
-            let took = histograms.flush.observe_since(began);
+            let took = member.histograms.flush.observe_since(began);
             debug!(sequence = head.sequence, ?took, "batches stored");
-            DiskReport::Stored(head)
+            let _ = member.back.send(DiskReport::Stored(head));
         }
         Err(error) => {
             error!(%error, "the log can't be written: this node stops");
-            DiskReport::Failed(error.to_string())
+            member.report_disk_failure(error.to_string());
         }
-    };
-    let _ = back.send(told);
+    }
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -16,12 +16,12 @@ use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
     checker::Checker,
-    disk_threads::{DiskThreads, start_disk_threads},
+    disk_threads::{start_journal, start_store},
     driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
     entrance::Entrance,
     evidence::EvidenceKeeper,
-    link::{Addresses, Identity, Links},
+    link::{Addresses, Links},
     turns::Turns,
 };
 
@@ -52,7 +52,7 @@ pub struct Engine {
     driver: Driver,
     driver_thread: DriverThread,
     handle: Arc<Handle>,
-    identity: Identity,
+    seed: Seed,
     addresses: Arc<Addresses>,
     dialer: Dialer,
     events: mpsc::Sender<QueuedEvent>,
@@ -111,8 +111,9 @@ impl Engine {
             waiters: Arc::default(),
             detail,
         });
-        let DiskThreads { jobs, stored_later, journal_thread, store_thread } =
-            start_disk_threads(journal, keeper, &handle)?;
+        let (stored_later, store_thread) = start_store(keeper, handle.clone())?;
+        let (journal, journal_thread) = start_journal(journal, stored_later.clone(), handle.clone())?;
+
         let driver = Driver {
             name,
             core,
@@ -123,22 +124,14 @@ impl Engine {
             events: event_queue,
             requests: request_queue,
             disk: back_queue,
-            journal: jobs,
+            journal,
             stored_later,
             detail: detail_sender,
             history: history_sender,
         };
-        let (identity, threads) = (Identity { network, seed }, [journal_thread, store_thread]);
-        Ok(Self {
-            driver,
-            driver_thread: DriverThread::start()?,
-            handle,
-            identity,
-            addresses,
-            dialer,
-            events,
-            threads,
-        })
+        let driver_thread = DriverThread::start()?;
+        let threads = [journal_thread, store_thread];
+        Ok(Self { driver, driver_thread, handle, seed, addresses, dialer, events, threads })
     }
 
     /// Returns the handle for submitting entries and reading the member's state.
@@ -153,9 +146,8 @@ impl Engine {
         bulletins: Arc<dyn BulletinSink>,
         stop: watch::Receiver<bool>,
     ) -> Pin<Box<dyn Future<Output = Result<(), Stopped>> + Send>> {
-        let Self { driver, driver_thread, handle, identity, addresses, dialer, events, threads } = self;
-        let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
-        let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
+        let Self { driver, driver_thread, handle, seed, addresses, dialer, events, threads } = self;
+        let links = Links::new(&handle, &seed, dialer, addresses, events, bulletins);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);

@@ -3,11 +3,9 @@
 
 use std::{
     sync::{
-        Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
         mpsc,
     },
-    thread,
     time::{Duration, Instant},
 };
 
@@ -15,9 +13,9 @@ use jurat_codec as codec;
 use jurat_member::{Record, Sealed};
 use jurat_store::{FlushPlan, Journal, JournalError};
 use tokio::sync::oneshot;
-use tracing::{debug, error, warn};
+use tracing::{debug, warn};
 
-use crate::{checker::is_public, histograms::Histograms};
+use crate::{Handle, checker::is_public};
 
 /// A job for the journal. Jobs are done in order. An `A` notifies a client that its entries are durable.
 #[derive(Debug)]
@@ -66,19 +64,6 @@ const UNCOUNTED: Duration = Duration::from_secs(10);
 /// Time without jobs after which the journal makes room. The syncs of one batch follow each other more closely.
 const IDLE: Duration = Duration::from_millis(4);
 
-/// Callbacks by which the journal thread reports to the rest of the node.
-pub(crate) struct JournalHooks {
-    /// Applies a released effect.
-    pub(crate) release: Box<dyn Fn(Sealed) + Send>,
-    /// Writes a flush of the log whose journal is durable.
-    pub(crate) flush: Box<dyn Fn(FlushPlan) + Send>,
-    /// Called once if a write fails. Nothing is released after that.
-    pub(crate) failed: Box<dyn Fn(String) + Send>,
-    /// Counters of syncs and bytes.
-    pub(crate) stats: Arc<JournalStats>,
-    pub(crate) histograms: Arc<Histograms>,
-}
-
 /// Counters of the journal.
 #[derive(Debug, Default)]
 pub struct JournalStats {
@@ -100,37 +85,20 @@ impl JournalStats {
     }
 }
 
-/// Starts the thread. It completes all jobs and ends when the sender is dropped.
-pub(crate) fn spawn(
+/// Does jobs until their sender is dropped. Nothing is released after a write has failed.
+pub(crate) fn run(
     mut journal: Journal,
-    hooks: JournalHooks,
-) -> std::io::Result<(mpsc::Sender<Job>, thread::JoinHandle<()>)> {
-    // A start doesn't shorten the journal.
-    hooks.stats.bytes.store(journal.bytes(), Relaxed);
-    let (sender, receiver) = mpsc::channel();
-    let thread = thread::Builder::new().name("journal".into()).spawn(move || {
-        let mut work = || {
-            let mut counted_from = Instant::now();
-            while let Some(job) =
-                next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
-            {
-                let jobs = gather(job, &receiver, MAX_DELAY);
-                counted_from = start_of_counting(&jobs).unwrap_or(counted_from);
-                for released in hooks.write(&mut journal, jobs, counted_from)? {
-                    hooks.dispatch(released);
-                }
-            }
-            Ok::<_, String>(())
-        };
-        match work() {
-            Ok(()) => debug!("journal closed"),
-            Err(message) => {
-                error!(error = message, "the journal can't be written: this node stops");
-                (hooks.failed)(message);
-            }
-        }
-    })?;
-    Ok((sender, thread))
+    receiver: &mpsc::Receiver<Job>,
+    member: &Handle,
+    release: impl Fn(Released),
+) -> Result<(), String> {
+    let mut counted_from = Instant::now();
+    while let Some(job) = next_job(&mut journal, receiver, IDLE).map_err(|error| error.to_string())? {
+        let jobs = gather(job, receiver, MAX_DELAY);
+        counted_from = start_of_counting(&jobs).unwrap_or(counted_from);
+        write_timed(&mut journal, member, jobs, counted_from)?.into_iter().for_each(&release);
+    }
+    Ok(())
 }
 
 /// Waits for a job, and makes room in the journal whenever none has come for `idle`. Returns `None` if no more can come.
@@ -177,43 +145,28 @@ fn gather<A>(first: Job<A>, receiver: &mpsc::Receiver<Job<A>>, delay: Duration) 
     jobs
 }
 
-impl JournalHooks {
-    /// Like [`write_jobs`], and records the time if the jobs needed a sync.
-    fn write(
-        &self,
-        journal: &mut Journal,
-        jobs: Vec<Job>,
-        counted_from: Instant,
-    ) -> Result<Vec<Released>, String> {
-        let began = Instant::now();
-        if began < counted_from && !jobs.iter().any(|job| matches!(job, Job::Rotate(_))) {
-            let hidden = JournalStats::default();
-            let released = write_jobs(journal, &hidden, jobs);
-            self.stats.bytes.fetch_add(hidden.bytes.into_inner(), Relaxed);
-            return released;
-        }
-
-        let syncs = self.stats.syncs.load(Relaxed);
-        let released = write_jobs(journal, &self.stats, jobs)?;
-        if self.stats.syncs.load(Relaxed) > syncs {
-            let took = self.histograms.sync.observe_since(began);
-            debug!(?took, "journal synced");
-        }
-        Ok(released)
+/// Like [`write_jobs`], and records the time if the jobs needed a sync.
+fn write_timed(
+    journal: &mut Journal,
+    member: &Handle,
+    jobs: Vec<Job>,
+    counted_from: Instant,
+) -> Result<Vec<Released>, String> {
+    let began = Instant::now();
+    if began < counted_from && !jobs.iter().any(|job| matches!(job, Job::Rotate(_))) {
+        let hidden = JournalStats::default();
+        let released = write_jobs(journal, &hidden, jobs);
+        member.journal_stats.bytes.fetch_add(hidden.bytes.into_inner(), Relaxed);
+        return released;
     }
 
-    fn dispatch(&self, released: Released) {
-        match released {
-            Released::Sealed(sealed, acks) => {
-                sealed.into_iter().for_each(&self.release);
-                for ack in acks {
-                    // The client may have disconnected.
-                    let _ = ack.send(());
-                }
-            }
-            Released::Flush(plan) => (self.flush)(plan),
-        }
+    let syncs = member.journal_stats.syncs.load(Relaxed);
+    let released = write_jobs(journal, &member.journal_stats, jobs)?;
+    if member.journal_stats.syncs.load(Relaxed) > syncs {
+        let took = member.histograms.sync.observe_since(began);
+        debug!(?took, "journal synced");
     }
+    Ok(released)
 }
 
 /// Does some jobs with as few syncs as possible, and returns the released effects in order. After an error,
@@ -267,6 +220,7 @@ pub fn write_jobs<A>(
 mod tests {
     use jurat_crypto::{Digest, NetworkId};
     use jurat_store::{DataDir, Fault, MemFs, Operation};
+    use std::thread;
 
     use super::*;
 

@@ -20,7 +20,7 @@ mod peers;
 
 pub(crate) use addresses::Addresses;
 pub use connections::BulletinSink;
-pub(crate) use connections::{Identity, Links};
+pub(crate) use connections::Links;
 pub use counters::LinkCounters;
 pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};

@@ -103,13 +103,8 @@ impl Waiters {
 
     /// Notifies the clients whose entries are certified by a checkpoint of this size.
     pub(crate) fn certified(&self, size: TreeSize) {
-        let mut state = self.state();
-        let mut done = state.certifying.split_off(&size);
-        // `split_off` returns this size and larger ones. Clients of larger ones continue to wait.
-        let at = done.remove(&size);
-        let below = std::mem::replace(&mut state.certifying, done);
-        drop(state);
-        for waiter in below.into_values().flatten().chain(at.into_iter().flatten()) {
+        let done: Vec<_> = self.state().certifying.extract_if(..=size, |_, _| true).collect();
+        for waiter in done.into_iter().flat_map(|(_, clients)| clients) {
             // The client may have disconnected.
             let _ = waiter.send(());
         }

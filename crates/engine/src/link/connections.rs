@@ -8,11 +8,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_codec::MAX_ENCODED;
-use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
+use jurat_codec::{self as codec, MAX_ENCODED};
+use jurat_crypto::{KeyUse, NetworkId, Seed, SigningKey, VerifyingKey};
 use jurat_gossip::{Budget, Verdict};
-use jurat_link::Dialer;
-use jurat_link::{ChannelError, HandshakeError, Role, Session, exchange_networks, shake_hands};
+use jurat_link::{
+    ChannelError, Dialer, HandshakeError, Identity, Role, Session, exchange_networks, shake_hands,
+};
 use jurat_member::{
     BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion, internal::Route,
 };
@@ -32,7 +33,7 @@ use super::{
     greeting::{Greeting, greet, own_hello},
     peers::Peer,
 };
-use crate::driver::QueuedEvent;
+use crate::{Clock, Handle, driver::QueuedEvent};
 
 /// Name of the protocol in the handshake.
 const LABEL: &str = "jurat/v1/link";
@@ -77,22 +78,6 @@ impl Patience {
     };
 }
 
-/// The identity with which a node shakes hands.
-#[derive(Clone)]
-pub(crate) struct Identity {
-    pub(crate) network: NetworkId,
-    pub(crate) seed: Seed,
-}
-
-impl Identity {
-    /// Derives the identity for links. Its static key comes from the same seed, and is vouched for by the
-    /// link key.
-    pub(super) fn of_link(&self) -> jurat_link::Identity {
-        let (key, secret) = (self.seed.signing_key(KeyUse::Link), self.seed.link_static_secret());
-        jurat_link::Identity::with_static_secret(LABEL, self.network, &key, secret)
-    }
-}
-
 /// The receiver of bulletins, mail and gates, which share the links but are never ordered. Its methods must not
 /// block, since votes arrive over the same links.
 pub trait BulletinSink: Send + Sync {
@@ -112,8 +97,9 @@ impl BulletinSink for () {
 
 /// The links of a node.
 pub(crate) struct Links {
-    own: Identity,
-    identity: jurat_link::Identity,
+    network: NetworkId,
+    link_key: SigningKey,
+    identity: Identity,
     pub(super) peers: Arc<Peers>,
     pub(super) addresses: Arc<Addresses>,
     pub(super) dialer: Dialer,
@@ -122,7 +108,7 @@ pub(crate) struct Links {
     events: mpsc::Sender<QueuedEvent>,
     bulletins: Arc<dyn BulletinSink>,
     next_link: AtomicU64,
-    start: Instant,
+    clock: Clock,
     lines: Mutex<Budget>,
     /// The key that was turned away last. A node that waits to join calls every few seconds, and is logged once.
     last_stranger: Mutex<Option<VerifyingKey>>,
@@ -130,30 +116,29 @@ pub(crate) struct Links {
 
 impl Links {
     pub(crate) fn new(
+        member: &Handle,
+        seed: &Seed,
         dialer: Dialer,
-        identity: &Identity,
-        peers: Arc<Peers>,
         addresses: Arc<Addresses>,
-        counters: Arc<LinkCounters>,
         events: mpsc::Sender<QueuedEvent>,
         bulletins: Arc<dyn BulletinSink>,
     ) -> Arc<Self> {
-        let (next_link, start) = (AtomicU64::new(1), Instant::now());
-        let lines = Mutex::new(Budget::new(LINES.0, LINES.1, 0));
-        let patience = if dialer.is_proxied() { Patience::PROXIED } else { Patience::DIRECT };
+        let network = member.admission.network;
+        let link_key = seed.signing_key(KeyUse::Link);
         Arc::new(Self {
-            own: identity.clone(),
-            identity: identity.of_link(),
-            peers,
+            network,
+            identity: Identity::with_static_secret(LABEL, network, &link_key, seed.link_static_secret()),
+            link_key,
+            peers: member.peers.clone(),
             addresses,
+            patience: if dialer.is_proxied() { Patience::PROXIED } else { Patience::DIRECT },
             dialer,
-            patience,
-            counters,
+            counters: member.link_counters.clone(),
             events,
             bulletins,
-            next_link,
-            start,
-            lines,
+            next_link: AtomicU64::new(1),
+            clock: member.clock,
+            lines: Mutex::new(Budget::new(LINES.0, LINES.1, 0)),
             last_stranger: Mutex::default(),
         })
     }
@@ -207,7 +192,7 @@ impl Links {
 
     /// Returns true if another line about connections may be logged.
     fn may_tell(&self) -> bool {
-        let now = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let now = self.clock.elapsed();
         self.lines.lock().unwrap_or_else(PoisonError::into_inner).spend(1, now) == Verdict::Take
     }
 
@@ -269,8 +254,8 @@ impl Links {
         let member = |key: &VerifyingKey| {
             self.peers.with_link_key(key).filter(|member| expected.is_none_or(|expected| expected == *member))
         };
-        let (ours, key) = (self.own.network, self.own.seed.signing_key(KeyUse::Link));
-        let told = exchange_networks(stream, role, &key, ours, &|key| member(key).is_some()).await;
+        let ours = self.network;
+        let told = exchange_networks(stream, role, &self.link_key, ours, &|key| member(key).is_some()).await;
         let Ok((key, theirs)) = told else { return false };
         let Some(peer) = member(&key).and_then(|member| self.peers.peer(member)) else { return false };
         self.counters.other_network.add();

@@ -85,16 +85,17 @@ impl LastGreeting {
 #[cfg(test)]
 mod tests {
     use jurat_codec::MAX_ENCODED;
-    use jurat_crypto::{Digest, NetworkId, Seed};
+    use jurat_crypto::{Digest, KeyUse, NetworkId, Seed};
+    use jurat_link::Identity;
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::link::Identity;
 
     /// Creates one end of a link after the handshake.
     async fn end(mut stream: TcpStream, role: Role) -> (Sender, Receiver) {
         let (network, seed) = (NetworkId(Digest::from_bytes([1; 32])), Seed::from_bytes([2; 32]));
-        let identity = Identity { network, seed }.of_link();
+        let key = seed.signing_key(KeyUse::Link);
+        let identity = Identity::with_static_secret("test", network, &key, seed.link_static_secret());
         let session = jurat_link::shake_hands(&mut stream, role, &identity).await.unwrap().0;
         let (read, write) = stream.into_split();
         (session.sender(write), session.receiver(read, MAX_ENCODED))
