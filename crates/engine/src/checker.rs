@@ -14,6 +14,7 @@
 //! - The faster parsers for compact envelopes accept a subset, and leave all else to the general ones.
 
 mod batcher;
+mod client_queue;
 mod member_queues;
 
 use std::{
@@ -30,7 +31,7 @@ use std::{
 use jurat_member::{CheckedEntry, EntryBytes, Event};
 use jurat_pbft::ReplicaId;
 use tokio::{
-    sync::{mpsc, oneshot},
+    sync::{OwnedSemaphorePermit, mpsc, oneshot},
     task::JoinSet,
 };
 use tracing::debug;
@@ -40,6 +41,7 @@ use crate::{
     histograms::Histograms,
 };
 pub use batcher::{Batcher, Demand};
+pub(crate) use client_queue::ClientQueue;
 use member_queues::MemberQueues;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
@@ -53,7 +55,7 @@ pub(crate) struct Job {
 
 /// The source of a job's entries.
 pub(crate) enum Asker {
-    Client(oneshot::Sender<Refusals>),
+    Client(oneshot::Sender<Refusals>, OwnedSemaphorePermit),
     Member(ReplicaId),
 }
 
@@ -259,7 +261,7 @@ fn check(admission: &Admission, jobs: Vec<Job>) -> Checked {
     for (asker, count) in askers {
         let verdicts = verdicts.by_ref().take(count);
         match asker {
-            Asker::Client(reply) => {
+            Asker::Client(reply, _room) => {
                 checked.replies.push((reply, admission.admit(verdicts, &mut checked.admitted)));
             }
             Asker::Member(from) => {

@@ -15,7 +15,7 @@ use tracing::{error, info};
 use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
-    checker::Checker,
+    checker::{Checker, ClientQueue},
     disk_threads::{start_journal, start_store},
     driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
@@ -104,7 +104,7 @@ impl Engine {
             entrance: Entrance::new(&core, dir),
             requests,
             back,
-            checks,
+            checks: ClientQueue::new(checks),
             admission: Arc::new(admission),
             turns: Turns::new(),
             histograms: Arc::default(),

@@ -15,7 +15,7 @@ use crate::{
     CheckerStats, Clock, Commitments, Detail, EvidenceStats, JournalStats, LinkCounters, Peers, Receipts,
     RegistryView,
     admission::Admission,
-    checker::Job,
+    checker::ClientQueue,
     driver::{DateRequest, DiskReport, Request},
     entrance::Entrance,
     histograms::Histograms,
@@ -55,7 +55,7 @@ pub struct Handle {
     pub entrance: Entrance,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
-    pub(crate) checks: mpsc::Sender<Job>,
+    pub(crate) checks: ClientQueue,
     pub(crate) admission: Arc<Admission>,
     /// Limits the number of threads that admit operations.
     pub(crate) turns: Turns,

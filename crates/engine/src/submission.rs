@@ -15,7 +15,6 @@ use tokio::{
 use crate::{
     Handle, NoReceipt, ProvenEntry, Stopping,
     admission::Refusals,
-    checker::{Asker, Job},
     driver::Request,
     screening::{Passage, paid_by},
 };
@@ -252,17 +251,14 @@ impl Handle {
     }
 
     /// Checks new entries, and passes the admitted ones to the core.
-    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
+    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, Stopping> {
         if entries.is_empty() {
-            return Ok(Refusals::new());
+            Ok(Refusals::new())
+        } else if entries.iter().any(is_operation) {
+            self.pass_on_operations(entries).await
+        } else {
+            self.checks.check(entries).await
         }
-        if entries.iter().any(is_operation) {
-            return Ok(self.pass_on_operations(entries).await?);
-        }
-
-        let (reply, refusals) = oneshot::channel();
-        self.checks.send(Job { entries, asker: Asker::Client(reply) }).await.map_err(|_| Stopping)?;
-        Ok(refusals.await.map_err(|_| Stopping)?)
     }
 
     /// Fails if the core has dropped one of these entries, given by position. It has limits of its own for private
