@@ -65,6 +65,15 @@ pub enum SubmitError {
     Log(#[from] NoReceipt),
 }
 
+/// A value for each entry of a submission, which usually has one.
+type PerEntry<T> = SmallVec<[T; 1]>;
+
+/// The entries that the log lacks, and their places in the submission.
+struct NewEntries {
+    entries: Vec<EntryBytes>,
+    places: PerEntry<usize>,
+}
+
 /// The state of one submitted entry.
 enum Taken {
     Done(Outcome),
@@ -131,61 +140,8 @@ impl Handle {
         let began = Instant::now();
         let leaves = jurat_log::leaf_hashes(&entries);
         let paid = stamp.map_or(0, |nonce| paid_by(nonce, &leaves));
-        // Allocations held until the receipt miss the allocator's fast path, so a single entry is stored inline.
-        let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
-        let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
-        let mut new = Vec::with_capacity(entries.len());
-        // Register before looking, since an entry may be executed or certified in between.
-        let waits: Vec<_> = leaves.iter().map(|leaf| self.waiters.wait_for(*leaf)).collect();
-        let may_be_logged = self.reader.may_have(&leaves);
-        for (place, ((leaf, entry), executed)) in leaves.into_iter().zip(entries).zip(waits).enumerate() {
-            let index = if may_be_logged[place] { self.reader.index_of(&leaf) } else { Ok(None) };
-            taken.push(match index.map_err(NoReceipt::from)? {
-                Some(index) => {
-                    if (place - new.len()) % LOGGED_PER_TURN == LOGGED_PER_TURN - 1 {
-                        tokio::task::yield_now().await;
-                    }
-                    let certified = self.waiters.wait_for_size(index.size_through());
-                    match self.receipts.prove(index, Some(&leaf))? {
-                        Some(receipt) => Taken::Done(Outcome::Certified(leaf, receipt)),
-                        None => Taken::Waiting(leaf, certified),
-                    }
-                }
-                None => {
-                    new.push(entry);
-                    places.push(place);
-                    Taken::Waiting(leaf, executed)
-                }
-            });
-        }
-
-        let mut has_admitted = false;
-        if !new.is_empty() {
-            self.await_quick_rejoin().await;
-            self.require_room()?;
-            let Passage { entries, denials, under_way: _under_way, turn } = self.screen(new, paid).await?;
-            if let Some(turn) = turn {
-                delay(turn);
-            }
-            for (position, denial) in denials {
-                taken[places[position]] = Taken::Denied(denial);
-            }
-            places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
-            self.entrance.outdate_denials(taken.iter().filter_map(Taken::awaited));
-
-            let rationed = entries
-                .iter()
-                .enumerate()
-                .filter(|(_, entry)| !is_attestation(&entry.0) && !is_operation(entry));
-            let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
-            let refusals = self.pass_on(entries).await?;
-            self.confirm(rationed, &refusals).await?;
-            has_admitted = refusals.len() < places.len();
-            self.accepted.fetch_add((places.len() - refusals.len()) as u64, Ordering::Relaxed);
-            for (position, refusal) in refusals {
-                taken[places[position]] = Taken::Done(refusal);
-            }
-        }
+        let (mut taken, new) = self.look_up(leaves, entries).await?;
+        let has_admitted = !new.entries.is_empty() && self.admit(new, &mut taken, paid, delay).await?;
 
         // The deadlines begin here, so that a long wait for the check doesn't use up the council's time.
         let mut deadlines = wait.map(Deadlines::new);
@@ -205,15 +161,82 @@ impl Handle {
         }
 
         // A certified entry is durable at a quorum, so only the others need a sync of their own.
-        if outcomes
-            .iter()
-            .flatten()
-            .any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..)))
-        {
+        let is_pending = |outcome: &Outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..));
+        if outcomes.iter().flatten().any(is_pending) {
             let is_durable = self.sync().await?;
             self.note_denials(&mut outcomes, began, is_durable);
         }
         Ok(outcomes)
+    }
+
+    /// Returns the state of each entry, and those that the log lacks.
+    async fn look_up(
+        &self,
+        leaves: Vec<Digest>,
+        entries: Vec<EntryBytes>,
+    ) -> Result<(PerEntry<Taken>, NewEntries), NoReceipt> {
+        let mut taken = PerEntry::with_capacity(entries.len());
+        let mut places = PerEntry::with_capacity(entries.len());
+        let mut new = Vec::with_capacity(entries.len());
+
+        // Register before looking, since an entry may be executed or certified in between.
+        let waits: Vec<_> = leaves.iter().map(|leaf| self.waiters.wait_for(*leaf)).collect();
+        let may_be_logged = self.reader.may_have(&leaves);
+        for (place, ((leaf, entry), executed)) in leaves.into_iter().zip(entries).zip(waits).enumerate() {
+            let index = if may_be_logged[place] { self.reader.index_of(&leaf) } else { Ok(None) };
+            taken.push(match index? {
+                Some(index) => {
+                    if (place - new.len()) % LOGGED_PER_TURN == LOGGED_PER_TURN - 1 {
+                        tokio::task::yield_now().await;
+                    }
+                    let certified = self.waiters.wait_for_size(index.size_through());
+                    match self.receipts.prove(index, Some(&leaf))? {
+                        Some(receipt) => Taken::Done(Outcome::Certified(leaf, receipt)),
+                        None => Taken::Waiting(leaf, certified),
+                    }
+                }
+                None => {
+                    new.push(entry);
+                    places.push(place);
+                    Taken::Waiting(leaf, executed)
+                }
+            });
+        }
+        Ok((taken, NewEntries { entries: new, places }))
+    }
+
+    /// Screens and checks new entries, and records their refusals in `taken`. Returns true if any reached the core.
+    async fn admit(
+        &self,
+        NewEntries { entries, mut places }: NewEntries,
+        taken: &mut [Taken],
+        paid: u32,
+        delay: fn(Instant),
+    ) -> Result<bool, SubmitError> {
+        self.await_quick_rejoin().await;
+        self.require_room()?;
+        let Passage { entries, denials, under_way: _under_way, turn } = self.screen(entries, paid).await?;
+        if let Some(turn) = turn {
+            delay(turn);
+        }
+        for (position, denial) in denials {
+            taken[places[position]] = Taken::Denied(denial);
+        }
+        places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
+        self.entrance.outdate_denials(taken.iter().filter_map(Taken::awaited));
+
+        let rationed =
+            entries.iter().enumerate().filter(|(_, entry)| !is_attestation(&entry.0) && !is_operation(entry));
+        let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
+        let refusals = self.pass_on(entries).await?;
+        self.confirm(rationed, &refusals).await?;
+
+        let admitted = places.len() - refusals.len();
+        self.accepted.fetch_add(admitted as u64, Ordering::Relaxed);
+        for (position, refusal) in refusals {
+            taken[places[position]] = Taken::Done(refusal);
+        }
+        Ok(admitted > 0)
     }
 
     /// Waits until all submitted entries are durable. Returns false if the disk has no room for them.
