@@ -7,6 +7,7 @@ use std::{
     path::Path,
     sync::{Arc, Mutex},
     thread,
+    time::Duration,
 };
 
 use data_encoding::{BASE64, HEXLOWER};
@@ -19,6 +20,7 @@ pub struct Wire {
     address: String,
     /// The bytes sent by the dialling end, and those sent to it.
     said: [Arc<Mutex<Vec<u8>>>; 2],
+    delay: Arc<Mutex<Duration>>,
 }
 
 impl Wire {
@@ -28,16 +30,21 @@ impl Wire {
         let address = listener.local_addr().expect("it is bound").to_string();
         let said = [(); 2].map(|()| Arc::new(Mutex::new(Vec::new())));
         let keep = said.clone();
+        let delay = Arc::new(Mutex::new(Duration::ZERO));
+        let shared_delay = delay.clone();
         thread::spawn(move || {
             for stream in listener.incoming() {
                 let (Ok(near), Ok(far)) = (stream, TcpStream::connect(&peer)) else { continue };
                 let ways = [(near.try_clone(), far.try_clone()), (Ok(far), Ok(near))];
                 for ((from, to), keep) in ways.into_iter().zip(keep.clone()) {
                     let (mut from, mut to) = (from.expect("a socket"), to.expect("a socket"));
+                    let delay = shared_delay.clone();
                     thread::spawn(move || {
                         let mut buffer = [0; 4096];
                         while let Ok(length @ 1..) = from.read(&mut buffer) {
                             keep.lock().expect("no thread panics").extend_from_slice(&buffer[..length]);
+                            let pause = *delay.lock().expect("no thread panics");
+                            thread::sleep(pause);
                             if to.write_all(&buffer[..length]).is_err() {
                                 return;
                             }
@@ -46,7 +53,12 @@ impl Wire {
                 }
             }
         });
-        Self { address, said }
+        Self { address, said, delay }
+    }
+
+    /// Holds back all further bytes for at least this long, in both directions.
+    pub fn delay(&self, by: Duration) {
+        *self.delay.lock().expect("no thread panics") = by;
     }
 
     /// Returns the bytes sent so far by the dialling end, and by the other.

@@ -28,6 +28,7 @@ mod protocol;
 mod record;
 mod recovery;
 mod refusal;
+mod round_trips;
 mod validation;
 
 pub use accusation::judge_evidence;
@@ -80,5 +81,6 @@ pub mod internal {
         incarnation::Incarnation,
         member::{rejoin::Absence, roll_call::RollCall},
         recovery::Start,
+        round_trips::{Echo, RoundTrips},
     };
 }

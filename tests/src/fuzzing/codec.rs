@@ -5,7 +5,7 @@ use jurat::{
     core::{
         Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
         StateToStore, Versions,
-        internal::{Extension as _, RollCall},
+        internal::{Echo, Extension as _, RollCall, RoundTrips},
     },
 };
 use jurat_crypto::{Digest, Signature};
@@ -38,6 +38,13 @@ pub(super) fn frame(input: &[u8]) -> Option<()> {
     }
     let frame = round_trip::<Frame>(input)?;
     assert_eq!(encode(&frame), input);
+    if let Frame::Bulletins(message) = &frame
+        && let Some(echo) = Echo::unwrap_from(message)
+    {
+        let mut link = RoundTrips::default();
+        link.hear(echo, 1_000);
+        assert!(link.millis() <= Some(1_000) && link.echo(2_000).is_some());
+    }
     if let Frame::Bulletins(message) = frame
         && let Some(call) = RollCall::unwrap_from(&message)
     {

@@ -1,8 +1,8 @@
 //! Compares the alerts and the dashboard in `packaging/monitoring` with the node's metrics.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
-use jurat_tests::{Council, parse_openmetrics, until_true};
+use jurat_tests::{Council, parse_openmetrics, until_true, wire::overheard};
 use serde_json::Value;
 
 use crate::{WAIT, ana};
@@ -101,5 +101,22 @@ fn each_stage_of_a_batch_is_measured_and_logged() {
     };
     let timed = r#"jurat_http_request_seconds_count{route="/api/v1/attestations",access="write"}"#;
     assert_eq!(named("jurat_http_request_seconds_count"), [timed], "a source's request leaves no trace");
-    assert_eq!(named("jurat_member_handshake_milliseconds").len(), 3);
+}
+
+#[test]
+fn both_ends_name_a_link_that_turns_slow() {
+    let (council, wires) = overheard();
+    let is_slow = |from: usize, to: usize| {
+        let name = format!("jurat_member_round_trip_milliseconds{{member=\"node-{}\"}}", to + 1);
+        let samples = parse_openmetrics(council.http(from).get("/metrics").unwrap().text());
+        let (_, millis) = samples.into_iter().find(|(sample, _)| *sample == name)?;
+        Some(millis.parse::<u64>().unwrap() >= 300)
+    };
+    until_true("three fast links", || (1..4).all(|to| is_slow(0, to) == Some(false)));
+
+    wires[0].delay(Duration::from_millis(160));
+    until_true("one slow link", || {
+        std::thread::sleep(Duration::from_millis(500));
+        [is_slow(0, 1), is_slow(1, 0), is_slow(0, 2)] == [true, true, false].map(Some)
+    });
 }

@@ -5,7 +5,7 @@ use std::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use jurat_codec::{self as codec, MAX_ENCODED};
@@ -15,7 +15,8 @@ use jurat_link::{
     ChannelError, Dialer, HandshakeError, Identity, Role, Session, exchange_networks, shake_hands,
 };
 use jurat_member::{
-    BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion, internal::Route,
+    BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion,
+    internal::{Echo, Extension as _, RoundTrips, Route},
 };
 use jurat_pbft::ReplicaId;
 use tokio::{
@@ -214,7 +215,6 @@ impl Links {
             let is_told = is_elsewhere && self.learn_network(stream, role, expected).await;
             secured.map_err(|error| (error, is_told))
         };
-        let began = Instant::now();
         let secured = timeout(self.patience.handshake, handshake).await;
         let (session, key) = match secured {
             Ok(Ok(secured)) => secured,
@@ -232,11 +232,7 @@ impl Links {
             }
         };
         match self.peers.with_link_key(&key) {
-            Some(member) if expected.is_none_or(|expected| expected == member) => {
-                let took = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-                self.peers.peer(member)?.handshake.store(took, Ordering::Relaxed);
-                Some((session, member))
-            }
+            Some(member) if expected.is_none_or(|expected| expected == member) => Some((session, member)),
             _ => {
                 let last = self.last_stranger.lock().unwrap_or_else(PoisonError::into_inner).replace(key);
                 if last != Some(key) && self.may_tell() {
@@ -313,6 +309,7 @@ impl Links {
         let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
         let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
+        *peer.round_trips() = RoundTrips::default();
         outbox.open(link, version);
         let open = OpenLink { links: self, member, outbox, link };
         self.counters.established.add();
@@ -329,9 +326,12 @@ impl Links {
             outbox.push(Parcel::new(&frame));
         }
         let receiver = receiver.with_patience(self.patience.silence);
+        let echo = || {
+            peer.round_trips().echo(self.clock.elapsed()).filter(|_| version >= ProtocolVersion::EXTENSIONS)
+        };
         let ended = tokio::select! {
             ended = self.receive(receiver, member, version, &peer) => ended,
-            ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
+            ended = send(sender.with_patience(self.patience.stall), outbox, link, echo) => ended,
             // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
             () = outbox.replaced(link) => "a newer link took over",
             () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
@@ -401,6 +401,10 @@ impl Links {
                     self.bulletins.heard(member, message, size);
                     continue;
                 }
+                Frame::Bulletins(message) if let Some(echo) = Echo::unwrap_from(&message) => {
+                    peer.round_trips().hear(echo, self.clock.elapsed());
+                    continue;
+                }
                 Frame::Addresses(told) => {
                     self.hear_addresses(member, told).await;
                     continue;
@@ -449,7 +453,12 @@ impl Drop for OpenLink<'_> {
     }
 }
 
-async fn send(mut sender: Sender, outbox: &Outbox, link: u64) -> &'static str {
+async fn send(
+    mut sender: Sender,
+    outbox: &Outbox,
+    link: u64,
+    echo: impl Fn() -> Option<Echo>,
+) -> &'static str {
     loop {
         let frames = outbox.take(link, WRITE_BYTES).await;
         if frames.is_empty() {
@@ -457,6 +466,9 @@ async fn send(mut sender: Sender, outbox: &Outbox, link: u64) -> &'static str {
         }
         for frame in frames {
             sender.push(&frame);
+        }
+        if let Some(echo) = echo() {
+            sender.push(&codec::encode(&Frame::Bulletins(echo.wrap())));
         }
         match sender.flush().await {
             Ok(()) => {}

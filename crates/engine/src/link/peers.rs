@@ -2,14 +2,11 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use jurat_crypto::VerifyingKey;
-use jurat_member::{CouncilHistory, Frame, Learner, Neighbour, former_members};
+use jurat_member::{CouncilHistory, Frame, Learner, Neighbour, former_members, internal::RoundTrips};
 use jurat_pbft::{Recipient, ReplicaId};
 use tokio::sync::watch;
 
@@ -35,8 +32,8 @@ pub struct Peer {
     pub(crate) inflow: Arc<Inflow>,
     /// Last greeting of the node, with the version of its program.
     pub(crate) greeting: Arc<LastGreeting>,
-    /// Duration of the last handshake with the node, in milliseconds.
-    pub(super) handshake: Arc<AtomicU64>,
+    /// Measurements of the last link to the node.
+    round_trips: Arc<Mutex<RoundTrips>>,
 }
 
 impl Peer {
@@ -46,10 +43,14 @@ impl Peer {
         self.outbox.dropped()
     }
 
-    /// Returns the milliseconds that the present link's handshake took, which is about one round trip.
+    /// Returns the present link's round trip, once it is measured.
     #[doc(hidden)]
-    pub fn handshake_millis(&self) -> Option<u64> {
-        self.outbox.is_open().then(|| self.handshake.load(Relaxed))
+    pub fn round_trip_millis(&self) -> Option<u64> {
+        self.outbox.is_open().then(|| self.round_trips().millis())?
+    }
+
+    pub(super) fn round_trips(&self) -> MutexGuard<'_, RoundTrips> {
+        self.round_trips.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns true if the link can't keep up with its frames.
@@ -158,7 +159,7 @@ impl Peers {
                     outbox: earlier.map_or_else(Arc::default, |earlier| earlier.outbox.clone()),
                     inflow: earlier.map_or_else(Arc::default, |earlier| earlier.inflow.clone()),
                     greeting: earlier.map_or_else(Arc::default, |earlier| earlier.greeting.clone()),
-                    handshake: earlier.map_or_else(Arc::default, |earlier| earlier.handshake.clone()),
+                    round_trips: earlier.map_or_else(Arc::default, |earlier| earlier.round_trips.clone()),
                 };
                 known.peers.insert(id, Arc::new(peer));
             };

@@ -247,10 +247,9 @@ impl Collector for NodeMetrics {
         )?;
         let slow = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.has_slow_link().into()));
         labelled_gauge(&mut encoder, "member_link_slow", "Whether frames for a member pile up", slow)?;
-        let handshakes =
-            peers.iter().filter_map(|(_, peer)| Some((peer.name.clone(), peer.handshake_millis()?)));
-        let help = "Duration of the link's handshake: about one round trip";
-        labelled_gauge(&mut encoder, "member_handshake_milliseconds", help, handshakes)?;
+        let trips = peers.iter().filter_map(|(_, peer)| Some((peer.name.clone(), peer.round_trip_millis()?)));
+        let help = "Shortest of the latest round trips to a member";
+        labelled_gauge(&mut encoder, "member_round_trip_milliseconds", help, trips)?;
         let connected =
             status.members.iter().map(|member| (member.name.clone(), u64::from(member.connected)));
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;
