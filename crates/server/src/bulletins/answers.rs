@@ -13,7 +13,7 @@ use jurat_member::{BulletinExchange, GateExchange, Outgoing};
 use jurat_pbft::Now;
 
 use super::{
-    Keeper, SentJson,
+    ExchangeThread, SentJson,
     drafts::{Draft, Packed, Route},
     gate_requests::text,
     seconds,
@@ -59,7 +59,7 @@ pub(super) async fn until_served(now: Now) {
     tokio::time::sleep(Duration::from_millis(u64::from(SERVED_AT) * 1_000 - now.wall.0 % 1_000)).await;
 }
 
-impl Keeper {
+impl ExchangeThread {
     /// Answers the author of a message from outside the network.
     pub(super) fn answer_writer(
         &self,

@@ -13,7 +13,7 @@ use jurat_member::BulletinExchange;
 use jurat_pbft::{Epoch, Now};
 use jurat_trust::{KeyStanding, Registry, Status};
 
-use super::{Keeper, Standing};
+use super::{ExchangeThread, Standing};
 
 /// Interval at which the guests are compared with the registry, in milliseconds.
 const LOOK_MILLIS: u64 = 500;
@@ -95,7 +95,7 @@ pub(crate) fn guest_standing(registry: &Registry, key: &VerifyingKey) -> Option<
     })
 }
 
-impl Keeper {
+impl ExchangeThread {
     /// Returns true if a key was a member's or a guest's, and is neither any more.
     pub(super) fn has_left(&self, key: &VerifyingKey) -> bool {
         self.company.dismissed.contains(key.as_bytes())

@@ -6,7 +6,7 @@ use jurat_member::{MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Not
 use zeroize::Zeroizing;
 
 use super::{
-    Keeper,
+    ExchangeThread,
     files::{Intake, Staged},
 };
 
@@ -35,7 +35,7 @@ pub(super) enum Packed {
     Sealed(Staged),
 }
 
-impl Keeper {
+impl ExchangeThread {
     pub(super) fn pack(
         &self,
         draft: Draft,

@@ -12,7 +12,7 @@ use jurat_pbft::Now;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    Keeper,
+    ExchangeThread,
     drafts::{Draft, Packed, Route, older_reader},
     files::Staged,
     seconds,
@@ -249,7 +249,7 @@ pub struct PlacedNoteJson<'a> {
     pub note: &'a NoteJson,
 }
 
-impl Keeper {
+impl ExchangeThread {
     pub(super) fn answer_about_gates(
         &self,
         request: GateRequest,

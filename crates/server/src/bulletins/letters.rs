@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{
-    Keeper,
+    ExchangeThread,
     drafts::{Draft, Packed, Route},
     seconds,
 };
@@ -124,7 +124,7 @@ pub struct OrderedJson {
     pub time: Option<String>,
 }
 
-impl Keeper {
+impl ExchangeThread {
     pub(super) fn send_message(
         &self,
         exchange: &mut BulletinExchange,

@@ -7,12 +7,14 @@ use jurat_pbft::Now;
 use tracing::warn;
 use zeroize::Zeroizing;
 
-use super::{Keeper, OwnerAnswer, OwnerRequest, drafts::Draft, files::Staged, letters::ToSend, seconds};
+use super::{
+    ExchangeThread, OwnerAnswer, OwnerRequest, drafts::Draft, files::Staged, letters::ToSend, seconds,
+};
 
 /// Delay before trying again to erase a secret, in seconds.
 const ERASE_AGAIN: u32 = 60;
 
-impl Keeper {
+impl ExchangeThread {
     pub(super) fn answer_owner(
         &self,
         request: OwnerRequest,

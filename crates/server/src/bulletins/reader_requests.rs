@@ -6,7 +6,7 @@ use jurat_member::{BulletinExchange, GateNote, LetterHead};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Keeper, LetterJson, NoteJson, OwnerRequest,
+    ExchangeThread, LetterJson, NoteJson, OwnerRequest,
     gate_requests::{READ_BYTES, text},
 };
 
@@ -102,7 +102,7 @@ pub struct HeldNote {
     pub missing: u32,
 }
 
-impl Keeper {
+impl ExchangeThread {
     pub(super) fn answer_reader(
         &self,
         request: ReaderRequest,

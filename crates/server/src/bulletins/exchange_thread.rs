@@ -1,0 +1,248 @@
+//! The thread that checks bulletins, stores them and passes them on.
+//!
+//! It takes all waiting jobs together, and they share one sync of the disk. Readers wait for the sync too: everything
+//! they see is durable.
+
+use std::{
+    io,
+    sync::{Arc, PoisonError, atomic::Ordering::Relaxed},
+};
+
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_engine::{Clock, Commitments};
+use jurat_exchange::internal::FileMessage;
+use jurat_log::PrivateCommitment;
+use jurat_member::{BulletinEffects, BulletinExchange, Frame, GateRow, MailRow};
+use jurat_pbft::{Now, Recipient};
+use jurat_store::{BulletinStore, BulletinStoreError};
+use tokio::sync::oneshot;
+use tracing::{error, warn};
+
+use super::{
+    Bulletins, OwnerAnswer, Standing,
+    company::Company,
+    council_price::CouncilPrice,
+    fresh_entropy,
+    owner_answers::not_erased,
+    queue::Job,
+    reader_requests::ReaderAnswer,
+    rows::{self, changes},
+    secret_files::SecretFiles,
+    storage_keys::StorageKeys,
+    streams::Streams,
+    transfers::Transfers,
+};
+
+/// Maximum number of commitments that wait for a quorum. Mail and gates repeat the others.
+const MAX_UNSUBMITTED: usize = 256;
+
+/// State of the thread that keeps the bulletins.
+pub(super) struct ExchangeThread {
+    pub(super) bulletins: Arc<Bulletins>,
+    pub(super) name: String,
+    pub(super) own: VerifyingKey,
+    pub(super) prekeys: SecretFiles,
+    /// Time at which the next prekey's secret has to be erased, in seconds since the Unix epoch.
+    pub(super) prekey_due: u32,
+    pub(super) storage_keys: StorageKeys,
+    pub(super) store: BulletinStore,
+    pub(super) clock: Clock,
+    pub(super) company: Company,
+    pub(super) commitments: Commitments,
+    /// Commitments that wait for a quorum.
+    pub(super) unsubmitted: Vec<PrivateCommitment>,
+    pub(super) standing: Standing,
+    pub(super) transfers: Transfers,
+    pub(super) council_price: Option<CouncilPrice>,
+    pub(super) streams: Streams,
+}
+
+/// An answer that waits until its job's effects are durable. It gets the error of a storage key that wasn't replaced.
+type Reply = Box<dyn FnOnce(Option<&io::Error>)>;
+
+fn reply<T: 'static>(asker: oneshot::Sender<T>, answer: T) -> Reply {
+    Box::new(move |_| drop(asker.send(answer)))
+}
+
+impl ExchangeThread {
+    /// Works until the queue is stopped. A failure of the disk stops the node.
+    pub(super) fn run(mut self) {
+        let ended = self.serve();
+        self.bulletins.queue.stop();
+        self.streams.end();
+        if let Err(error) = ended {
+            error!(%error, "bulletins can't be stored: this node stops");
+            self.standing.report_disk_failure(error.to_string());
+        }
+    }
+
+    fn serve(&mut self) -> Result<(), BulletinStoreError> {
+        let mut deadline = 0;
+        while let Some(jobs) = self.bulletins.queue.take(self.clock.instant(deadline)) {
+            deadline = self.turn(jobs, self.clock.now())?;
+        }
+        Ok(())
+    }
+
+    /// Does jobs and whatever is due, syncs, and answers. Returns the elapsed time at which more is due.
+    fn turn(&mut self, jobs: Vec<Job>, now: Now) -> Result<u64, BulletinStoreError> {
+        let bulletins = self.bulletins.clone();
+        let price =
+            self.council_price.as_mut().and_then(|price| price.changed(&bulletins.rules.work, now.elapsed));
+        let mut exchange = bulletins.exchange.write().unwrap_or_else(PoisonError::into_inner);
+        if let Some(price) = price {
+            exchange.board_mut().ask_at_least(price);
+        }
+        self.prepare(&jobs, &mut exchange, now);
+        let replies: Vec<Reply> =
+            jobs.into_iter().filter_map(|job| self.work(job, &mut exchange, now)).collect();
+
+        self.erase_prekeys(now);
+        let has_more = self.follow_log(&mut exchange, now);
+        let renewed = self.storage_keys.renew(&mut exchange, now);
+        exchange.wake(now);
+        let deadline = if has_more { now.elapsed } else { exchange.next_wake(now) };
+        if exchange.confirm_files(|id| bulletins.files.have(id) == Some(id.chunks()), now) {
+            bulletins.changed.send_replace(());
+        }
+
+        let mut effects = exchange.take_effects();
+        self.make_durable(&effects, &exchange.take_notice_changes())?;
+        self.transfers.tend(&bulletins.files, &exchange, &mut effects, now);
+        drop(exchange);
+
+        let key_error = renewed.and(self.storage_keys.erase_former()).err();
+        if let Some(error) = &key_error {
+            warn!(%error, "the storage key can't be replaced; this is tried again");
+        }
+        self.tell(effects);
+        for reply in replies {
+            reply(key_error.as_ref());
+        }
+        Ok(deadline)
+    }
+
+    /// Brings the members, guests and keys up to date.
+    fn prepare(&mut self, jobs: &[Job], exchange: &mut BulletinExchange, now: Now) {
+        self.company.update_council(&self.standing, &self.name, exchange, now);
+        // The owner must not post to a guest that has just been revoked.
+        let owner_asks = jobs.iter().any(|job| matches!(job, Job::Owner(..) | Job::Reader(..)));
+        self.company.update_guests(&self.standing, owner_asks, exchange, now);
+
+        exchange.renew_entropy(fresh_entropy());
+        // The very first jobs may already need a prekey.
+        self.publish_prekey(exchange, now);
+        exchange.expel(|key| self.has_left(key), now);
+    }
+
+    fn work(&mut self, job: Job, exchange: &mut BulletinExchange, now: Now) -> Option<Reply> {
+        match job {
+            Job::Post(posting, trust, asker) => {
+                return Some(reply(asker, exchange.post(&posting, trust, now)));
+            }
+            Job::Message(message, asker) => {
+                return Some(reply(asker, exchange.receive_message(&message, now)));
+            }
+            Job::Reader(request, asker) => {
+                let answer = self.answer_reader(request, exchange);
+                return Some(reply(asker, answer.unwrap_or_else(ReaderAnswer::Refused)));
+            }
+            Job::Owner(request, staged, asker) => {
+                exchange.renew_entropy(fresh_entropy());
+                let erases = request.erases(exchange.mail().read_life() == 0);
+                let answer = self.answer_owner(request, staged.map(|staged| *staged), exchange, now);
+                let has_erased = erases && !matches!(answer, OwnerAnswer::Refused(_));
+                return Some(Box::new(move |key_error| {
+                    let _ = asker.send(key_error.filter(|_| has_erased).map_or(answer, not_erased));
+                }));
+            }
+            Job::Call(call) => {
+                let answer = call(exchange, now);
+                return Some(Box::new(move |_| answer()));
+            }
+            Job::Heard(member, message, bytes) => match FileMessage::of(&message) {
+                Some(message) => self.transfers.hear(&self.bulletins.files, exchange, member, message, now),
+                None => exchange.receive(member, message, bytes, now),
+            },
+            Job::Linked(member, is_up) => {
+                self.transfers.reset(member);
+                if is_up {
+                    exchange.up(member, now);
+                } else {
+                    exchange.down(member, now);
+                }
+            }
+            Job::Subscribe(topics, reader, last, asker) => {
+                let stream = self.streams.open(exchange.board_mut(), topics, reader, last);
+                if let Err(Some(unwanted)) = asker.send(stream) {
+                    self.streams.close(exchange.board_mut(), unwanted.id);
+                }
+            }
+            Job::Unsubscribe(id) => self.streams.close(exchange.board_mut(), id),
+        }
+        None
+    }
+
+    fn make_durable(
+        &self,
+        effects: &BulletinEffects,
+        notices: &[(Digest, Option<Vec<u8>>)],
+    ) -> Result<(), BulletinStoreError> {
+        let mut changes = changes(effects);
+        changes.mail.extend(notices.iter().map(|(notice, row)| (rows::notice_name(notice), row.as_deref())));
+        if changes.stored.is_empty() && changes.removed.is_empty() && changes.mail.is_empty() {
+            return Ok(());
+        }
+        self.store.change(&changes)?;
+        self.bulletins.stored.send_replace(());
+        // Public metrics count only syncs for bulletins, so strangers learn nothing about mail and gates.
+        let is_public = !changes.stored.is_empty() || !changes.removed.is_empty();
+        self.bulletins.syncs.fetch_add(is_public.into(), Relaxed);
+        self.bulletins.private_syncs.fetch_add((!changes.mail.is_empty()).into(), Relaxed);
+        let is_news = effects.mail.iter().any(|(row, _)| matches!(row, MailRow::Kept(_) | MailRow::Sent(_)))
+            || effects.gates.iter().any(|(row, _)| matches!(row, GateRow::Note(_)));
+        if is_news {
+            self.bulletins.changed.send_replace(());
+        }
+        Ok(())
+    }
+
+    /// Reads further in the log for entries that concern gates. Returns true if there is more to read.
+    fn follow_log(&self, exchange: &mut BulletinExchange, now: Now) -> bool {
+        let read = |from| self.commitments.stretch(from);
+        exchange.follow_log(read, now).unwrap_or_else(|error| {
+            // The driver stops the node if its log can't be read.
+            warn!(%error, "the log can't be read for gates");
+            false
+        })
+    }
+
+    /// Submits commitments once there is a quorum. A member that alone waited for one would show that in its status.
+    fn submit(&mut self, mut order: Vec<PrivateCommitment>) {
+        order.retain(|commitment| !self.unsubmitted.contains(commitment));
+        self.unsubmitted.append(&mut order);
+        if self.standing.member().is_none_or(|member| member.detail().status.has_quorum) {
+            self.commitments.submit(self.unsubmitted.drain(..));
+        }
+        self.unsubmitted.truncate(MAX_UNSUBMITTED);
+    }
+
+    fn tell(&mut self, effects: BulletinEffects) {
+        let BulletinEffects { persist, order, deliver, send, .. } = effects;
+        self.submit(order);
+        for (place, subscribers) in deliver {
+            if let Some(posting) = persist.get(place) {
+                let missed = self.streams.deliver(posting, &subscribers);
+                self.bulletins.missed.fetch_add(missed, Relaxed);
+            }
+        }
+        for posting in persist {
+            self.streams.remember(posting);
+        }
+        self.bulletins.streams.store(self.streams.len() as u64, Relaxed);
+        let Some(own) = self.standing.member() else { return };
+        for (member, message) in send {
+            own.peers.send(Recipient::One(member), &Frame::Bulletins(message));
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! Restores bulletins, mail and gates from the disk, and starts their thread.
+
+use std::{
+    sync::{Arc, RwLock, atomic::AtomicU64},
+    thread::JoinHandle,
+};
+
+use jurat_bulletin::{BoardLimits, BulletinKey, Effort, Header, Posting, Refusal, Rules};
+use jurat_crypto::{SealingKey, SigningKey};
+use jurat_engine::Clock;
+use jurat_member::{BulletinExchange, INBOX_LIFE, PersistedPosting, StorageKey};
+use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
+use tokio::sync::watch;
+use tracing::{error, info, warn};
+
+use super::{
+    Bulletins, ExchangeThread, Standing,
+    answers::AnswerCache,
+    company::Company,
+    council_price::CouncilPrice,
+    files::Files,
+    fresh_entropy, owner,
+    queue::Queue,
+    rows::{self, Row, changes, row_of},
+    seconds,
+    secret_files::{self, SecretFiles},
+    storage_keys::StorageKeys,
+    streams::Streams,
+    transfers::Transfers,
+};
+use crate::{RunError, config::MailConfig};
+
+/// Names of the directories of secrets.
+const PREKEYS: &str = "prekeys";
+const STORAGE_KEYS: &str = "storage-keys";
+
+impl Bulletins {
+    /// Restores everything stored that has not expired, and starts the thread.
+    pub(crate) fn start(
+        dir: &DataDir,
+        (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
+        (name, key): (String, SigningKey),
+        standing: Standing,
+    ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
+        let clock = standing.clock();
+        let store = BulletinStore::open(dir)?;
+        owner::make_private_file(&BulletinStore::path(dir))
+            .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
+
+        let mut exchange = BulletinExchange::new(rules, limits, key.clone(), fresh_entropy());
+        exchange.limit_messages(mail.from_anybody);
+        exchange.price_messages(mail.effort.map_or_else(|| rules.work.message_price(), Effort::new));
+        exchange.keep_read(mail.keep_read_days.saturating_mul(24 * 3600));
+        exchange.tell_when_read(mail.read_receipts);
+
+        let own = key.verifying_key();
+        let private = owner::private_dir(dir.path());
+        let unusable = |error| RunError::Owner { path: private.clone(), error };
+        owner::make_private_dir(&private).map_err(unusable)?;
+        let prekeys = SecretFiles::open(&private, PREKEYS, &key).map_err(unusable)?;
+        let storage_keys =
+            StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS, &key).map_err(unusable)?);
+
+        let mut company = Company::default();
+        company.update_council(&standing, &name, &mut exchange, clock.now());
+        let mut notices = Vec::new();
+        store.read_mail(|name, row| notices.extend((name[0] == rows::NOTICE).then(|| row.to_vec())))?;
+        exchange.restore_notices(&notices);
+        company.update_guests(&standing, true, &mut exchange, clock.now());
+
+        let mut streams = Streams::default();
+        let restored = restore(&mut exchange, &store, &clock)?;
+        for posting in restored.iter().cloned() {
+            streams.remember(posting);
+        }
+        let restored = restored.len();
+        let now = seconds(clock.now());
+        // Late mail may be sealed to an older prekey.
+        let secrets = prekeys.read(|until| until.saturating_add(INBOX_LIFE) >= now).map_err(unusable)?;
+        for (until, secret) in secrets {
+            exchange.restore_secret(SealingKey::from_bytes(&secret), until);
+        }
+        let keys = storage_keys.read(now).map_err(unusable)?;
+        restore_mail(&mut exchange, &store, keys, &clock)?;
+        info!(bulletins = restored, "bulletins are back");
+
+        let files = Arc::new(Files::open(dir.path(), &key, now).map_err(unusable)?);
+        if standing.guest().is_some() {
+            files.work_as_guest();
+        }
+
+        let bulletins = Arc::new(Self {
+            rules,
+            files,
+            exchange: RwLock::new(exchange),
+            answers: AnswerCache::default(),
+            clock,
+            queue: Queue::default(),
+            streams: AtomicU64::default(),
+            missed: AtomicU64::default(),
+            syncs: AtomicU64::default(),
+            private_syncs: AtomicU64::default(),
+            changed: watch::Sender::default(),
+            stored: watch::Sender::default(),
+        });
+        let state = ExchangeThread {
+            bulletins: bulletins.clone(),
+            name,
+            own,
+            prekeys,
+            prekey_due: 0,
+            storage_keys,
+            store,
+            clock,
+            company,
+            commitments: standing.commitments(),
+            unsubmitted: Vec::new(),
+            transfers: Transfers::default(),
+            council_price: standing.member().map(|member| CouncilPrice::new(member.registry.clone())),
+            standing,
+            streams,
+        };
+        let thread = std::thread::Builder::new().name("bulletins".into()).spawn(|| state.run())?;
+        Ok((bulletins, thread))
+    }
+}
+
+/// Gives a recovered node an empty store if its messages and their keys are both gone, so that its next start doesn't
+/// ask for files that were lost with the disk.
+pub(crate) fn replace_lost(dir: &DataDir) -> Result<(), RunError> {
+    let private = owner::private_dir(dir.path());
+    if BulletinStore::exists(dir)? || private.exists() {
+        return Ok(());
+    }
+
+    BulletinStore::open(dir)?;
+    owner::make_private_file(&BulletinStore::path(dir))
+        .and_then(|()| owner::make_private_dir(&private))
+        .map_err(|error| RunError::Owner { path: private, error })
+}
+
+/// Checks that the stored bulletins, mail and gates in a data directory can be read. Creates nothing.
+pub(crate) fn check(dir: &DataDir) -> Result<(), RunError> {
+    if BulletinStore::exists(dir)? {
+        BulletinStore::open(dir)?.read_mail(|_, _| {})?;
+    }
+    let private = owner::private_dir(dir.path());
+    for secrets in [PREKEYS, STORAGE_KEYS].map(|name| private.join(name)) {
+        secret_files::check(&secrets).map_err(|error| RunError::Owner { path: private.clone(), error })?;
+    }
+    Ok(())
+}
+
+/// Restores bulletins that have not expired, oldest first, and removes the others from the disk.
+fn restore(
+    exchange: &mut BulletinExchange,
+    store: &BulletinStore,
+    clock: &Clock,
+) -> Result<Vec<PersistedPosting>, BulletinStoreError> {
+    let (now, mut over, mut restored) = (clock.now(), Vec::new(), Vec::new());
+    store.read(|name, posting| match exchange.restore(now, posting) {
+        Ok(()) => restored.extend(Posting::decode(posting).ok().map(|decoded| {
+            let Header { topic, time, content_id: content, .. } = *decoded.bulletin.header();
+            PersistedPosting { key: BulletinKey { topic, time, content }, bytes: posting.into() }
+        })),
+        Err(Refusal::Expired { .. }) => over.push(*name),
+        Err(refusal) => {
+            warn!(%refusal, "a stored bulletin is not one any more");
+            over.push(*name);
+        }
+    })?;
+    if !over.is_empty() {
+        store.change(&BulletinChanges { removed: over, ..BulletinChanges::default() })?;
+    }
+    restored.sort_by_key(|posting| posting.key.time);
+    Ok(restored)
+}
+
+/// Restores mail and gates, and removes expired rows from the disk.
+fn restore_mail(
+    exchange: &mut BulletinExchange,
+    store: &BulletinStore,
+    keys: Vec<StorageKey>,
+    clock: &Clock,
+) -> Result<(), BulletinStoreError> {
+    let (mut mail, mut gates) = (Vec::new(), Vec::new());
+    store.read_mail(|name, value| match row_of(name) {
+        Some(Row::Mail(row)) => mail.push((row, value.to_vec())),
+        Some(Row::Gate(row)) => gates.push((row, value.to_vec())),
+        None => {}
+    })?;
+    exchange.restore_storage_keys(&keys);
+    let letters = exchange.restore_mail_rows(clock.now(), mail);
+    let unreadable = exchange.restore_gates(clock.now(), keys, gates);
+    if letters + unreadable > 0 {
+        error!(
+            letters,
+            gates = unreadable,
+            "some stored messages or gates can't be read; if data/owner does not belong to this directory, \
+             restore the right one, else have this node removed from its gates and invited again"
+        );
+    }
+    let effects = exchange.take_effects();
+    store.change(&changes(&effects))
+}
