@@ -3,6 +3,7 @@
 mod council;
 mod fetch;
 mod peers;
+mod progress;
 mod redactions;
 mod state;
 mod worker;

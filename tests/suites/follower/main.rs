@@ -452,3 +452,20 @@ fn what_makes_no_sense_is_refused() {
     fs::write(&toml, format!("{text}[peer]\nlisten = \"127.0.0.1:1\"\n")).unwrap();
     assert!(jurat(["run", path(&dir)]).stderr.contains("has no [peer]"));
 }
+
+#[test]
+fn a_follower_reports_the_progress_of_a_long_download() {
+    let council = Council::start();
+    attest(&council, 0..3);
+    let slow = Relay::interrupting(council.members()[0].http, |request| {
+        if request.contains("/checkpoint") {
+            thread::sleep(std::time::Duration::from_millis(1_100));
+        }
+    });
+    let mut follower = Follower::of(&council, &[&slow.url]);
+    follower.start();
+
+    follower.until_size(3);
+    let log = follower.log();
+    assert!(log.lines().any(|line| line.contains("mirroring") && line.contains("copied")), "{log}");
+}

@@ -23,6 +23,7 @@ use super::{
     council::FollowedCouncil,
     fetch::{Getter, Source, SourceError},
     peers::{Peers, Written},
+    progress::Progress,
     redactions::{Redactions, Suppliers},
     state::LogShown,
 };
@@ -124,7 +125,9 @@ impl Worker<'_> {
         if until == Until::Once {
             self.say_who_rests(&follower);
         }
+
         let clock = Clock::start();
+        let mut progress = Progress::begin();
         loop {
             let now = clock.steady();
             let due = follower.next_wakeup();
@@ -133,6 +136,7 @@ impl Worker<'_> {
                 return Ok(());
             }
             let outputs = if due.is_some_and(|due| due <= now) {
+                progress = Progress::begin();
                 follower.wake(now, rand::random())
             } else {
                 let wait = due.map_or(LONGEST_SLEEP, |due| Duration::from_millis(due.0 - now.0));
@@ -159,6 +163,9 @@ impl Worker<'_> {
             let mut is_news = !follower.is_busy();
             while let Some(output) = outputs.pop_front() {
                 is_news |= !matches!(output, FollowOutput::Get { .. } | FollowOutput::Store { .. });
+                if progress.report(&output, self.log.origin(), &follower) {
+                    self.show(&follower, council.as_ref())?;
+                }
                 redactions.prepare(&mut writer, &output, &self.suppliers(&sources, &follower))?;
                 if let Some((request, content)) =
                     self.carry_out(output, &sources, council.as_ref(), &mut writer)?
