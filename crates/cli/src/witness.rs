@@ -2,7 +2,7 @@
 
 mod ask;
 
-use std::{path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand};
 use jurat_client::time::rfc3339_seconds;
@@ -134,9 +134,13 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
     let dir = witness_dir(&config);
     for (origin, key) in origins.iter().zip(&arguments.keys) {
         dir.trust_for(origin, key).map_err(Failure::unreachable)?;
-        show(&dir, origin, output)?;
     }
-    Ok(())
+
+    let mut seen = BTreeSet::new();
+    origins
+        .iter()
+        .filter(|origin| seen.insert(origin.as_str()))
+        .try_for_each(|origin| show(&dir, origin, output))
 }
 
 fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {

@@ -264,9 +264,11 @@ fn witnessed_by(council: &Council, other: &Council, member: usize) -> PathBuf {
 }
 
 fn trust_log(council: &Council, witness: &Path) {
-    for log in council.policy().logs() {
-        jurat(["witness", "trust", path(witness), &log.vkey.to_string()]).success();
-    }
+    let keys: Vec<String> = council.policy().logs().iter().map(|log| log.vkey.to_string()).collect();
+    let command = ["witness", "trust", path(witness), "--json"];
+    let shown = jurat(command.into_iter().chain(keys.iter().map(String::as_str))).success().json_lines();
+    assert_eq!(shown.len(), 1, "the log is shown once");
+    assert_eq!(shown[0]["keys"].as_array().unwrap().len(), keys.len());
 }
 
 /// A member of another council cosigns receipts with a post-quantum key. The policy requires this, so the
@@ -334,7 +336,9 @@ fn receipts_are_cosigned_by_others() {
     assert_eq!(holds(&receipts[0].0, &with_witness), Some(1));
     // In any order; the second time the witness has seen more.
     ask(&[receipts[3].clone(), receipts[1].clone()]).success();
-    ask(&receipts[3..]).success();
+    let asked = ask(&receipts[3..]).success();
+    let signers = asked.stdout.lines().next().unwrap().split_once("signed by ").unwrap().1;
+    assert_eq!(signers.split(", ").filter(|name| *name == council.origin()).count(), 1, "{signers}");
     for i in [1, 3, 4, 5] {
         let file = &receipts[i].0;
         assert_eq!((holds(file, &with_witness), holds(file, council.policy_path())), (Some(0), Some(0)));

@@ -1,7 +1,7 @@
 //! `jurat witness ask`
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ffi::{OsStr, OsString},
     ops::Range,
     path::PathBuf,
@@ -63,6 +63,16 @@ struct Asked {
     signers: Vec<String>,
 }
 
+impl Asked {
+    /// Names each signer once, though all members sign as the log, and a witness may have two keys.
+    fn describe(&self) -> String {
+        let mut seen = BTreeSet::new();
+        let signers: Vec<&str> =
+            self.signers.iter().map(String::as_str).filter(|name| seen.insert(*name)).collect();
+        format!("{}: signed by {}", names::shown(&self.file), signers.join(", "))
+    }
+}
+
 /// A receipt without its checkpoint, which others may share.
 struct Waiting {
     file: PathBuf,
@@ -85,6 +95,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .collect::<Result<_, _>>()?;
     let requester = Requester::new(&arguments.log, &log, &policy)?;
     let (mut lacking, mut may_pass) = (0, false);
+    let mut complaints = BTreeSet::new();
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
@@ -96,7 +107,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 Ok((Form::Plain(_), lines)) => policy.add_cosignatures(&mut note, lines),
                 Err(failure) => {
                     is_unreached |= matches!(failure, Failure::Unreachable(_));
-                    output.complain(failure.message());
+                    if complaints.insert(failure.message().to_owned()) {
+                        output.complain(failure.message());
+                    }
                 }
             }
         }
@@ -115,9 +128,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             }
             let signers = note.signatures().iter().map(|line| line.name().to_string());
             let asked = Asked { file, log_size: size.value(), signers: signers.collect() };
-            output.result(&asked, || {
-                format!("{}: signed by {}", names::shown(&asked.file), asked.signers.join(", "))
-            });
+            output.result(&asked, || asked.describe());
         }
     }
     let message = match lacking {
