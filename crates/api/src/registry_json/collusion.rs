@@ -12,7 +12,7 @@ pub struct CollusionReport {
     pub federations: usize,
     /// Number of days that the report covers.
     pub window_days: u32,
-    /// `healthy`, or `warning` if there are rings.
+    /// One of `healthy`, or `warning` if there are rings.
     pub health: String,
     /// Pairs of federations that flag each other, each listed once.
     pub rings: Vec<(FederationId, FederationId)>,

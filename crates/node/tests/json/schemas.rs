@@ -70,7 +70,7 @@ const SCHEMAS: &[(&str, &str)] = &[
 ];
 
 pub(crate) fn renew(description: &str) -> String {
-    let named = Named(SCHEMAS.iter().map(|(name, path)| (*name, Shape::of(path))).collect());
+    let named = Named(SCHEMAS.iter().map(|(name, path)| (*name, as_served(name, Shape::of(path)))).collect());
     let schemas = named.0.iter().map(|(name, shape)| format!("\"{name}\": {}", named.definition(shape)));
     let schemas = schemas.collect::<Vec<_>>().join(",\n").replace('\n', "\n      ");
 
@@ -82,6 +82,23 @@ pub(crate) fn renew(description: &str) -> String {
         assert!(parsed.pointer(&format!("/{reference}")).is_some(), "{reference} is not in `SCHEMAS`");
     }
     renewed
+}
+
+/// Narrows the types that allow more than a node sends.
+fn as_served(schema: &str, shape: Shape) -> Shape {
+    let Shape::Object { comment, fields } = shape else { return shape };
+    let narrowed = |field: Field| match (schema, field.name.as_str()) {
+        // Clients read the answers of earlier versions with the same type.
+        ("MessageTerms", "max_message" | "max_file" | "time") => field.required(),
+        ("TakenRecords", "records") => {
+            let variant = |name: &str| (name.into(), Shape::of(&format!("http::Answer.{name}")));
+            let variants = ["Accepted", "Refused"].map(variant).into();
+            let answer = Shape::OneOf { comment: "An answer without a receipt.".into(), variants };
+            Field { shape: Shape::List(answer.into()), ..field }
+        }
+        _ => field,
+    };
+    Shape::Object { comment, fields: fields.into_iter().map(narrowed).collect() }
 }
 
 struct Named(Vec<(&'static str, Shape)>);
@@ -126,6 +143,11 @@ impl Named {
             Shape::Word(words) => json!({ "type": "string", "enum": words }),
             Shape::Nullable(inner) => or_null(self.schema(inner)),
             Shape::List(inner) => json!({ "type": "array", "items": self.schema(inner) }),
+            Shape::Tuple(shapes) => {
+                assert!(shapes.iter().all(|shape| *shape == shapes[0]), "give the parts of {shapes:?} names");
+                let count = shapes.len();
+                json!({ "type": "array", "items": self.schema(&shapes[0]), "minItems": count, "maxItems": count })
+            }
             Shape::Map(inner) => json!({ "type": "object", "additionalProperties": self.schema(inner) }),
             Shape::Object { comment, fields } => {
                 let required = fields.iter().filter(|field| !field.is_optional);

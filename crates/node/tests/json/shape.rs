@@ -18,6 +18,7 @@ pub(crate) enum Shape {
     Word(Vec<String>),
     Nullable(Box<Shape>),
     List(Box<Shape>),
+    Tuple(Vec<Shape>),
     Map(Box<Shape>),
     Object { comment: String, fields: Vec<Field> },
     OneOf { comment: String, variants: Vec<(String, Shape)> },
@@ -45,8 +46,11 @@ impl Shape {
 
     fn parse(text: &str, user: Option<&Module>) -> Self {
         let text = text.trim_start_matches("&'a ").trim_start_matches("&'static ").trim_end_matches("<'a>");
-        if let Some(elements) = text.strip_prefix(['[', '(']) {
-            return Self::List(Self::parse(elements.split([';', ',', ']']).next().unwrap(), user).into());
+        if let Some(elements) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) {
+            return Self::Tuple(elements.split(", ").map(|element| Self::parse(element, user)).collect());
+        }
+        if let Some(elements) = text.strip_prefix('[') {
+            return Self::List(Self::parse(elements.split([';', ']']).next().unwrap(), user).into());
         }
 
         let generic = text.strip_suffix('>').and_then(|text| text.split_once('<'));
@@ -170,6 +174,9 @@ impl Shape {
             (Self::OneOf { variants, .. }, _) => variants.iter().any(|(_, shape)| shape.check(value).is_ok()),
             (Self::Nullable(inner), _) => return inner.check(value),
             (Self::List(inner), Value::Array(all)) => return all.iter().try_for_each(|one| inner.check(one)),
+            (Self::Tuple(shapes), Value::Array(all)) if shapes.len() == all.len() => {
+                return shapes.iter().zip(all).try_for_each(|(shape, one)| shape.check(one));
+            }
             (Self::Map(inner), Value::Object(all)) => {
                 return all.values().try_for_each(|one| inner.check(one));
             }
@@ -197,6 +204,11 @@ impl Field {
             shape => shape,
         };
         Self { shape, is_optional: true, ..self }
+    }
+
+    /// Makes the field one that always has a value.
+    pub(crate) fn required(self) -> Self {
+        Self { is_optional: false, ..self.optional() }
     }
 
     fn check(&self, value: Option<&Value>) -> Result<(), String> {

@@ -82,7 +82,7 @@ fn type_name(shape: &Shape) -> String {
         Shape::Text | Shape::Time | Shape::Base64 | Shape::Hex { .. } | Shape::Word(_) => "string".into(),
         Shape::Nullable(inner) if **inner == Shape::Any => type_name(inner),
         Shape::Nullable(inner) => format!("{} or null", type_name(inner)),
-        Shape::List(_) => "array".into(),
+        Shape::List(_) | Shape::Tuple(_) => "array".into(),
         Shape::Map(_) | Shape::Object { .. } | Shape::OneOf { .. } => "object".into(),
     }
 }
