@@ -75,22 +75,32 @@ impl Repository {
 
     /// Returns true if a path, relative to the file that mentions it, leads to a file or folder.
     pub(super) fn has(&self, from: &str, path: &str) -> bool {
-        let mut resolved = PathBuf::from(from);
-        resolved.pop();
-        for part in Path::new(path).components() {
-            match part {
-                Component::ParentDir => {
-                    if !resolved.pop() {
-                        return false;
-                    }
-                }
-                Component::CurDir => {}
-                part => resolved.push(part),
-            }
-        }
-        let resolved = resolved.to_string_lossy();
-        resolved.is_empty() || self.text(&resolved).is_some() || self.below(&resolved).next().is_some()
+        resolve(from, path).is_some_and(|path| {
+            path.is_empty() || self.text(&path).is_some() || self.below(&path).next().is_some()
+        })
     }
+
+    /// Returns the text that a link in the file `from` shows. For a folder, that is its README.
+    pub(super) fn page(&self, from: &str, path: &str) -> Option<&str> {
+        if path.is_empty() {
+            return self.text(from);
+        }
+        self.text(&resolve(from, path)?).or_else(|| self.text(&resolve(from, &format!("{path}/README.md"))?))
+    }
+}
+
+/// Follows a path from the file that mentions it. Returns `None` if it leaves the repository.
+fn resolve(from: &str, path: &str) -> Option<String> {
+    let mut resolved = PathBuf::from(from);
+    resolved.pop();
+    for part in Path::new(path).components() {
+        match part {
+            Component::ParentDir => resolved.pop().then_some(())?,
+            Component::CurDir => {}
+            part => resolved.push(part),
+        }
+    }
+    Some(resolved.to_string_lossy().into_owned())
 }
 
 /// Returns true for names that are in `.gitignore`.

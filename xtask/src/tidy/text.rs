@@ -1,5 +1,7 @@
 //! Rules about the text of files.
 
+use std::collections::BTreeSet;
+
 use super::{Finding, Repository};
 
 /// Files copied from elsewhere, which are never edited.
@@ -53,21 +55,45 @@ pub(super) fn nothing_that_does_not_belong(repository: &Repository) -> Vec<Findi
     findings
 }
 
-/// Every relative link in a Markdown file leads to a file of the repository.
+/// Every relative link in a Markdown file leads to a file of the repository, and its anchor to a heading there.
 pub(super) fn links_lead_somewhere(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in repository.files().filter(|(path, _)| has_extension(path, "md")) {
         for (line, number) in text.lines().zip(1..) {
             for target in line.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-                let file = target.split(['#', ' ']).next().unwrap_or_default();
-                let elsewhere = target.contains("://") || target.starts_with("mailto:");
-                if !elsewhere && !file.is_empty() && !repository.has(path, file) {
+                if !leads_somewhere(repository, path, target) {
                     findings.push(Finding::new(path, number, format!("the link {target} leads nowhere")));
                 }
             }
         }
     }
     findings
+}
+
+fn leads_somewhere(repository: &Repository, from: &str, target: &str) -> bool {
+    if target.contains("://") || target.starts_with("mailto:") {
+        return true;
+    }
+
+    let target = target.split(' ').next().unwrap_or_default();
+    let Some((file, anchor)) = target.split_once('#') else { return repository.has(from, target) };
+    repository.page(from, file).is_some_and(|page| anchors(page).contains(anchor))
+}
+
+/// Returns the anchors of a page's headings, as GitHub spells them.
+fn anchors(page: &str) -> BTreeSet<String> {
+    let prose = page.split("\n```").step_by(2).flat_map(str::lines);
+    let headings = prose.filter_map(|line| line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' '));
+
+    let mut anchors = BTreeSet::new();
+    for heading in headings {
+        let mut anchor = heading.trim().to_lowercase().replace(' ', "-");
+        anchor.retain(|c| c.is_alphanumeric() || "-_".contains(c));
+        let repeats = (1..=anchors.len()).map(|number| format!("{anchor}-{number}"));
+        let unused = [anchor.clone()].into_iter().chain(repeats).find(|name| !anchors.contains(name));
+        anchors.extend(unused);
+    }
+    anchors
 }
 
 fn has_extension(path: &str, extension: &str) -> bool {
@@ -150,10 +176,23 @@ mod tests {
     }
 
     #[test]
+    fn an_anchor_needs_its_heading() {
+        let page = "# Don't `run_it`\n```sh\n# comment\n```\n## Twice\n### Twice\n";
+        let repository = Repository::of([("a.md", "# Own\n"), ("docs/README.md", page)]);
+        for alive in ["#own", "docs#dont-run_it", "docs/README.md#twice", "docs#twice-1"] {
+            assert!(leads_somewhere(&repository, "a.md", alive), "{alive}");
+        }
+        for dead in ["#twice", "docs#comment", "docs#twice-2", "gone.md#own"] {
+            assert!(!leads_somewhere(&repository, "a.md", dead), "{dead}");
+        }
+    }
+
+    #[test]
     fn a_dead_link_is_found() {
-        let text = "[a](b.md) [b](b.md#part)\n[c](missing.md) [d](https://example.org/x) [e](#here)\n";
+        let text =
+            "[a](b.md) [b](b.md#part)\n[c](missing.md) [d](https://example.org/x) [e](#here)\n# Here\n";
         let repository =
-            Repository::of([("docs/a.md", text), ("docs/b.md", "[up](../docs) [gone](../x/)\n")]);
+            Repository::of([("docs/a.md", text), ("docs/b.md", "[up](../docs) [gone](../x/)\n# Part\n")]);
         assert_eq!(lines(&links_lead_somewhere(&repository)), [("docs/a.md", 2), ("docs/b.md", 1)]);
     }
 }
