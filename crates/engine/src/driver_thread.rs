@@ -20,18 +20,17 @@ pub(crate) struct DriverThread {
 
 impl DriverThread {
     pub(crate) fn start() -> io::Result<Self> {
-        let ((alive, dropped), (built, runtime)) = (oneshot::channel(), mpsc::channel());
+        let (alive, dropped) = oneshot::channel();
+        let (built, runtime) = mpsc::channel();
         // The runtime is built and dropped on its thread, because dropping it blocks.
-        let thread =
-            thread::Builder::new().name("driver".into()).spawn(
-                move || match Builder::new_current_thread().thread_name("checker").enable_time().build() {
-                    Ok(runtime) => {
-                        let _ = built.send(Ok(runtime.handle().clone()));
-                        let _ = runtime.block_on(dropped);
-                    }
-                    Err(error) => drop(built.send(Err(error))),
-                },
-            )?;
+        let run = move || match Builder::new_current_thread().thread_name("checker").enable_time().build() {
+            Ok(runtime) => {
+                let _ = built.send(Ok(runtime.handle().clone()));
+                let _ = runtime.block_on(dropped);
+            }
+            Err(error) => drop(built.send(Err(error))),
+        };
+        let thread = thread::Builder::new().name("driver".into()).spawn(run)?;
         Ok(Self { runtime: runtime.recv().map_err(io::Error::other)??, alive, thread })
     }
 

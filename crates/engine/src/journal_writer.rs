@@ -218,9 +218,10 @@ pub fn write_jobs<A>(
 
 #[cfg(test)]
 mod tests {
+    use std::{sync::Arc, thread};
+
     use jurat_crypto::{Digest, NetworkId};
     use jurat_store::{DataDir, Fault, MemFs, Operation};
-    use std::thread;
 
     use super::*;
 

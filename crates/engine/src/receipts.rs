@@ -140,10 +140,9 @@ impl Receipts {
             *from = index;
             return Ok(Some(certified.clone()));
         }
-        let damaged = |_| NoReceipt::Damaged("a checkpoint can't be read");
-        let note =
-            Note::parse(text.as_bytes()).map_err(|_| NoReceipt::Damaged("a checkpoint can't be read"))?;
-        let checkpoint = Checkpoint::parse(note.text()).map_err(damaged)?;
+        let damaged = || NoReceipt::Damaged("a checkpoint can't be read");
+        let note = Note::parse(text.as_bytes()).map_err(|_| damaged())?;
+        let checkpoint = Checkpoint::parse(note.text()).map_err(|_| damaged())?;
         let certified = self.cosigners.certified(size, &note, &checkpoint);
         *last = Some((index, certified.clone()));
         Ok(Some(certified))

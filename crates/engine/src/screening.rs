@@ -78,21 +78,17 @@ impl Handle {
         let under_way = self.collect_price(&door, of_strangers(&entries, &verdicts), paid);
         let under_way = under_way.map_err(|denial| verdicts.fill(Err(denial))).ok();
 
-        let mut passage = Passage {
-            entries: Vec::with_capacity(entries.len()),
-            denials: Vec::new(),
-            under_way,
-            turn: None,
-        };
+        let mut passed = Vec::with_capacity(entries.len());
+        let mut denials = Vec::new();
         for (position, (entry, verdict)) in entries.into_iter().zip(verdicts).enumerate() {
             match verdict {
-                Ok(_) => passage.entries.push(entry),
-                Err(denial) => passage.denials.push((position, denial)),
+                Ok(_) => passed.push(entry),
+                Err(denial) => denials.push((position, denial)),
             }
         }
-        self.entrance.denied.fetch_add(passage.denials.len() as u64, Relaxed);
-        passage.turn = passage.entries.is_empty().then(|| self.entrance.refusal_time(bytes));
-        Ok(passage)
+        self.entrance.denied.fetch_add(denials.len() as u64, Relaxed);
+        let turn = passed.is_empty().then(|| self.entrance.refusal_time(bytes));
+        Ok(Passage { entries: passed, denials, under_way, turn })
     }
 
     /// Returns the refusal that the disk calls for. Accepted entries may go below the floor, where the pause then

@@ -183,13 +183,9 @@ impl Detail {
         if status.has_quorum {
             return None;
         }
-        let connected = status.members.iter().filter(|member| member.connected).count();
-        let missing: Vec<&str> = status
-            .members
-            .iter()
-            .filter(|member| !member.connected)
-            .map(|member| member.name.as_str())
-            .collect();
+        let missing = status.members.iter().filter(|member| !member.connected);
+        let missing: Vec<&str> = missing.map(|member| member.name.as_str()).collect();
+        let connected = status.members.len() - missing.len();
         Some(format!(
             "the council has no quorum: {connected} of {} members are connected to this node, {} are needed; waiting for {}",
             status.members.len(),

@@ -336,8 +336,8 @@ fn receipts_are_cosigned_by_others() {
     assert_eq!(holds(&receipts[0].0, &with_witness), Some(1));
     // In any order; the second time the witness has seen more.
     ask(&[receipts[3].clone(), receipts[1].clone()]).success();
-    let asked = ask(&receipts[3..]).success();
-    let signers = asked.stdout.lines().next().unwrap().split_once("signed by ").unwrap().1;
+    let asked = ask(&receipts[3..]);
+    let signers = asked.success().stdout.lines().next().unwrap().split_once("signed by ").unwrap().1;
     assert_eq!(signers.split(", ").filter(|name| *name == council.origin()).count(), 1, "{signers}");
     for i in [1, 3, 4, 5] {
         let file = &receipts[i].0;
