@@ -20,6 +20,11 @@ const LAYERS: &[&[&str]] = &[
     &["node"],
 ];
 
+/// Crates with consensus or MLS, which a program that only uses the client must not have to build.
+const HEAVY: &[&str] = &["pbft", "gates", "exchange", "member", "engine"];
+/// The client, and the crates below it whose layers would allow a heavy one.
+const LIGHT: &[&str] = &["client", "api", "link"];
+
 /// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
     "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
@@ -65,6 +70,9 @@ pub(super) fn dependencies_point_up(repository: &Repository) -> Vec<Finding> {
             let other = project.or((dependency.name == "jurat").then_some("node"));
             if other.is_some_and(|other| layer(other).is_none_or(|other| other >= own)) {
                 let message = format!("{} is not in a lower layer than {name}", dependency.name);
+                findings.push(Finding::new(&path, dependency.line, message));
+            } else if LIGHT.contains(&name) && other.is_some_and(|other| HEAVY.contains(&other)) {
+                let message = format!("{} would become a part of every client", dependency.name);
                 findings.push(Finding::new(&path, dependency.line, message));
             }
         }
@@ -146,6 +154,8 @@ mod tests {
             ("log", "jurat-trust"),
             ("store", "jurat-gossip"),
             ("pbft", "jurat"),
+            ("client", "jurat-member"),
+            ("api", "jurat-pbft"),
             ("log", "jurat-unknown"),
             ("unknown", "sha2"),
         ] {
