@@ -154,7 +154,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         What::Attestor(_) => "nothing found for this key".into(),
         // The source may have left something out.
         What::File(_) => format!(
-            "nothing found, which proves nothing; 'jurat find --prove' gets a proof from a node; {NOT_DISCOVERED}"
+            "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
         ),
     }))
 }

@@ -264,7 +264,8 @@ impl OpenedLog {
 
     /// Returns an entry, checked against the checkpoint.
     pub(crate) fn entry(&self, index: u64) -> Result<Vec<u8>, Failure> {
-        self.size_within(index.saturating_add(1))?;
+        self.size_within(index.saturating_add(1))
+            .map_err(|failure| failure.map(|size| format!("there is no entry {index}: {size}")))?;
         let width = TILE_WIDTH as u64;
         let mut entries = self.bundle(index / width)?;
         let place = usize::try_from(index % width).unwrap_or(usize::MAX);

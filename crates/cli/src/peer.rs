@@ -310,10 +310,20 @@ fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     let peers = Peers { dir: &dir, log: &log };
     match peers.change(|peers| Ok(peers.remove(&key))).map_err(failed)? {
         Some(_) => {
-            output.say(&format!("{} is no longer a peer for this", key.address));
+            output.say(&format!(
+                "{} is no longer a {} peer of {}",
+                key.address,
+                name(key.bucket),
+                log.origin()
+            ));
             Ok(())
         }
-        None => Err(Failure::False(format!("{} is not a peer for this", key.address))),
+        None => Err(Failure::False(format!(
+            "{} is not a {} peer of {}",
+            key.address,
+            name(key.bucket),
+            log.origin()
+        ))),
     }
 }
 
@@ -415,6 +425,7 @@ impl Shown {
     fn describe(&self) -> String {
         let health = match (self.enabled, self.healthy) {
             (false, _) => "OFF",
+            (true, true) if self.last_sync_ok.is_none() && self.last_push_ok.is_none() => "no answer yet",
             (true, true) => "healthy",
             (true, false) => "UNHEALTHY",
         };

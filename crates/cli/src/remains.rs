@@ -144,7 +144,9 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
             salvage.check_reached(&remains.checkpoints)?;
         } else {
             salvage.rejoin(false, Vec::new(), &[])?;
-            output.complain(&describe_rejoin(config.name.as_str(), false));
+            describe_rejoin(config.name.as_str(), false)
+                .lines()
+                .for_each(|line| output.complain(line.trim()));
         }
         salvage.finish()
     };

@@ -57,7 +57,9 @@ fn check(json: &str, what: &str) -> Result<(), Failure> {
         Ok(_) => {
             Err(Failure::Usage(format!("{what} is not an object: put it in one, as in {{\"results\": ...}}")))
         }
-        Err(error) => Err(Failure::Usage(format!("{what} is not an object in JSON: {error}"))),
+        Err(error) => Err(Failure::Usage(format!(
+            "{what} is not an object in JSON: {error}; write {{\"caption\": \"...\"}}"
+        ))),
     }
 }
 

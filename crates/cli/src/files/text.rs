@@ -63,6 +63,7 @@ pub(crate) fn is_note(bytes: &[u8]) -> bool {
 /// Reads a policy file.
 pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
+    let advice = if content.starts_with(b"{") { "; a council's history goes with --council" } else { "" };
     read_saved_text(&content, Policy::parse)
-        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
+        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}{advice}", path.display())))
 }

@@ -90,7 +90,7 @@ fn act_in_words(operation: &Operation) -> Vec<String> {
         }
         Act::Configure(changed) => {
             lines.push(settings(changed));
-            format!("{by} sets its name to {:?}, and its rules", changed.name.as_str())
+            format!("{by} sets its rules, under the name {:?}", changed.name.as_str())
         }
         Act::AddTeam(team) => {
             lines.extend(group(&format!("team {}", team.id), &team.keys));

@@ -157,7 +157,10 @@ impl TlsError {
         let fault = match known {
             Some(Error::InvalidCertificate(fault)) => CertificateFault::of(fault),
             Some(Error::InvalidMessage(_)) => {
-                return Self::Handshake { host, reason: "the server speaks something else".into() };
+                return Self::Handshake {
+                    host,
+                    reason: "the server speaks something else, perhaps http://".into(),
+                };
             }
             Some(error) => return Self::Handshake { host, reason: error.to_string() },
             None => return Self::Handshake { host, reason: error.to_string() },
