@@ -179,6 +179,9 @@ pub(super) struct Attested {
     /// The members that cosigned the checkpoint, according to the node. Without `--policy`, only `jurat verify`
     /// checks them.
     pub(super) cosigners: Vec<String>,
+    /// The attestation, if its receipt was there already.
+    #[serde(skip)]
+    repeated: Option<Box<Attestation>>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {

@@ -86,3 +86,14 @@ impl Solo {
         finish(self.command(arguments))
     }
 }
+
+#[test]
+fn attesting_a_withdrawn_statement_again_is_no_plain_success() {
+    let solo = Solo::start();
+    let warns = |arguments| solo.attest(arguments).success().stderr.contains("stays withdrawn");
+    assert_eq!(["report.txt"; 2].map(warns), [false; 2]);
+
+    solo.run("withdraw report.txt --reason mistaken --key ana.key --node {node}").success();
+    assert!(warns("report.txt"));
+    assert!(!warns("report.txt --type urn:review"));
+}

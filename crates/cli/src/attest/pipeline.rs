@@ -4,13 +4,14 @@ use std::{
     iter::once,
     mem::take,
     panic::resume_unwind,
+    path::PathBuf,
     sync::{OnceLock, mpsc},
     thread,
 };
 
 use hyper::body::Bytes;
 use jurat_client::time::parse_rfc3339;
-use jurat_log::Policy;
+use jurat_log::{Attestation, Policy};
 use jurat_member::Limits;
 use tokio::runtime::Runtime;
 
@@ -24,7 +25,10 @@ use super::{
 use crate::{
     Failure,
     client::{Client, Problem},
+    lookup::Lookup,
     names,
+    output::Output,
+    withdrawal::Status,
 };
 
 /// Maximum number of attestations sent in one request. Larger requests would keep a slow council busy for so long that
@@ -34,6 +38,8 @@ const LINES_AT_ONCE: usize = 512;
 const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
 const OPEN_REQUESTS: usize = 4;
+/// Maximum number of repeated statements whose withdrawals are looked up. Each takes a request.
+const MAX_LOOKUPS: usize = 32;
 
 /// Submits the `first` attestations and those of all later rounds, and writes their receipts.
 pub(super) fn submit_all(
@@ -47,6 +53,7 @@ pub(super) fn submit_all(
     let (output, all) = (failures.output, first.len() + rounds.left());
     let (bar, mut last_time) = (output.progress(all as u64, "attesting"), None);
     let (mut kept, failed) = (0, OnceLock::new());
+    let mut repeated = Vec::new();
     let fail = |failure| drop(failed.set(failure));
     // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {
@@ -83,6 +90,7 @@ pub(super) fn submit_all(
                 ));
             }
         });
+        let repeated = &mut repeated;
         let (last_time, kept) = (&mut last_time, &mut kept);
         scope.spawn(move || {
             while let Ok(first) = drafted.recv() {
@@ -104,6 +112,11 @@ pub(super) fn submit_all(
                                 output.result(&attested, || describe(&attested));
                                 *last_time = attested.batch_time;
                                 *kept += 1;
+                                if repeated.len() < MAX_LOOKUPS {
+                                    repeated.extend(
+                                        attested.repeated.map(|statement| (attested.file, *statement)),
+                                    );
+                                }
                             }
                             Err(failure) => failures.note(failure),
                         }
@@ -119,6 +132,10 @@ pub(super) fn submit_all(
         }
     });
     bar.finish_and_clear();
+
+    if !repeated.is_empty() && failed.get().is_none() {
+        warn_of_withdrawals(client, &repeated, output);
+    }
     let ahead =
         last_time.as_deref().and_then(parse_rfc3339).unwrap_or(0).saturating_sub(jurat_server::unix_millis());
     if ahead > Limits::default().max_behind_log() {
@@ -132,6 +149,19 @@ pub(super) fn submit_all(
     let several =
         format!("; {} of {all} files got no receipt in this run: run the command again", all - kept);
     Err(failure.map(|message| message + if all > 1 { several.as_str() } else { "" }))
+}
+
+/// Warns of withdrawn statements. The log answers a repeated one with its old receipt, which looks like a success.
+fn warn_of_withdrawals(client: &Client, repeated: &[(PathBuf, Attestation)], output: Output) {
+    let Ok(lookup) = Lookup::open(&client.to_string(), None) else { return };
+    for (file, attestation) in repeated {
+        if lookup.withdrawal(attestation).status == Status::Withdrawn {
+            output.complain(&format!(
+                "{}: this statement stays withdrawn; to vouch again, attest with another --predicate",
+                names::shown(file)
+            ));
+        }
+    }
 }
 
 /// Leaves out the files whose receipts can't be written. An interruption waits for the trial files to be removed, but not

@@ -76,6 +76,7 @@ fn draft(prepared: Prepared, line: &str, checker: &mut ReceiptChecker<'_>) -> Re
 /// Puts a receipt in its place.
 fn keep(draft: Draft, is_synced: bool, policy: Option<&Policy>) -> Result<Attested, Failure> {
     let Draft { prepared, line, origin, text } = draft;
+    let had_receipt = text.is_none();
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
@@ -85,6 +86,7 @@ fn keep(draft: Draft, is_synced: bool, policy: Option<&Policy>) -> Result<Attest
     let Kept { path: receipt, earlier: earlier_receipt } =
         kept.map_err(|failure| with_advice(failure, line.index))?;
     Ok(Attested {
+        repeated: (had_receipt && earlier_receipt.is_none()).then(|| prepared.attestation.into()),
         file: prepared.file,
         receipt,
         earlier_receipt,
