@@ -6,6 +6,7 @@
 mod bare;
 mod distance;
 pub mod paired;
+mod submission;
 
 use std::{
     sync::{
@@ -18,9 +19,9 @@ use std::{
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 
+pub use self::submission::{PATH, repeated_requests, submit};
 use crate::{council::Council, http::Connection, limits, report::Report, turns::Turns};
 
-pub const PATH: &str = "/api/v1/attestations?wait=receipt";
 /// Duration of a load in one turn.
 const TURN: Duration = Duration::from_secs(3);
 /// Number of turns, except in a quick run.
@@ -251,7 +252,7 @@ async fn one_after_the_other(address: &str, envelopes: &[String]) -> Result<Outc
     let mut times = Vec::new();
     for envelope in envelopes {
         let asked = Instant::now();
-        check(connection.post(PATH, "application/json", envelope.as_bytes()).await?, 1)?;
+        submit(&mut connection, envelope, 1).await?;
         times.push(asked.elapsed().as_secs_f64() * 1e3);
     }
     Ok(Outcome::of(times, envelopes.len(), start.elapsed()))
@@ -296,7 +297,6 @@ async fn load(
         let address = addresses[i % addresses.len()].clone();
         tasks.push(tokio::spawn(async move {
             let mut connection = Connection::open(&address).await?;
-            let content_type = if lines == 1 { "application/json" } else { "application/x-ndjson" };
             while span.is_none_or(|span| start.elapsed() < span) {
                 let first = next.fetch_add(lines, Ordering::Relaxed);
                 let Some(chunk) =
@@ -305,8 +305,7 @@ async fn load(
                     break;
                 };
                 let asked = Instant::now();
-                let answer = connection.post(PATH, content_type, chunk.join("\n").as_bytes()).await?;
-                check(answer, chunk.len())?;
+                submit(&mut connection, &chunk.join("\n"), chunk.len()).await?;
                 done.fetch_add(chunk.len(), Ordering::Relaxed);
                 times.lock().expect("no panic").push(asked.elapsed().as_secs_f64() * 1e3);
             }
@@ -343,7 +342,7 @@ async fn at_rate(
             loop {
                 let next = receiver.lock().await.recv().await;
                 let Some((due, envelope)) = next else { return Ok::<(), String>(()) };
-                check(connection.post(PATH, "application/json", envelope.as_bytes()).await?, 1)?;
+                submit(&mut connection, &envelope, 1).await?;
                 times.lock().expect("no panic").push(due.elapsed().as_secs_f64() * 1e3);
             }
         }));
@@ -362,15 +361,4 @@ async fn at_rate(
     let span = start.elapsed();
     let times = std::mem::take(&mut *times.lock().expect("no panic"));
     Ok(Outcome::of(times, count, span))
-}
-
-/// Every attestation must have come back with a receipt.
-pub fn check((status, body): (u16, Vec<u8>), count: usize) -> Result<(), String> {
-    let lines = str::from_utf8(&body).unwrap_or_default().lines();
-    let receipts = lines.filter(|line| line.contains("\"receipt\":\"")).count();
-    if status == 200 && receipts == count {
-        return Ok(());
-    }
-    let body = String::from_utf8_lossy(&body);
-    Err(format!("{receipts} receipts for {count} attestations, status {status}: {:.300}", body))
 }

@@ -8,10 +8,11 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_log::TILE_WIDTH;
 use tokio::{io::AsyncWriteExt, net::TcpStream, runtime::Runtime, task::JoinSet, time::sleep};
 
 use crate::{
-    attest::{Envelopes, Outcome, PATH, check, saturate},
+    attest::{Envelopes, Outcome, PATH, saturate, saturate_all, submit},
     council::Council,
     http::Connection,
     report::Report,
@@ -31,6 +32,8 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let addresses = council.addresses();
     let node = &addresses[1];
     runtime.block_on(async {
+        // The crowd asks for the first bundle, which must be full.
+        saturate_all(&addresses, 1, TILE_WIDTH, envelopes.make(TILE_WIDTH)).await?;
         let alone = connecting_anew(node, envelopes.make(500)).await?.percentile(50.0);
         let crowd =
             crowd(node).await.map_err(|error| format!("{error}; 'ulimit -n' must allow 5000 files"))?;
@@ -85,10 +88,7 @@ async fn connecting_anew(address: &str, envelopes: Vec<String>) -> Result<Outcom
     let (start, mut times) = (Instant::now(), Vec::new());
     for envelope in envelopes.iter().take_while(|_| start.elapsed() < SPAN) {
         let asked = Instant::now();
-        check(
-            Connection::open(address).await?.post(PATH, "application/json", envelope.as_bytes()).await?,
-            1,
-        )?;
+        submit(&mut Connection::open(address).await?, envelope, 1).await?;
         times.push(asked.elapsed().as_secs_f64() * 1e3);
     }
     let done = times.len();

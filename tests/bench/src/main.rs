@@ -20,7 +20,7 @@ mod scale;
 mod trust;
 mod turns;
 
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use report::{Options, Report};
 
@@ -89,16 +89,33 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     }
     let mut failed = false;
-    for (name, about, bench) in BENCHES {
-        if (wanted.is_empty() && name != compare::NAME) || wanted.iter().any(|wanted| wanted == name) {
-            println!("## {name}: {about}\n");
-            let mut report = Report::new(name, options);
-            if let Err(error) = bench(&mut report) {
-                eprintln!("{name} failed: {error}");
-                failed = true;
-            }
-            report.finish();
+    for bench @ (name, ..) in BENCHES {
+        if wanted == [name] {
+            failed |= !run(bench, options);
+        } else if (wanted.is_empty() && name != compare::NAME) || wanted.iter().any(|wanted| wanted == name) {
+            failed |= !run_apart(name);
         }
     }
     ExitCode::from(u8::from(failed))
+}
+
+/// Runs a benchmark, and returns true if it succeeded.
+fn run((name, about, bench): Bench, options: Options) -> bool {
+    println!("## {name}: {about}\n");
+    let mut report = Report::new(name, options);
+    let result = bench(&mut report).inspect_err(|error| eprintln!("{name} failed: {error}"));
+    if let repeated @ 1.. = attest::repeated_requests() {
+        report.figure("requests repeated after a second, because a node was overloaded", repeated as f64, "");
+    }
+    report.finish();
+    result.is_ok()
+}
+
+/// Like [`run`], in a new process. Memory that an earlier benchmark has freed would hide what this one takes.
+fn run_apart(name: &str) -> bool {
+    let flags = std::env::args().skip(1).filter(|argument| argument.starts_with("--"));
+    std::env::current_exe()
+        .and_then(|program| Command::new(program).args(flags).arg(name).status())
+        .inspect_err(|error| eprintln!("can't start {name}: {error}"))
+        .is_ok_and(|status| status.success())
 }

@@ -28,7 +28,7 @@ use crate::{
 /// Duration of the load while the log is published.
 const SPAN: Duration = Duration::from_secs(10);
 const READS: u64 = 1_000_000;
-/// Duration of the load in a quick run.
+/// Number of reads in a quick run.
 const QUICK_READS: u64 = 50_000;
 const READERS: u64 = 64;
 const LONGEST_WAIT: Duration = Duration::from_secs(120);

@@ -87,7 +87,13 @@ impl Report {
     /// The ratio of a new figure to the committed one.
     fn change(&self, figure: &Figure) -> Option<f64> {
         let committed = self.committed.as_ref()?;
-        let same = committed["figures"].as_array()?.iter().find(|known| known["what"] == figure.what)?;
+        // Several figures may have one name.
+        let earlier = self.figures.iter().filter(|noted| noted.what == figure.what).count();
+        let same = committed["figures"]
+            .as_array()?
+            .iter()
+            .filter(|known| known["what"] == figure.what)
+            .nth(earlier)?;
         match &figure.ratio {
             Some((_, ratio)) => Some(ratio / same["ratio"][1].as_f64()?),
             None if committed["machine"] == self.machine => Some(figure.value / same["value"].as_f64()?),
@@ -136,10 +142,15 @@ fn number(value: f64) -> String {
     if value >= 100.0 { format!("{value:.0}") } else { format!("{value:.2}") }
 }
 
+/// Names the measured code. Figures don't count as changes, since an earlier benchmark may just have written them.
 fn revision() -> String {
-    let output = Command::new("git").args(["describe", "--always", "--dirty"]).output();
-    output
-        .map_or_else(|_| "unknown".into(), |output| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    let git = |arguments: &[&str]| {
+        let output = Command::new("git").args(arguments).output().ok()?;
+        output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    };
+    let Some(revision) = git(&["describe", "--always"]) else { return "unknown".into() };
+    let changed = git(&["diff", "--name-only", "HEAD", "--", ":/", ":/!tests/bench/*figures/*"]);
+    if changed.is_some_and(|names| names.is_empty()) { revision } else { revision + "-dirty" }
 }
 
 fn machine() -> String {
