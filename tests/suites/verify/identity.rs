@@ -3,6 +3,7 @@
 use std::fs;
 
 use data_encoding::BASE64;
+use jurat_client::time::{parse_rfc3339, rfc3339};
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed};
 use jurat_log::NoteText;
 use jurat_tests::{Attestor, jurat_in};
@@ -134,7 +135,10 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
         assert_eq!(outcome(&room.verify(&format!("{flags} --json"))), expected, "{flags}");
     }
 
-    room.submit("revoke --key desk.key --stolen-since 2020-01-01T00:00:00Z");
+    // The primary chooses the batch time, so one just before the theft proves nothing.
+    let dated = room.verify("photo --json").json();
+    let theft = rfc3339(parse_rfc3339(dated["batch_time"].as_str().unwrap()).unwrap() + 1);
+    room.submit(&format!("revoke --key desk.key --stolen-since {theft}"));
     assert!(
         room.verify("photo --node {node}")
             .stdout
@@ -145,7 +149,7 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
         room.verify("photo --node {node}"),
         room.run("find photo --node {node}"),
     ] {
-        for words in ["fed:node-1 (on the council)", "STOLEN KEY", "stolen since 2020-01-01"] {
+        for words in ["fed:node-1 (on the council)", "STOLEN KEY", &format!("stolen since {theft}")] {
             assert!(shown.success().stdout.contains(words), "{shown:?}");
         }
     }

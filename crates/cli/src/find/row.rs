@@ -19,6 +19,9 @@ use crate::{
     withdrawal::{Status, Withdrawal},
 };
 
+/// Time by which a primary can backdate a batch, in milliseconds: the allowed skew and the longest default timeout.
+const MAX_BACKDATING: u64 = 90_000;
+
 /// An attestation, as `--json` prints it.
 #[derive(Serialize)]
 pub(super) struct Row {
@@ -107,10 +110,11 @@ impl Row {
         batch_time: Option<String>,
         lookup: &Lookup,
     ) -> Self {
-        let time = batch_time.as_deref().and_then(parse_rfc3339).map(UnixMillis);
+        let time = batch_time.as_deref().and_then(parse_rfc3339);
+        let existed_by = time.map(|time| UnixMillis(time.saturating_add(MAX_BACKDATING)));
         Self {
             batch_time,
-            attestor_key: lookup.standing(attestation.attestor().key(), time),
+            attestor_key: lookup.standing(attestation.attestor().key(), existed_by),
             withdrawal: Some(lookup.withdrawal(attestation)),
             ..Self::of_entry(index, attestation)
         }
