@@ -7,7 +7,9 @@ mod spreading;
 use crate::report::Report;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
-    spreading::run(report)?;
+    if !report.is_quick() {
+        spreading::run(report)?;
+    }
     reconciling::run(report)?;
     following::run(report)
 }
