@@ -11,6 +11,8 @@ use crate::{EntryBytes, Frame, Ledger, Limits, pool::Account};
 
 /// Approximate size of the entries in one frame, in bytes. On a slow line, votes wait for the end of a frame.
 const ENTRIES_FRAME_BYTES: usize = 64 * 1024;
+/// Maximum number of entries read from one frame, so that no frame holds up votes. No release sends more.
+const FRAME_ENTRIES: usize = 4096;
 /// Maximum number of entries requested in one frame.
 pub(super) const FETCH_LIMIT: usize = 2048;
 /// Maximum number of bundles read in answer to one frame. The entries of a batch lie in at most nine.
@@ -57,7 +59,8 @@ impl<L: Ledger> Core<L> {
         let (is_member, now) = (self.history.council().contains(from), self.now.elapsed);
         let has_room = self.has_room_in(account);
         let allowance = self.allowance(from);
-        let allowed = entries.iter().take_while(|_| allowance.may_send_entry(now)).count();
+        let allowed =
+            entries.iter().take(FRAME_ENTRIES).take_while(|_| allowance.may_send_entry(now)).count();
         self.counters.overflowed_entries += (entries.len() - allowed) as u64;
         let (leaves, mut unknown) =
             (jurat_log::leaf_hashes(&entries[..allowed]), Vec::with_capacity(allowed));

@@ -1,4 +1,4 @@
-//! Answers with decided batches, of sizes that no honest member sends.
+//! Frames with batches and entries, of sizes that no honest member sends.
 
 use jurat_member::{DecidedBatch, EntryBytes, Frame};
 use jurat_pbft::{Batch, BatchTime, CommitProof, RequestDigest, Sequence, View};
@@ -25,4 +25,12 @@ fn an_answer_is_read_only_as_far_as_an_honest_one_goes() {
         net.run(5);
         assert_eq!(net.is_logged(&entry), is_read);
     }
+}
+
+#[test]
+fn a_frame_of_entries_is_read_only_as_far_as_an_honest_one_goes() {
+    let mut net = Net::new(3, 1);
+    net.say(&[1], &Frame::Entries(vec![commitment(0).bytes().clone(); 4_100]));
+    net.run(5);
+    assert_eq!(net.cores[&1].counters().overflowed_entries, 4);
 }
