@@ -1,16 +1,10 @@
-//! The checks in three sizes: `check` while editing, `test` and `ci` for each change, and `full` before a release.
+//! The short checks: `check` while editing, and `test` and `ci` for each change.
 
 use crate::{
-    command::CommandLine,
-    platforms::platforms,
-    releases::compare_items,
     steps::Step,
-    tasks::{
-        SHORT_FUZZING, chaos, fuzz_runs, install, interop, interop_with, none, package, package_dir,
-        packages, sim, step, target_dir, upgrade, with_binary,
-    },
-    test_programs::{LONG_SIMULATIONS, WITHOUT_OVERLAYS},
-    tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, cargo_deny, path_with_peers},
+    tasks::{chaos, interop_with, none, package, packages, step, with_binary},
+    test_programs::WITHOUT_OVERLAYS,
+    tools::cargo_deny,
 };
 
 pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -52,40 +46,4 @@ pub(crate) fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend(package(&["--debug".into()])?);
     steps.extend(chaos(&["--smoke".into()])?);
     Ok(steps)
-}
-
-pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments)?;
-    let mut steps = install(&[CXX, CARGO_FUZZ, DEBOOTSTRAP, IPROUTE, SYSTEMD]);
-    let documentation =
-        CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings");
-    steps.push(Step::new("documentation", documentation));
-    steps.extend(compare_items());
-    steps.extend(upgrade(&[])?);
-    steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
-
-    steps.extend(interop(&[])?);
-    let radio = crate::tasks::with_binary("cargo test --workspace --test interop reticulum");
-    steps.push(Step::new(
-        "Reticulum at 5 kbit/s",
-        radio.env("PATH", path_with_peers()).env("JURAT_LINE_BITS", "5000"),
-    ));
-    steps.extend(package(&[])?);
-    steps.push(step("installation", &format!("packaging/try.sh {}", package_dir().display())));
-    let release = target_dir().join("release/jurat").display().to_string();
-    let suites =
-        CommandLine::new("cargo test --package jurat-tests --tests --no-fail-fast -- --skip old_program");
-    steps.push(Step::new(
-        "suites on the release",
-        suites.env("PATH", path_with_peers()).env("JURAT_BIN", release),
-    ));
-
-    steps.extend(platforms(&[])?);
-    steps.push(SHORT_FUZZING.build()?);
-    steps.extend(fuzz_runs(None, &SHORT_FUZZING)?);
-    let long = LONG_SIMULATIONS.join(" ");
-    steps.push(step("histories", &format!("cargo test --workspace --test histories -- {long}")));
-    steps.extend(sim(&[])?);
-    steps.extend(chaos(&[])?);
-    Ok(steps.into_iter().map(|step| step.without_skipping().long()).collect())
 }

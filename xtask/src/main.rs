@@ -7,6 +7,7 @@
 
 mod checks;
 mod command;
+mod full;
 mod leash;
 mod platforms;
 mod profiled;

@@ -3,8 +3,9 @@
 use std::{fs, path::PathBuf};
 
 use crate::{
-    checks::{check, ci, full, test},
+    checks::{check, ci, test},
     command::CommandLine,
+    full::full,
     profiled::build_profiled,
     releases::{self, LAST_RELEASE},
     root,
@@ -53,8 +54,8 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "full",
-        arguments: "",
-        about: "the long checks: public items, rustdoc, upgrades, Tor, the suites on the release build, fuzzing, simulation, chaos",
+        arguments: "[PART]...",
+        about: "the long checks: documentation, items, upgrade, crates, interop, release, platforms, fuzz, histories, sim, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -359,24 +360,20 @@ fn fuzz_targets() -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// Uses the release profile of installed nodes, since it also measures. The short run has no meaningful
-/// measurements, and uses the build of the tests.
-#[expect(clippy::unnecessary_wraps, reason = "the program itself knows its arguments")]
+/// Runs nodes as they are shipped, since it also measures. Building them together with the tests would give them the
+/// tests' features. The short run has no meaningful measurements, and uses the build of the tests.
 pub(crate) fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     let is_smoke = arguments.iter().any(|argument| argument == "--smoke");
-    let (build, folder) = if is_smoke {
-        ("cargo build --workspace --all-targets", "debug")
-    } else {
-        ("cargo build --release --package jurat --package jurat-tests --bins", "release")
-    };
+    let (build, node) = if is_smoke { (Vec::new(), binary()) } else { build_release(false)? };
     let mut steps = install(&[IPROUTE]);
-    steps.push(step("chaos build", build));
-    let target = target_dir();
-    let (program, figures) = (target.join(folder).join("chaos"), target.join("chaos.json"));
+    steps.push(step("chaos build", "cargo build --workspace --all-targets"));
+    steps.extend(build);
+
+    let program = target_dir().join("debug/chaos");
+    let figures = target_dir().join("chaos.json");
     let run =
         CommandLine::new(&format!("{} --json {}", program.display(), figures.display())).args(arguments);
-    let node = target.join(folder).join("jurat").display().to_string();
-    steps.push(Step::new("chaos", run.env("JURAT_BIN", node)));
+    steps.push(Step::new("chaos", run.env("JURAT_BIN", node.display().to_string())));
     Ok(steps)
 }
 
@@ -402,7 +399,7 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
             line = line.env("JURAT_OTHER_BIN", release);
         }
         steps.extend(build);
-        steps.push(Step::new("bench", line.env("JURAT_BIN", program.display().to_string())));
+        steps.push(Step::new("bench", line.env("JURAT_BIN", program.display().to_string())).long());
     }
     if !consensus.is_empty() {
         steps.push(Step::new("consensus", benchmarks("tests/bench/ordering").args(&flags)));
