@@ -3,7 +3,7 @@
 mod stages;
 
 use std::{
-    mem::discriminant,
+    mem::{discriminant, take},
     sync::{Arc, mpsc as std_mpsc},
     time::Instant,
 };
@@ -13,7 +13,7 @@ use jurat_log::TreeSize;
 use jurat_member::{
     Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing, internal::Absence,
 };
-use jurat_pbft::{Now, Sequence};
+use jurat_pbft::{Evidence, Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{info, warn};
@@ -366,78 +366,82 @@ impl Driver {
 
     fn apply_effects(&mut self) -> Result<(), Stopped> {
         self.shared.entrance.update(&mut self.core);
-        let effects = self.core.take_effects();
+        let mut effects = self.core.take_effects();
         self.state.stages.observe(&effects, &self.shared.histograms);
-        let Effects {
-            records,
-            frames,
-            mut sealed,
-            check,
-            executed,
-            refused,
-            registry,
-            certified,
-            council,
-            learner_changed,
-            evidence,
-            halt,
-        } = effects;
 
-        let mut acks = std::mem::take(&mut self.state.acks);
-        if halt.is_some() {
-            // The entries that these clients wait for may have no records.
-            acks.clear();
-        }
-        if learner_changed || council.is_some() {
-            // Update the peers before sending the frames, since some frames may go to a new peer.
+        // The peers come first, since some frames may go to a new one.
+        self.update_council(&mut effects);
+        self.journal_and_send(&mut effects);
+        self.begin_checks(&effects);
+        self.notify_clients(&mut effects);
+        self.keep_evidence(effects.evidence);
+        effects.halt.map_or(Ok(()), |halt| Err(halt.into()))
+    }
+
+    fn update_council(&self, effects: &mut Effects) {
+        if effects.learner_changed || effects.council.is_some() {
             self.shared.peers.update(self.core.history(), self.core.learner());
         }
-        if let Some(history) = council {
+        if let Some(history) = effects.council.take() {
             self.shared.registry.set_council(&history);
             self.history.send_replace(history);
             say_where_it_stands(&self.core);
+        }
+    }
+
+    fn journal_and_send(&mut self, effects: &mut Effects) {
+        let records = take(&mut effects.records);
+        let mut sealed = take(&mut effects.sealed);
+        let mut acks = take(&mut self.state.acks);
+        if effects.halt.is_some() {
+            // The entries that these clients wait for may have no records.
+            acks.clear();
         }
         if self.shared.entrance.patience.is_waiting() {
             // Frames would pile up behind the journal. The others take their loss like a partition.
             sealed.retain(|sealed| matches!(sealed, Sealed::Back(_)));
         }
+
         if !records.is_empty() || !sealed.is_empty() || !acks.is_empty() {
             // If the thread has ended, its last message is on the way.
             let _ = self.journal.send(Job::Write { records, sealed, acks });
         }
-        for (to, frame) in frames {
+        for (to, frame) in take(&mut effects.frames) {
             self.shared.peers.send(to, &frame);
         }
+    }
 
-        for (member, entries) in check {
-            if !self.checker.push_for(member, &entries) {
-                self.core.drop_checks(member);
+    fn begin_checks(&mut self, effects: &Effects) {
+        for (member, entries) in &effects.check {
+            if !self.checker.push_for(*member, entries) {
+                self.core.drop_checks(*member);
             }
         }
-        self.checker.dispatch(Demand::of(&self.core, !executed.is_empty()));
+        self.checker.dispatch(Demand::of(&self.core, !effects.executed.is_empty()));
+    }
 
-        // Update the registry before anybody is notified of the result.
-        self.shared.registry.push(registry);
-        for (leaf, reason) in refused {
+    fn notify_clients(&self, effects: &mut Effects) {
+        // A client may read the registry as soon as it has its result.
+        self.shared.registry.push(take(&mut effects.registry));
+
+        for (leaf, reason) in take(&mut effects.refused) {
             self.shared.waiters.refused(leaf, reason);
         }
-        for (leaves, size) in executed {
-            self.shared.waiters.executed(&leaves, size);
+        for (leaves, size) in &effects.executed {
+            self.shared.waiters.executed(leaves, *size);
         }
-        if let Some(size) = certified {
+        if let Some(size) = effects.certified {
             self.shared.waiters.certified(size);
         }
-        for evidence in evidence {
+    }
+
+    fn keep_evidence(&self, found: Vec<Evidence>) {
+        for evidence in found {
             let culprit = evidence.culprit();
             let seat = self.core.history().seat(culprit);
             let member = seat.map_or_else(|| culprit.to_string(), |seat| seat.member.name.to_string());
             // The thread outlives the driver.
-            let accusation = Accusation { member, evidence };
-            let _ = self.stored_later.send(StoreJob::Keep(accusation.into()));
-        }
-        match halt {
-            Some(halt) => Err(halt.into()),
-            None => Ok(()),
+            let _ = self.stored_later.send(StoreJob::Keep(Accusation { member, evidence }.into()));
         }
     }
 }
