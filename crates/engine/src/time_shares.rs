@@ -82,6 +82,13 @@ mod tests {
     }
 
     #[test]
+    fn copied_batches_are_charged_to_their_sender_and_clocks_to_nobody() {
+        let payer = |frame| TimeShares::payer(&Event::Frame(ReplicaId(2), frame));
+        assert_eq!(payer(Frame::Batches(Vec::new())), Some(ReplicaId(2)));
+        assert_eq!(payer(Frame::Clock(0)), None);
+    }
+
+    #[test]
     fn a_pause_of_the_machine_locks_nobody_out() {
         let (mut shares, later) = (TimeShares::default(), Duration::from_hours(1));
         shares.charge(ReplicaId(2), Duration::ZERO, later);

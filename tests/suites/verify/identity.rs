@@ -67,7 +67,7 @@ fn one_member_cannot_backdate_a_receipt() {
 }
 
 /// Signs a receipt's checkpoint anew, with the seeds of the first members.
-fn sign(receipt: &mut Receipt, seeds: &[Seed]) {
+fn sign(receipt: &mut Receipt, seeds: &[Seed], date: u64) {
     let text = NoteText::new(receipt.text()).unwrap();
     let checkpoint = jurat_log::Checkpoint::parse(&text).unwrap();
     let origin = checkpoint.origin().as_str();
@@ -75,7 +75,7 @@ fn sign(receipt: &mut Receipt, seeds: &[Seed]) {
         text.sign(KeyName::new(origin).unwrap(), &seeds[0].signing_key(KeyUse::Log)).to_string();
     let cosign = |(seed, number): (&Seed, u8)| {
         let key = seed.signing_key(KeyUse::Cosign);
-        let cosignature = jurat_log::Cosignature::sign(&checkpoint, &key, 1.try_into().unwrap());
+        let cosignature = jurat_log::Cosignature::sign(&checkpoint, &key, date.try_into().unwrap());
         cosignature
             .to_line(KeyName::new(format!("{origin}/node-{number}")).unwrap(), key.verifying_key())
             .to_string()
@@ -98,7 +98,7 @@ fn later_epochs_are_left_open_and_forks_are_refused() {
     for (signers, expected) in
         [(&seeds[..], "0 valid"), (&[Seed::from_bytes([9; 32])], "3 epoch"), (&seeds[..2], "3 epoch")]
     {
-        sign(&mut later, signers);
+        sign(&mut later, signers, 1);
         assert_eq!(judge(&later, ""), expected);
     }
     later.cosignatures[0] = flip_line(&later.cosignatures[0], 20);
@@ -109,7 +109,7 @@ fn later_epochs_are_left_open_and_forks_are_refused() {
     let mut fork = Receipt { envelope, index: "index 0".into(), hashes: Vec::new(), ..genuine };
     fork.checkpoint[1] = "1".into();
     fork.checkpoint[2] = BASE64.encode(jurat_log::Entry::Attestation(unlogged).leaf_hash().as_bytes());
-    sign(&mut fork, &seeds);
+    sign(&mut fork, &seeds, 1);
     assert_eq!(judge(&fork, ""), "0 valid");
     assert_eq!(judge(&fork, " --node {node}"), "1 history");
     assert_eq!(judge(&fork, " --registry {node}"), "1 history");
@@ -152,6 +152,16 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
         for words in ["fed:node-1 (on the council)", "STOLEN KEY", &format!("stolen since {theft}")] {
             assert!(shown.success().stdout.contains(words), "{shown:?}");
         }
+    }
+
+    // Only early cosignatures clear the receipt. Without their dates, the batch time doesn't stand in.
+    let mut receipt = Receipt::parse(&room.read("photo.jurat"));
+    for (date, is_suspect) in [(0, true), (1, false)] {
+        sign(&mut receipt, &[0, 1, 2].map(|member| room.council.seed(member)), date);
+        fs::write(room.path("photo.jurat"), receipt.to_text()).unwrap();
+        let verdict = room.verify("photo --registry {node} --json").success().json();
+        assert_eq!(verdict["batch_time"], dated["batch_time"]);
+        assert_eq!(verdict["attestor_key"]["signed_after_theft"] == true, is_suspect, "{verdict}");
     }
 
     let mut page =

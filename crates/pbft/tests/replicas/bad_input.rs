@@ -851,3 +851,19 @@ fn a_single_member_whose_journal_ends_with_its_call_begins_the_view() {
         Replica::recover(Config::default(), council(1), key(0), Executed::default(), journal).unwrap();
     assert_eq!((replica.view(), replica.is_changing_view()), (View(1), false));
 }
+
+/// The digest is the wanted one, so a replica that went by the hash would take either batch.
+#[test]
+fn an_oversized_batch_is_refused_whatever_its_digest() {
+    for (count, refusals) in [(2, None), (3, Some(&1))] {
+        let mut replica = connected(Config { max_batch_requests: 2, ..Config::default() });
+        let batch = Batch { requests: (1..=count).map(request).collect(), ..batch(1, 0) };
+        for other in [0, 1, 3] {
+            let commit = sign(&council(4), other, vote(Phase::Commit, 0, 1, &batch));
+            replica.step(at(0), Input::Message(id(other), Message::Vote(commit)));
+        }
+
+        replica.step(at(0), Input::Message(id(1), Message::Batch(Sequence(1), batch)));
+        assert_eq!(replica.refused().get(&Refusal::Unasked), refusals);
+    }
+}
