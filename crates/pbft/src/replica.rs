@@ -83,8 +83,9 @@ pub enum Input {
     Disconnected(ReplicaId),
     /// Time has passed without any other event.
     Tick,
-    /// Like `Connected`, for a member whose program knows [`Message::Complaint`]. While this is true of all
+    /// Like `Connected`, for a member whose program knows [`Message::Complaint`]. While this is true of all but f
     /// connected members, a replica whose timeout passes complains, and leaves the view only with f others.
+    /// Complaints are addressed to all; the application drops them on links to the remaining members.
     ConnectedWithComplaints(ReplicaId),
 }
 

@@ -9,7 +9,7 @@ use super::{Refusal, Replica, ViewChangeReason};
 use crate::{Epoch, Message, Recipient, ReplicaId, View};
 
 impl Replica {
-    /// Complains about the primary, or calls for the next view if a member would not hear a complaint.
+    /// Complains about the primary, or calls for the next view if too many would not hear a complaint.
     pub(super) fn give_up_on_primary(&mut self, reason: ViewChangeReason) {
         if !self.can_complain() {
             return self.call_for(self.view.next(), reason);
@@ -19,9 +19,11 @@ impl Replica {
         self.repeat_complaint();
     }
 
-    /// Returns true if all connected members know [`Message::Complaint`].
+    /// Returns true if at most f connected members don't know [`Message::Complaint`], so that f liars can't turn
+    /// complaints off. Then f + 1 honest members count both complaints and calls, and their calls bring the rest along.
     pub(super) fn can_complain(&self) -> bool {
-        !self.peers.without_complaints.iter().any(|member| self.council.contains(*member))
+        let older = self.peers.without_complaints.iter().filter(|member| self.council.contains(**member));
+        older.count() <= self.council.max_faulty()
     }
 
     /// Returns the reason for this replica's complaint about the current view. A complaint holds until the view

@@ -143,14 +143,30 @@ fn a_member_that_waits_alone_for_a_new_view_still_enters_it() {
 }
 
 #[test]
-fn a_member_calls_at_once_beside_a_program_without_complaints() {
+fn f_members_that_claim_older_programs_leave_complaints_on_and_their_calls_count() {
+    let mut backup = Backup::of(7);
+    for older in [3, 4] {
+        backup.step(Input::Connected(id(older)));
+    }
+    assert!(backup.time_out().contains(&complaint(0)));
+    for older in [3, 4] {
+        assert_eq!(backup.position(), (0, false));
+        backup.hear_call(older, 1);
+    }
+    assert_eq!(backup.position(), (1, true));
+}
+
+#[test]
+fn a_member_calls_at_once_beside_more_than_f_programs_without_complaints() {
     let mut backup = Backup::of(4);
+    backup.step(Input::Connected(id(1)));
     backup.step(Input::Connected(id(3)));
     assert!(!backup.time_out().contains(&complaint(0)));
     assert_eq!(backup.position(), (1, true));
 
     // Such a program counts only while it is connected and a member.
     let mut backup = Backup::of(4);
+    backup.step(Input::Connected(id(1)));
     backup.step(Input::Connected(id(9)));
     backup.step(Input::Connected(id(3)));
     backup.step(Input::Disconnected(id(3)));
@@ -163,6 +179,7 @@ fn a_member_calls_at_once_beside_a_program_without_complaints() {
 #[test]
 fn a_member_that_called_alone_knows_that_it_is_left_out() {
     let mut backup = Backup::of(4);
+    backup.step(Input::Connected(id(1)));
     let sent = backup.step(Input::Connected(id(3)));
     let [Message::Status(status)] = sent[..] else { panic!("{sent:?}") };
     backup.time_out();

@@ -447,7 +447,9 @@ impl Cluster {
     fn happen(&mut self, event: Event) {
         match event {
             Event::Message { from, to, message } => {
-                if !self.is_cut(from, to) {
+                let is_unknown =
+                    self.has_old_program && to == 1 && matches!(message.0, Message::Complaint(..));
+                if !self.is_cut(from, to) && !is_unknown {
                     let message = message.0;
                     if matches!(self.nodes[to].lie, Some(Lie::Noise | Lie::Puppet)) {
                         self.nodes[to].heard.push(message.clone());
