@@ -133,8 +133,11 @@ impl Defaults {
         let needs_log = takes("--log").is_some_and(|log| takes("--node") != Some(log))
             && ["--policy", "--network", "--checkpoint", "--at"].into_iter().any(is_typed);
         let needs_council = path == "verify" && is_typed("--network");
-        let names_other_source = (needs_log || is_typed("--council")) && path != "find";
-        let elsewhere = names_other_source || is_typed("--log") || WORK_OFFLINE.contains(&&*path);
+        let names_other_source =
+            (needs_log || is_typed("--council")) && path != "find" && !path.starts_with("log ");
+        let names_node = path == "status" && root.clone().try_get_matches_from(typed).is_ok();
+        let elsewhere =
+            names_other_source || names_node || is_typed("--log") || WORK_OFFLINE.contains(&&*path);
         let replays =
             path != "verify" && takes("--node").is_some() && is_typed("--log") && !is_typed("--council");
         let wanted = [
@@ -222,6 +225,8 @@ mod tests {
             ("jurat status", " --node NODE"),
             ("jurat --json status --watch", " --node NODE"),
             ("jurat status --node X", ""),
+            ("jurat status node-1", ""),
+            ("jurat log export copy -c X", " --node NODE"),
             ("jurat status --node=X", ""),
             ("jurat verify a.pdf", " --policy POLICY"),
             ("jurat verify a.pdf --council council.json", ""),

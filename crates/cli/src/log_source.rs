@@ -13,7 +13,7 @@ use std::{
 
 use clap::Args;
 use jurat_client::{
-    internal::Servers,
+    internal::{Servers, without_passwords},
     outgoing::{Outgoing, OutgoingConfig},
 };
 use jurat_crypto::Digest;
@@ -27,7 +27,7 @@ use tokio::runtime::Runtime;
 
 pub(crate) use self::layout::Layout;
 use self::layout::{MAX_DATA_BYTES, data_path};
-use crate::{Failure, files};
+use crate::{Failure, files, names, signers::SignerArguments};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -43,19 +43,18 @@ pub(crate) struct LogArguments {
     checkpoint: Option<PathBuf>,
 }
 
-/// Arguments that select a log, and a policy for its checkpoint.
+/// Arguments that select a log, and the signers of its checkpoint.
 #[derive(Debug, Args)]
 pub(crate) struct CheckedLogArguments {
     #[command(flatten)]
     log: LogArguments,
-    /// Refuse a checkpoint that this policy does not accept
-    #[arg(short = 'p', long, value_name = "FILE")]
-    policy: Option<PathBuf>,
+    #[command(flatten)]
+    signers: SignerArguments,
 }
 
 impl CheckedLogArguments {
     pub(crate) fn open(&self) -> Result<OpenedLog, Failure> {
-        self.log.open(self.policy.as_deref())
+        self.log.open_signed(&self.signers)
     }
 }
 
@@ -131,6 +130,17 @@ impl LogArguments {
             policy.check(&note).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
         }
         OpenedLog::new(source, &latest, note)
+    }
+
+    /// Opens the log. The named policy or council must accept its checkpoint.
+    pub(crate) fn open_signed(&self, signers: &SignerArguments) -> Result<OpenedLog, Failure> {
+        let council = signers.read_council()?;
+        let log = self.open(signers.policy.as_deref())?;
+        if let Some(mut council) = council {
+            council.update(&self.log)?;
+            council.endorse(&log.note)?;
+        }
+        Ok(log)
     }
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
@@ -314,6 +324,15 @@ impl Source {
 
     /// Returns the latest checkpoint of the source.
     fn latest(&mut self) -> Result<Note, Failure> {
+        if let jurat_server::Source::Directory(dir) = &self.place
+            && matches!(dir.try_exists(), Ok(false))
+        {
+            let dir = without_passwords(&names::shown(dir));
+            return Err(Failure::Unreachable(format!(
+                "there is no checkpoint: the directory {dir} does not exist"
+            )));
+        }
+
         let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
         let bytes = bytes.or_else(|| self.checksum_database());
         let bytes = bytes.ok_or_else(|| {

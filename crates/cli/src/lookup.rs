@@ -11,7 +11,7 @@ use jurat_client::{
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis,
+    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis, Verified,
     internal::{Redaction, withdrawal_subject},
 };
 use jurat_trust::{FederationId, KeyRole};
@@ -41,6 +41,8 @@ pub(crate) struct Lookup {
     keys: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
     /// The bundle that was read last, with its index.
     bundle: RefCell<Option<(u64, Vec<Vec<u8>>)>>,
+    /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
+    erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
 }
 
 /// The source of the withdrawals about a subject.
@@ -93,7 +95,15 @@ impl Lookup {
     ) -> Result<Self, Failure> {
         let endorsed = trust.map(|trust| trust.endorse(&log.note)).transpose()?;
         let as_of = endorsed.and_then(|(_, times)| Some(times?.as_of));
-        Ok(Self { log, claims, registry, as_of, keys: RefCell::default(), bundle: RefCell::default() })
+        Ok(Self {
+            log,
+            claims,
+            registry,
+            as_of,
+            keys: RefCell::default(),
+            bundle: RefCell::default(),
+            erasures: RefCell::default(),
+        })
     }
 
     pub(crate) const fn size(&self) -> u64 {
@@ -156,6 +166,17 @@ impl Lookup {
     /// Returns the stand-in at an index, if the entry is withheld or erased.
     pub(crate) fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure> {
         Ok(self.log.redaction(&self.item(index)?))
+    }
+
+    /// Returns the decision that erased a receipt's entry, if the source shows one and the checkpoint proves it.
+    pub(crate) fn erased_by(&self, receipt: &Verified) -> Option<u64> {
+        let read = |bundle: &u64| {
+            let items = self.log.bundle(*bundle).unwrap_or_default();
+            let redactions = items.iter().filter_map(|item| self.log.redaction(item));
+            redactions.filter_map(|item| Some((item.tombstone.leaf_hash, item.decision()?.value()))).collect()
+        };
+        let bundle = receipt.index.value() / TILE_WIDTH as u64;
+        self.erasures.borrow_mut().entry(bundle).or_insert_with_key(read).get(&receipt.leaf_hash).copied()
     }
 
     fn item(&self, index: u64) -> Result<Vec<u8>, Failure> {

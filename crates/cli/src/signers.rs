@@ -1,7 +1,11 @@
 //! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
-use std::{ffi::OsStr, path::Path};
+use std::{
+    ffi::OsStr,
+    path::{Path, PathBuf},
+};
 
+use clap::{ArgGroup, Args};
 use jurat_log::{
     BatchStamp, Check, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy,
     internal::CosignedTimes,
@@ -16,6 +20,28 @@ use crate::{
 
 pub(crate) const UPDATE_ADVICE: &str =
     "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council";
+
+/// Arguments that name the signers of a log's checkpoint.
+#[derive(Debug, Args)]
+pub(crate) struct SignerArguments {
+    /// Refuse a checkpoint that this policy does not accept
+    #[arg(short = 'p', long, value_name = "FILE")]
+    pub(crate) policy: Option<PathBuf>,
+    /// Or one that the council with this history has not certified
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    council: Option<PathBuf>,
+}
+
+impl SignerArguments {
+    pub(crate) fn read_council(&self) -> Result<Option<Trust>, Failure> {
+        Trust::read(None, self.council.as_deref(), None)
+    }
+}
+
+/// Returns the demand for `--council` or `--policy`.
+pub(crate) fn required() -> ArgGroup {
+    ArgGroup::new("trusted").args(["council", "policy"]).required(true).multiple(true)
+}
 
 /// The signers that a receipt must have.
 pub(crate) enum Trust {
@@ -151,6 +177,11 @@ impl Trust {
                      with --council COUNCIL.json, from a node's /api/v1/council, instead of --policy",
                     stamp.epoch
                 )
+            }
+            (Self::Council(_), _)
+                if let Failed::Endorsement(EndorsementError::UnknownOrigin(origin)) = failed =>
+            {
+                format!("it is of another log than this council's: {origin}")
             }
             _ => failed.to_string(),
         }

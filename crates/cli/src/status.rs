@@ -1,10 +1,13 @@
 //! `jurat status`
 
-use std::time::Duration;
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use clap::Args;
 use jurat_server::{
-    FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus, Status,
+    Config, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus, Status,
 };
 
 use super::{Failure, client::Client, output::Output};
@@ -13,9 +16,12 @@ use super::{Failure, client::Client, output::Output};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat status --node http://127.0.0.1:8100 --watch")]
 pub(super) struct Arguments {
+    /// The node's URL or directory, instead of --node
+    #[arg(value_name = "URL|DIR", conflicts_with = "node")]
+    place: Option<PathBuf>,
     /// The node, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL")]
-    node: String,
+    #[arg(long, value_name = "URL", required_unless_present = "place")]
+    node: Option<String>,
     /// Refresh every second, until interrupted
     #[arg(long)]
     watch: bool,
@@ -24,7 +30,8 @@ pub(super) struct Arguments {
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.node, TIMEOUT)?;
+    let url = arguments.place.as_deref().map(url_of).transpose()?.or_else(|| arguments.node.clone());
+    let client = Client::new(&url.unwrap_or_default(), TIMEOUT)?;
     super::runtime()?.block_on(async {
         loop {
             let status = fetch(&client).await?;
@@ -42,6 +49,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             output.say("");
         }
     })
+}
+
+/// Returns the URL of the node in a directory. Anything else is taken for a URL.
+fn url_of(place: &Path) -> Result<String, Failure> {
+    if !place.is_dir() {
+        return Ok(place.to_string_lossy().into_owned());
+    }
+    Ok(format!("http://{}", Config::read(place).map_err(Failure::unreachable)?.http.listen))
 }
 
 /// Fetches a node's status.

@@ -66,6 +66,8 @@ const RECEIPT_FLAGS: [&str; 13] = [
 ];
 /// The reason for refusing a receipt that the log contradicts.
 const FORKED: &str = "the receipt belongs to another history than this log, although both are signed: keep it as evidence of a fork";
+/// The reason for refusing a proof in the place of a receipt.
+const IS_PROOF: &str = "this is a proof from 'jurat find --prove', not a receipt: give it with --proof";
 /// The limit of checking a folder file by file.
 const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
     receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
@@ -83,6 +85,7 @@ const INCOMPLETE: &str = "receipts of single files can't show that a folder is c
     Example: jurat verify report.pdf --council council.json --registry http://127.0.0.1:8100\n\
     also checks that the statement was not withdrawn, and reports who vouches for the key and whether it was revoked.\n\n\
     A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
+#[command(group = crate::signers::required())]
 pub(super) struct Arguments {
     /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
     #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
@@ -133,7 +136,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "URL|DIR", requires = "absent", conflicts_with_all = RECEIPT_FLAGS)]
     log: Option<String>,
     /// The policy of the council, as 'jurat council policy' prints it
-    #[arg(short = 'p', long, value_name = "FILE", required_unless_present = "council")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
@@ -334,6 +337,7 @@ impl Demands<'_> {
                 }
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
                 let FailedCheck { check, reason, checked } = self.trust.explain(&failed, checkpoint.as_ref());
+                let reason = if subject::is_proof(bytes) { IS_PROOF.into() } else { reason };
                 let mut verdict = Verdict::bad(file, check, reason);
                 verdict.checked = checked;
                 return if is_foreign { Judged::Foreign(verdict) } else { Judged::Fails(verdict) };
@@ -408,6 +412,7 @@ impl Demands<'_> {
         let existed_by =
             CosignedTimes::of(&verified.endorsement, &rule.policy).map(|times| times.no_later_than);
         verdict.attestor_key = lookup.standing(verified.attestor.key(), existed_by);
+        verdict.erased_by = lookup.erased_by(verified);
         verdict.with_withdrawal(lookup.withdrawal(attestation))
     }
 }

@@ -97,3 +97,32 @@ fn attesting_a_withdrawn_statement_again_is_no_plain_success() {
     assert!(warns("report.txt"));
     assert!(!warns("report.txt --type urn:review"));
 }
+
+#[test]
+fn likely_commands_work_and_mistakes_are_named() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    solo.run("status {node}").success();
+    solo.run("status council/node-1").success();
+    solo.run("find report.txt --node {node} --prove -o report.proof").success();
+    solo.run("council new other --members 1 --origin other.example/log").success();
+    let fails = |command: &str, code, words| {
+        let run = solo.run(command);
+        assert!(run.code == Some(code) && format!("{}{}", run.stdout, run.stderr).contains(words), "{run:?}");
+    };
+
+    for command in ["entry 0", "prove 0", "consistency 1", "tail", "export copy"] {
+        fails(&format!("log {command} --node {{node}} -c other/node-1"), 1, "another log");
+        solo.run(&format!("log {command} --node {{node}} -c {{node}}")).success();
+    }
+    fails("log import --log copy --node {node} -c other/node-1", 1, "another log");
+    fails("log import --log copy --node {node}", 2, "--council");
+    fails("log export unchecked --log copy", 2, "--council");
+    fails("verify report.txt", 2, "--council");
+    fails("verify report.txt -c other/node-1", 1, "another log");
+    fails("verify report.txt -c {node} --receipt report.proof", 3, "with --proof");
+    fails("verify report.txt -c {node} --proof report.txt.jurat", 3, "with --receipt");
+    fails("find report.txt --log www -c {node}", 3, "www does not exist");
+    fails("keygen --name ana", 3, "never replaces");
+    fails("status copy", 3, "node.toml");
+}

@@ -179,9 +179,7 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
 
     let at_newcomer = format!("http://127.0.0.1:{}", ports.base());
     assert_read(&scene, [&at_newcomer, &bucket.url, path(&late.dir.path().join("public"))], decision);
-    scene
-        .run(&format!("verify {archive}/file --council {}/genesis.json --node {node}", scene.dir(0)))
-        .success();
+    assert_erasure_shown(&scene, &format!("{archive}/file"), decision);
 
     newcomer.stop();
     scene.run("log fsck paper").success();
@@ -203,6 +201,19 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
         "{shown}"
     );
     assert_eq!(scene.run(&format!("registry replay --log {node} -c {node}")).code, Some(3));
+}
+
+fn assert_erasure_shown(scene: &Scene, file: &str, decision: u64) {
+    let (node, council) = (scene.0.url(0), format!("--council {}/genesis.json", scene.dir(0)));
+    let verify = |flags| scene.run(&format!("verify {file} {council} {flags} {node}"));
+    assert!(
+        verify("--node").success().stdout.contains(&format!("erased this entry by decision {decision};"))
+    );
+    assert_eq!(verify("--json --registry").success().json()["erased_by"], decision);
+    assert_eq!(
+        scene.run(&format!("log entry 0 {council} --log {node} --json")).success().json()["decision"],
+        decision
+    );
 }
 
 /// Lets a mirror pass the decisions while it keeps erased entries. With these files added, it must then erase them.

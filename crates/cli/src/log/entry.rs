@@ -11,7 +11,7 @@ use crate::{Failure, log_source::CheckedLogArguments, output::Output};
 /// Show one entry, checked against the log's checkpoint
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log entry 5 --log http://127.0.0.1:8100 --policy council.policy\n\
-    Without a policy nothing says who stands behind the checkpoint.")]
+    Without --council or --policy nothing says who stands behind the checkpoint.")]
 pub(crate) struct Arguments {
     /// The entry's index, from 0
     index: u64,

@@ -14,6 +14,7 @@ use crate::{
     log_source::{LogArguments, OpenedLog},
     names,
     output::Output,
+    signers::SignerArguments,
 };
 
 /// Copy a log, every entry checked, into a directory of tiles that any web server can serve
@@ -22,14 +23,14 @@ use crate::{
     after_help = "Example: jurat log export log-2026 --log http://127.0.0.1:8100 --policy council.policy\n\
     With --checkpoint FILE, the log as it was then: a signed checkpoint, or any receipt, restores its size."
 )]
+#[command(group = crate::signers::required())]
 pub(crate) struct Arguments {
     /// The directory to make
     out: PathBuf,
     #[command(flatten)]
     log: LogArguments,
-    /// The policy that the checkpoint must satisfy
-    #[arg(short = 'p', long, value_name = "FILE")]
-    policy: PathBuf,
+    #[command(flatten)]
+    signers: SignerArguments,
 }
 
 /// The copy, as `--json` prints it.
@@ -48,7 +49,7 @@ struct Exported {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let out = &arguments.out;
-    let log = arguments.log.open(Some(&arguments.policy))?;
+    let log = arguments.log.open_signed(&arguments.signers)?;
     fs::create_dir(out)
         .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output).inspect_err(|_| {

@@ -1,13 +1,13 @@
 //! `jurat log import`
 
-use std::{ffi::OsString, path::PathBuf, time::Duration};
+use std::{ffi::OsString, time::Duration};
 
 use clap::Args;
 use jurat_log::{Attestation, Entry};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::{Failure, client::Client, log_source::LogArguments, output::Output};
+use crate::{Failure, client::Client, log_source::LogArguments, output::Output, signers::SignerArguments};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
@@ -20,6 +20,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     Attestations keep their attestors' signatures; their index and time are those of the new log. What is\n\
     there already stays where it is, so a run that was cut short is just run again."
 )]
+#[command(group = crate::signers::required())]
 pub(crate) struct Arguments {
     #[command(flatten)]
     source: SourceArguments,
@@ -33,9 +34,8 @@ struct SourceArguments {
     /// Where the old log is: a URL, a directory of tiles, or a node's directory
     #[arg(long, value_name = "URL|DIR")]
     log: OsString,
-    /// The policy that the old log's checkpoint must satisfy
-    #[arg(short = 'p', long, value_name = "FILE")]
-    policy: PathBuf,
+    #[command(flatten)]
+    signers: SignerArguments,
 }
 
 /// The result, as `--json` prints it.
@@ -52,7 +52,7 @@ struct Imported {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let log = LogArguments::latest_of(&arguments.source.log).open(Some(&arguments.source.policy))?;
+    let log = LogArguments::latest_of(&arguments.source.log).open_signed(&arguments.source.signers)?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
     let runtime = crate::runtime()?;
     let bar = output.progress(log.bundles(), "importing");

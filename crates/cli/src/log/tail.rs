@@ -1,6 +1,6 @@
 //! `jurat log tail`
 
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
 use clap::Args;
 use jurat_log::{
@@ -22,6 +22,7 @@ use crate::{
     log_source::{OpenedLog, Source},
     names::printable,
     output::Output,
+    signers::SignerArguments,
 };
 
 /// Show the last entries of a log, and new ones as they come
@@ -38,9 +39,8 @@ pub(crate) struct Arguments {
     /// Keep showing new entries, until interrupted
     #[arg(short, long)]
     follow: bool,
-    /// Refuse checkpoints that this policy does not accept
-    #[arg(short = 'p', long, value_name = "FILE")]
-    policy: Option<PathBuf>,
+    #[command(flatten)]
+    signers: SignerArguments,
 }
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -200,7 +200,8 @@ struct ShownSubject {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
+    let mut council = arguments.signers.read_council()?;
+    let policy = arguments.signers.policy.as_deref().map(files::read_policy).transpose()?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
     let mut source = Source::new(arguments.node.as_ref())?;
     let runtime = crate::runtime()?;
@@ -214,6 +215,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         if let Some((1.., note)) = &latest {
             if let Some(policy) = &policy {
                 policy.check(note).map_err(|error| Failure::False(error.to_string()))?;
+            }
+            if let Some(council) = council.as_mut().filter(|_| from < size || next.is_none()) {
+                council.update(arguments.node.as_ref())?;
+                council.endorse(note)?;
             }
             if from < size {
                 show_entries(&source, note, from, output).map_err(|failure| {

@@ -74,7 +74,10 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     };
     let (verified, policy) = match verified {
         Ok(verified) => verified,
-        Err(failed) => {
+        Err(mut failed) => {
+            if failed.check == "receipt" && files::is_receipt(&text) {
+                failed.reason += "; this is a receipt: give it with --receipt";
+            }
             let complaint = complaint(&names::shown(what), failed.checked, failed.check, &failed.reason);
             (verdict.checked, verdict.failed) = (failed.checked, Some(failed.check));
             verdict.reason = Some(failed.reason);
@@ -116,7 +119,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     }
 }
 
-fn is_proof(bytes: &[u8]) -> bool {
+pub(super) fn is_proof(bytes: &[u8]) -> bool {
     let is_note = |note: &str| Note::parse(note.as_bytes()).is_ok();
     SubjectProof::parse(bytes).is_ok_and(|proof| proof.checkpoint().is_some_and(is_note))
 }

@@ -92,6 +92,10 @@ pub(super) struct Verdict {
     /// the node's word if `ignored` is above 0 or `federation` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
+    /// Only with `--registry` or `--node`: the index of the proven decision by which the council
+    /// [erased](withholding.md) the entry. A source can conceal an erasure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) erased_by: Option<u64>,
     /// Only if a [manifest](formats.md#manifests) lists the file or folder. It is absent if `failed` is `manifest`,
     /// and present if that is `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -223,6 +227,7 @@ impl Verdict {
             renamed: false,
             no_later_than: None,
             withdrawal: None,
+            erased_by: None,
             predicate_type: None,
             predicate: None,
             index: None,
@@ -266,6 +271,12 @@ pub(super) fn describe(verdict: &Verdict, Holds { verified, rule, .. }: &Holds) 
     text += &ordered(&verified.endorsement, &rule.policy);
     text +=
         &line("log", &format!("{}, entry {} of {}", checkpoint.origin(), verified.index, checkpoint.size()));
+    if let Some(decision) = verdict.erased_by {
+        text += &line(
+            "ERASED",
+            &format!("the council erased this entry by decision {decision}; the receipt stays genuine"),
+        );
+    }
     if let Some((epoch, network)) = &rule.council {
         text += &line("council", &format!("epoch {epoch} of network {network}"));
     }
