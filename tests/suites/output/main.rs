@@ -125,4 +125,5 @@ fn likely_commands_work_and_mistakes_are_named() {
     fails("find report.txt --log www -c {node}", 3, "www does not exist");
     fails("keygen --name ana", 3, "never replaces");
     fails("status copy", 3, "node.toml");
+    fails(&format!("status {}", solo.url.replace("http:", "https:")), 3, "its HTTP port?");
 }
