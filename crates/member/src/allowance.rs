@@ -35,6 +35,8 @@ pub(super) struct Allowance {
     sent_checkpoints: Budget,
     commitments: Budget,
     forwarded_commitments: Option<Budget>,
+    /// With the number of allowances that it covers.
+    proposed_commitments: Option<(u64, Budget)>,
     changes: Budget,
     refreshes: Budget,
     greetings: Budget,
@@ -58,6 +60,7 @@ impl Allowance {
             sent_checkpoints: budget(CHECKPOINTS, now),
             commitments: budget(COMMITMENTS, now),
             forwarded_commitments: None,
+            proposed_commitments: None,
             changes: budget(CHANGES, now),
             refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
@@ -120,6 +123,15 @@ impl Allowance {
     pub(super) fn may_forward_commitment(&mut self, faulty: u64, now: u64) -> bool {
         let new = || Budget::new(faulty * COMMITMENTS.0, faulty * COMMITMENTS.1, now);
         takes(self.forwarded_commitments.get_or_insert_with(new), 1, now)
+    }
+
+    /// Returns true if this primary's proposals may bring in another commitment. An honest one takes them from at most
+    /// this many `allowances`, and may have saved up a `pool` of them.
+    pub(super) fn may_propose_commitment(&mut self, allowances: u64, pool: u64, now: u64) -> bool {
+        let at_once = pool.saturating_add(allowances * COMMITMENTS.1);
+        let new = || (allowances, Budget::new(allowances * COMMITMENTS.0, at_once, now));
+        self.proposed_commitments.take_if(|(covered, _)| *covered != allowances);
+        takes(&mut self.proposed_commitments.get_or_insert_with(new).1, 1, now)
     }
 
     pub(super) fn may_hand_in_change(&mut self, now: u64) -> bool {

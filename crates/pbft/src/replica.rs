@@ -4,6 +4,7 @@ mod allowance;
 mod catching_up;
 mod checkpointing;
 mod complaints;
+mod congestion;
 mod epochs;
 mod fairness;
 mod fetching;

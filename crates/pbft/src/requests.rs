@@ -19,13 +19,6 @@ pub enum Source {
     Relay(ReplicaId),
 }
 
-/// Lanes whose share of a batch doesn't shrink as further lanes become busy.
-pub(crate) struct Backlogs {
-    pub(crate) lanes: Vec<Source>,
-    /// Each gets one of this many shares, and all other lanes divide the rest. It exceeds the number of `lanes`.
-    pub(crate) shares: usize,
-}
-
 /// Requests that are held here and not yet executed. One that several members have sent may be in several lanes.
 #[derive(Clone, Hash, Debug)]
 pub(crate) struct Requests {
@@ -126,13 +119,13 @@ impl Requests {
     }
 
     /// Returns the requests of the next batch, and marks them as proposed. All members get equal shares of both
-    /// limits, except for `backlogs`. All relays together get about a quarter of a share, since a single flooder can
-    /// keep each of them busy.
+    /// limits, except that a `backlog` gets half. All relays together get about a quarter of a share, since a single
+    /// flooder can keep each of them busy.
     pub(crate) fn take(
         &mut self,
         max_requests: usize,
         max_bytes: usize,
-        backlogs: &Backlogs,
+        backlog: Option<Source>,
     ) -> Vec<RequestDigest> {
         let members = self.next_turn(false);
         let relays = self.next_turn(true);
@@ -143,16 +136,12 @@ impl Requests {
         let mut bytes = self.fill(&mut batch, relays.clone(), for_relays, max_bytes / shares);
 
         let mut others = members.clone();
-        if members.len() > backlogs.shares {
-            let places = (max_requests - batch.len()) / backlogs.shares;
-            let room = max_bytes.saturating_sub(bytes) / backlogs.shares;
-            for source in &backlogs.lanes {
-                let before = batch.len();
-                let room = room.min(max_bytes.saturating_sub(bytes));
-                bytes += self.fill(&mut batch, vec![*source], before + places, room);
-                // A lane whose share is too small for a request takes turns with the others.
-                others.retain(|other| other != source || batch.len() == before);
-            }
+        if let Some(source) = backlog.filter(|_| members.len() > 2) {
+            let before = batch.len();
+            let room = max_bytes.saturating_sub(bytes) / 2;
+            bytes += self.fill(&mut batch, vec![source], before.midpoint(max_requests), room);
+            // A lane whose share is too small for a request takes turns with the others.
+            others.retain(|other| *other != source || batch.len() == before);
         }
 
         for lanes in [others, members, relays] {
@@ -276,8 +265,6 @@ mod tests {
 
     use super::*;
 
-    const NO_BACKLOGS: Backlogs = Backlogs { lanes: Vec::new(), shares: 1 };
-
     fn digest(i: u64) -> RequestDigest {
         RequestDigest(Digest::of(&i.to_be_bytes()))
     }
@@ -289,13 +276,13 @@ mod tests {
             assert!(requests.insert(Source::Unknown, digest(i), 10, i, 0));
             assert!(!requests.insert(Source::Unknown, digest(i), 10, i, 0));
         }
-        assert_eq!(requests.take(3, 1000, &NO_BACKLOGS), (0..3).map(digest).collect::<Vec<_>>());
-        assert_eq!(requests.take(9, 25, &NO_BACKLOGS), (3..5).map(digest).collect::<Vec<_>>());
-        assert_eq!(requests.take(9, 1, &NO_BACKLOGS), vec![digest(5)], "one that is too large goes alone");
+        assert_eq!(requests.take(3, 1000, None), (0..3).map(digest).collect::<Vec<_>>());
+        assert_eq!(requests.take(9, 25, None), (3..5).map(digest).collect::<Vec<_>>());
+        assert_eq!(requests.take(9, 1, None), vec![digest(5)], "one that is too large goes alone");
         assert_eq!((requests.unproposed(), requests.unproposed_bytes()), (4, 40));
         requests.withdraw(&digest(0));
         requests.begin_view(99);
-        assert_eq!(requests.take(100, 1000, &NO_BACKLOGS), (1..10).map(digest).collect::<Vec<_>>());
+        assert_eq!(requests.take(100, 1000, None), (1..10).map(digest).collect::<Vec<_>>());
     }
 
     #[test]
@@ -306,7 +293,7 @@ mod tests {
                 let (source, size) = if i < 100 { (0, size) } else { (1, 1) };
                 requests.insert(Source::Member(ReplicaId(source)), digest(i), size, 0, 0);
             }
-            let batch = requests.take(20, 400, &NO_BACKLOGS);
+            let batch = requests.take(20, 400, None);
             assert!((100..105).chain(0..flooded).all(|i| batch.contains(&digest(i))));
             assert_eq!(batch.len() as u64, 5 + flooded);
         }
@@ -320,22 +307,22 @@ mod tests {
             requests.insert(source, digest(i.into()), 1, 0, 0);
         }
         for own in [16, 2, 0] {
-            let batch = requests.take(20, 400, &NO_BACKLOGS);
+            let batch = requests.take(20, 400, None);
             assert_eq!((batch.len(), (0..18).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
         }
     }
 
     #[test]
-    fn backlogs_keep_their_shares_beside_any_number_of_lanes() {
-        let backlogs = Backlogs { lanes: [0, 1].map(|id| Source::Member(ReplicaId(id))).into(), shares: 3 };
+    fn a_backlog_keeps_its_share_beside_any_number_of_lanes() {
+        let backlog = Some(Source::Member(ReplicaId(0)));
         for (lanes, (max_requests, max_bytes)) in (3..8).flat_map(|n| [(n, (30, 999)), (n, (999, 30))]) {
             let mut requests = Requests::new(0);
             for i in 0..lanes * 50 {
                 requests.insert(Source::Member(ReplicaId(i / 50)), digest(i.into()), 1, 0, 0);
             }
-            assert_eq!(requests.take(max_requests, max_bytes, &backlogs).len(), 30);
+            assert_eq!(requests.take(max_requests, max_bytes, backlog).len(), 30);
             let taken: Vec<_> = requests.busy().map(|lane| 50 - lane.unproposed()).collect();
-            assert!(taken[..2] == [10, 10] && !taken.contains(&0), "{taken:?}");
+            assert!(taken[0] == 15 && !taken.contains(&0), "{taken:?}");
         }
     }
 
@@ -357,7 +344,7 @@ mod tests {
                     3 | 4 => requests.claim(Source::Relay(ReplicaId(member)), request, 5, 0),
                     5 => {
                         let open = is_proposed.values().filter(|is| !**is).count();
-                        let batch = requests.take(3, 99, &NO_BACKLOGS);
+                        let batch = requests.take(3, 99, None);
                         prop_assert_eq!(batch.len(), open.min(3));
                         for request in batch {
                             prop_assert_eq!(is_proposed.insert(request, true), Some(false));
@@ -386,7 +373,7 @@ mod tests {
             requests.insert(Source::Member(ReplicaId(i / 2)), digest(i.into()), 1, 0, 0);
         }
         for i in [0, 2, 4, 1, 3, 5] {
-            assert_eq!(requests.take(1, 9, &NO_BACKLOGS), [digest(i)]);
+            assert_eq!(requests.take(1, 9, None), [digest(i)]);
         }
     }
 

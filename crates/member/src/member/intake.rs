@@ -45,7 +45,7 @@ impl Held {
 
 impl<L: Ledger> Core<L> {
     pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) -> Held {
-        let entries = self.within_budget(self.replica.id(), entries);
+        let entries = self.within_budget(Account::Share(self.replica.id()), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
         let mut held = self.hold_new(Origin::Client, entries);
         self.spread(Recipient::All, std::mem::take(&mut held.new));
@@ -73,7 +73,7 @@ impl<L: Ledger> Core<L> {
 
     fn hold_checked(&mut self, account: Account, entries: Vec<CheckedEntry>) -> Held {
         let from = account.member();
-        let entries = self.within_budget(from, entries);
+        let entries = self.within_budget(account, entries);
         let entries = self.keep_possible_changes(from, entries);
         self.hold_new(Origin::Member(account), entries)
     }
@@ -100,22 +100,38 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Removes private commitments of members that submit too many. No signature shows their author, so the
-    /// members that forward them are responsible. Commitments needed by a proposal are accepted in any case.
-    fn within_budget(&mut self, from: ReplicaId, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
-        let now = self.now.elapsed;
-        let own = self.replica.id();
-        let may_forward = self.replica.primary() == own && from != own;
-        let faulty = self.replica.council().max_faulty() as u64;
-
+    /// members that forward or propose them are responsible.
+    fn within_budget(&mut self, account: Account, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
         entries.retain(|entry| {
-            let taken = !entry.is_commitment()
-                || self.replica.is_wanted(&RequestDigest(*entry.leaf()))
-                || self.allowance(from).may_hand_in_commitment(now)
-                || (may_forward && self.allowance(from).may_forward_commitment(faulty, now));
+            let taken = !entry.is_commitment() || self.pay_for_commitment(account, *entry.leaf());
             self.counters.overflowed_commitments += u64::from(!taken);
             taken
         });
         entries
+    }
+
+    /// Charges a commitment to the primary if a proposal lacks it, or else to its sender. Returns false if neither can pay.
+    fn pay_for_commitment(&mut self, account: Account, leaf: Digest) -> bool {
+        let now = self.now.elapsed;
+        let from = account.member();
+        let primary = self.replica.primary();
+        let faulty = self.replica.council().max_faulty() as u64;
+
+        if self.replica.is_wanted(&RequestDigest(leaf)) {
+            let allowances = (1 + faulty) * self.replica.council().size() as u64;
+            let pool = self.limits.max_waiting_entries as u64;
+            let is_paid = self.pool.get(&leaf).is_some()
+                || self.allowance(primary).may_propose_commitment(allowances, pool, now)
+                || self.replica.is_wanted_by_quorum(&RequestDigest(leaf));
+            // A member that only supplies it must not pay.
+            if is_paid || !self.may_take_over(account) {
+                return is_paid;
+            }
+        }
+
+        let may_forward = primary == self.replica.id() && from != primary;
+        self.allowance(from).may_hand_in_commitment(now)
+            || (may_forward && self.allowance(from).may_forward_commitment(faulty, now))
     }
 
     /// Passes stored entries to the replica.

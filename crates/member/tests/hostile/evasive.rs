@@ -87,7 +87,7 @@ fn wait_across_a_rejoin(feigns_age: bool) -> u64 {
 }
 
 /// Returns a council whose played primary is excused for the empty lane of member 2, and its next sequence.
-fn council_after_an_overload() -> (Net, u64) {
+pub(crate) fn council_after_an_overload() -> (Net, u64) {
     let mut net = slow_net(1);
     let mut burst = entries(1_000..1_600);
     assert!(burst.iter().all(|entry| net.submit(2, entry)));

@@ -10,6 +10,7 @@
 
 mod adaptive;
 mod admission;
+mod congestion;
 mod copying;
 mod cosignatures;
 mod evasive;
@@ -18,7 +19,6 @@ mod net;
 mod ordering;
 mod overload;
 mod replay;
-mod shares;
 mod storm;
 #[path = "../support/mod.rs"]
 mod support;

@@ -182,6 +182,22 @@ fn a_proposal_keeps_its_size_limit_after_another_is_decided() {
     assert!(net.is_logged(&commitment(0)) && !is_wanted(&net));
 }
 
+/// Four members have eight allowances of 2 000 at once, and the pool holds 1 000.
+#[test]
+fn a_primary_logs_no_more_commitments_than_an_honest_one_could_hold() {
+    let mut net = Net::with_limits(0, 1, Limits { max_waiting_entries: 1_000, ..Limits::default() });
+    let entries: Vec<_> = (0..24_000).map(commitment).collect();
+    for (sequence, batch) in (1..).zip(entries.chunks(1_000)) {
+        net.propose(&BACKUPS, sequence, batch);
+        net.run(5);
+    }
+    assert_eq!(net.cores[&1].view().head.0.value(), 17_000);
+
+    assert!(net.submit(2, &entries[23_999]));
+    net.run(3_000);
+    assert!(net.view() == 1 && net.is_logged(&entries[23_999]), "{}", net.describe());
+}
+
 /// Member 3 is left with more commitments than it may pass on.
 #[test]
 fn abandoned_commitments_depose_no_honest_primary() {

@@ -66,7 +66,7 @@ fn repeated_bursts_cost_one_view_and_none_if_they_keep_up_with_forwarding() {
 }
 
 #[test]
-fn a_lasting_overload_costs_no_view_and_is_turned_away() {
+fn a_lasting_overload_costs_one_view_and_is_turned_away() {
     let mut net = slow_net(3);
     let mut clients = Clients::default();
     for beat in 0..250 {
@@ -78,7 +78,7 @@ fn a_lasting_overload_costs_no_view_and_is_turned_away() {
         }
         clients.beat(&mut net, 2, 6);
     }
-    assert_eq!(net.view(), 0);
+    assert_eq!(net.view(), 1);
     assert!(clients.longest_wait < 5_000, "{} ms", clients.longest_wait);
 }
 

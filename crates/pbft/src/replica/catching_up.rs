@@ -90,7 +90,7 @@ impl Replica {
         self.send(Recipient::All, status);
         self.repeat_complaint();
         self.ask_again();
-        if self.delivered == self.lag.delivered_at_status {
+        if self.delivered == self.lag.delivered_at_status || self.is_kept_behind() {
             self.fetch_decisions();
         }
         self.watch_stall();

@@ -8,13 +8,12 @@
 //!
 //! # The rules
 //!
-//! Times are for the default timeout of 1 s. `docs/architecture.md`, "Fair ordering", derives the longest wait.
+//! Times are for the default timeout of 1 s.
 //!
 //! - The primary divides each batch equally among the lanes, by number and by size. This prevents one member's flood
 //!   delaying the others.
-//! - After a slow primary, the f lanes with the oldest backlogs each get the share that they would have among f + 1
-//!   lanes, until the backlog is 5f s old. A member's own slow turn puts its lane last. This prevents a backlog losing
-//!   its share to clients that move to other members.
+//! - With f = 1, the oldest backlog that a slow primary left gets half of each batch, until it is 5 s old. A member's
+//!   own slow turn puts its lane last. This prevents a backlog losing its share to clients that move to other members.
 //! - An entry that several members send keeps its place in all their lanes, up to their reserved shares. This
 //!   prevents a flooder burying others' entries by sending or proposing them too.
 //! - Entries that a member passes on for others have a lane and room of their own. They stay apart after a restart.
@@ -42,10 +41,32 @@
 //! - While the primary and f others speak a protocol below 4, any lane's progress counts for all. This prevents view
 //!   changes during an upgrade; a hostile primary gains nothing by feigning age alone.
 //! - A node whose own lane is a second behind, although it has a quorum, answers 503 beyond its reserved share. It
-//!   answers 503 beyond one batch if the lane is 4 s behind, or 2/(f + 2) s while it shares full batches or has more
-//!   entries than are timed. This prevents promises that it can't keep in time.
-//! - A wait that arose while the lane got less than its share is added to the 2/(f + 2) s for full batches. This
-//!   prevents a primary turning a node's clients away by holding their entries behind filler.
+//!   answers 503 beyond one batch if the lane is X seconds behind (see below), or 2/(f + 2) s while it shares full
+//!   batches or has more entries than are timed. This prevents promises that it can't keep in time.
+//! - A primary is also late with a lane that is [congested](super::congestion) for 10 s within a minute. If the lane is
+//!   overloaded, the primary stays at three quarters of its pace. A member that is congested because it lags fetches
+//!   decisions. This prevents a primary keeping waits short by making a node refuse its clients.
+//!
+//! # The longest wait
+//!
+//! Links take 50 ms, and clients submit at half of the council's rate R. R is at least 2f + 1 batches a second, so the
+//! one batch that a node always accepts is less than X seconds of submissions.
+//!
+//! 1. A hostile primary is replaced 3.6 s after the first entry that it leaves out, and each further one within 2.8 s:
+//!    all honest backups forward and time that entry. With an honest primary's first batch, that makes 1 + 2.8f s.
+//! 2. An overload is no excuse. An excused hostile primary has the pace of an honest one, all backups time that much of
+//!    the lane, and its member stops accepting more.
+//! 3. An honest primary gives the lane 1/k of each batch, whatever the other lanes hold. So it clears x seconds of
+//!    submissions in xk/2 seconds.
+//! 4. An entry that came x ≤ X seconds after the first one thus waits at most 1 + 2.8f - x + xk/2 seconds.
+//!
+//! | council | k | X | wait |
+//! |---|---|---|---|
+//! | f = 1 | 2.25, since the only flooder was the slow primary | 4 | 4.3 s |
+//! | f ≥ 2, n members | n + 0.25, under any honest primary | 3f/(n - 1) | below 1 + 4.3f s |
+//!
+//! The rest of the 5f s is for round trips, of which a rejoin or the replacement of an honest primary takes a few.
+//! Backups forward at most 20 480 entries or 10 MiB of a lane a second. Only congestion shows throttling above that.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -164,9 +185,13 @@ impl Replica {
     /// Returns the amount that is forwarded at once from behind the head. A primary can throttle a lane to this rate
     /// unnoticed, so it follows the number of batches in flight.
     fn rest(&self) -> Amount {
-        let batch = Amount { requests: self.config.max_batch_requests, bytes: self.config.max_batch_bytes };
+        let batch = self.full_batch();
         let Amount { requests, bytes } = batch.scaled(self.config.max_in_flight, 2).at_least(batch);
         Amount { requests: requests.min(MAX_FORWARDED.requests), bytes: bytes.min(MAX_FORWARDED.bytes) }
+    }
+
+    pub(super) const fn full_batch(&self) -> Amount {
+        Amount { requests: self.config.max_batch_requests, bytes: self.config.max_batch_bytes }
     }
 
     const fn head(&self) -> Amount {

@@ -86,9 +86,9 @@ impl Replica {
             let sequence = self.next_proposal;
             let Some(earlier) = self.time_before(sequence) else { return };
             let time = BatchTime(self.now.wall.0.max(earlier.0 + 1));
-            let backlogs = self.backlogs();
+            let backlog = self.backlog();
             let requests =
-                self.requests.take(self.config.max_batch_requests, self.config.max_batch_bytes, &backlogs);
+                self.requests.take(self.config.max_batch_requests, self.config.max_batch_bytes, backlog);
             let batch = Batch { time, requests };
             let vote = Vote { phase: Phase::PrePrepare, view: self.view, sequence, batch: batch.digest() };
             let vote = self.voter.sign(&self.council, vote);

@@ -10,7 +10,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Replica, watch::MARK_INTERVAL};
+use super::Replica;
 use crate::{
     ReplicaId,
     requests::{Amount, Lane, Source},
@@ -18,8 +18,6 @@ use crate::{
 
 /// Number of initial timeouts for which late primaries are remembered. Their trouble may have been a passing one.
 const MEMORY_TIMEOUTS: u64 = 600;
-/// Number of initial timeouts within which a primary has executed a request or is replaced.
-const TURN_TIMEOUTS: u64 = 4;
 
 /// The primaries that were late with a lane.
 #[derive(Clone, Hash, Debug, Default)]
@@ -121,67 +119,45 @@ impl Replica {
             return;
         }
 
-        for (source, lane) in &self.requests.lanes {
-            let late = self.max_wait(lane).saturating_sub(MARK_INTERVAL);
-            if lane.wait(now) >= late && self.is_strict(*source) {
-                let primary = self.primary();
-                let lateness = self.progress.lateness.entry(*source).or_default();
-                lateness.primaries.insert(primary);
-                lateness.pace = lateness.pace.at_least(lane.pace(timeout, now));
-                lateness.until = now.saturating_add(timeout.saturating_mul(MEMORY_TIMEOUTS));
-            }
+        // The lane's member received its requests earlier, and may end the view before they are late here.
+        let late = self.requests.lanes.iter().filter(|(source, lane)| {
+            lane.wait(now) >= self.max_wait(lane).saturating_sub(timeout / 8) && self.is_strict(**source)
+        });
+        let late: Vec<_> = late.map(|(source, lane)| (*source, lane.pace(timeout, now))).collect();
+        for (source, pace) in late {
+            self.note_late(source, pace);
         }
+    }
+
+    /// Records that the primary is late with a [strict](Self::is_strict) lane, which it serves at this pace.
+    pub(super) fn note_late(&mut self, source: Source, pace: Amount) {
+        let primary = self.primary();
+        let memory = self.config.view_change_timeout.saturating_mul(MEMORY_TIMEOUTS);
+
+        let lateness = self.progress.lateness.entry(source).or_default();
+        lateness.primaries.insert(primary);
+        lateness.pace = lateness.pace.at_least(pace);
+        lateness.until = self.now.elapsed.saturating_add(memory);
     }
 
     /// Records the lanes whose pace the primary has missed. The council may have become slower.
     pub(super) fn note_missed_paces(&mut self) {
-        let primary = self.primary();
-        for source in self.progress.watches.keys() {
-            if self.lane_deadline(*source).is_some_and(|deadline| deadline <= self.now.elapsed)
-                && self.overload_pace(*source).is_some()
-                && let Some(lateness) = self.progress.lateness.get_mut(source)
-            {
-                *lateness.misses.entry(primary).or_default() += 1;
-            }
+        let is_missed =
+            |source: &Source| self.lane_deadline(*source).is_some_and(|at| at <= self.now.elapsed);
+        let missed: Vec<_> = self.progress.watches.keys().copied().filter(is_missed).collect();
+        for source in missed {
+            self.note_miss(source);
         }
     }
 
-    /// Records whether other lanes took a third or more of a full batch while this replica's `own` lane was busy.
-    pub(super) fn note_crowding(&mut self, own: Amount, total: Amount) {
-        let Amount { requests, bytes } = total.scaled(2, 3);
-        self.progress.is_crowded = (total.requests >= self.config.max_batch_requests
-            && own.requests <= requests)
-            || (total.bytes >= self.config.max_batch_bytes / 2 && own.bytes <= bytes);
-    }
-
-    /// Returns true if a further request in this replica's own lane might not be executed in time. The application
-    /// should then refuse its clients' requests.
-    ///
-    /// Beside f flooders and their relays, a lane gets more than 1/(f + 2) of the council's rate. One timeout then
-    /// clears the requests that arrive in 2/(f + 2) timeouts at half of that rate.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_overloaded(&self) -> bool {
-        let own = Source::Member(self.voter.id);
-        let Some(lane) = self.requests.lanes.get(&own) else { return false };
-        let timeout = self.config.view_change_timeout;
-        let now = self.now.elapsed;
-        let turn = timeout.saturating_mul(TURN_TIMEOUTS);
-        let short = timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2);
-
-        let max_age = if self.progress.is_crowded {
-            short.saturating_add(self.progress.withheld).min(turn)
-        } else {
-            turn
-        };
-        // The pace may be that of a faulty primary, whose backlog this one is clearing.
-        let is_untimed = self.is_active()
-            && lane.wait(now) >= short
-            && !lane.is_recovering(turn, now)
-            && self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
-        lane.span() > self.config.max_batch_requests as u64
-            && (lane.age(now) >= max_age || is_untimed)
-            && self.has_quorum()
+    /// Records that the primary has missed a lane's pace, if the lane is overloaded.
+    pub(super) fn note_miss(&mut self, source: Source) {
+        let primary = self.primary();
+        if self.overload_pace(source).is_some()
+            && let Some(lateness) = self.progress.lateness.get_mut(&source)
+        {
+            *lateness.misses.entry(primary).or_default() += 1;
+        }
     }
 }
 

@@ -15,7 +15,10 @@
 
 use alloc::collections::BTreeMap;
 
-use super::{Mode, Replica, ViewChangeReason, overload::Lateness, shares::Tally, turns::Turns, watch::Watch};
+use super::{
+    Mode, Replica, ViewChangeReason, congestion::Trial, overload::Lateness, shares::Tally, turns::Turns,
+    watch::Watch,
+};
 use crate::{
     Epoch, RequestDigest, Sequence, View,
     requests::{Amount, Lane, Source},
@@ -38,8 +41,7 @@ pub(super) struct Progress {
     pub(super) lateness: BTreeMap<Source, Lateness>,
     pub(super) turns: Turns,
     pub(super) tallies: BTreeMap<Source, Tally>,
-    /// The part of the wait in this replica's own lane that arose while the primary denied the lane its share.
-    pub(super) withheld: u64,
+    pub(super) trials: BTreeMap<Source, Trial>,
     /// True if this replica's own lane has to share full batches with others.
     pub(super) is_crowded: bool,
     /// True if the primary orders requests as they arrive, so that one lane may wait for another.
@@ -72,7 +74,6 @@ impl Progress {
         self.idle_since = None;
         self.watches.clear();
         self.tallies.clear();
-        self.withheld = 0;
     }
 
     /// Resets the expectations and the timeout.
@@ -167,6 +168,9 @@ impl Replica {
         }
         for (source, amount) in removed {
             self.note_share(source, amount, requests.len());
+            if let Some(trial) = self.progress.trials.get_mut(&source) {
+                trial.credit(amount);
+            }
             if source == Source::Member(self.voter.id) {
                 // A request that waited in several lanes takes only one place in the batch.
                 let places = total.requests.min(requests.len());
@@ -280,6 +284,7 @@ impl Replica {
             self.note_missed_paces();
             self.give_up_on_primary(reason);
         }
+        self.watch_congestion();
     }
 
     /// Brings the timers of all lanes up to date.

@@ -1,8 +1,7 @@
 //! Finds the lanes that get less than their share of the batches, although they have old requests.
 //!
 //! Either the primary holds those requests back, or the lane's member has not sent them to it. Only that member knows
-//! which, so a shortfall is no reason to complain. It tells the member that its wait is no sign of an overload, and the
-//! others what [pace](super::overload) the next primary can be held to.
+//! which, so a shortfall is no reason to complain. It shows what [pace](super::overload) the next primary can be held to.
 
 use super::Replica;
 use crate::requests::{Amount, Source};
@@ -32,10 +31,6 @@ impl Replica {
             requests < tally.room.requests && bytes < tally.room.bytes
         });
 
-        if source == Source::Member(self.voter.id) {
-            self.progress.withheld =
-                if shortfall.is_some() { wait } else { self.progress.withheld.min(wait) };
-        }
         if let Some(tally) = shortfall {
             self.note_shortfall(source, tally.served.scaled(timeout, now.saturating_sub(tally.since)));
         }
@@ -67,7 +62,6 @@ impl Replica {
     /// Returns a number of shares of which an honest primary gives each member at least one, beside the relays.
     fn most_shares(&self) -> usize {
         let members = self.council.size();
-        let reserved = if self.may_have_backlogs() { self.council.max_faulty() } else { 0 };
-        (reserved + 1) * (members - reserved) + reserved.max(1)
+        if self.may_have_backlog() { 2 * members - 1 } else { members + 1 }
     }
 }

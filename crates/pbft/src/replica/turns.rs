@@ -3,18 +3,15 @@
 //! Every view and epoch restarts the timers of waiting requests. A faulty member must not gain time by sending its
 //! NewView late, nor by rejoining, which returns the council to view 0.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    vec::Vec,
-};
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::{Mode, Replica, ViewChangeReason};
 use crate::{
     ReplicaId, View,
-    requests::{Backlogs, Lane, Source},
+    requests::{Lane, Source},
 };
 
-/// Number of initial timeouts by which each faulty member can delay a request. An older backlog is an overload.
+/// Number of initial timeouts by which a faulty member can delay a request. An older backlog is an overload.
 const DELAY_TIMEOUTS: u64 = 5;
 
 /// The time that primaries have had.
@@ -33,6 +30,7 @@ pub(super) struct Turns {
 impl Replica {
     /// Records how long the primary took to begin a view.
     pub(super) fn begin_turn(&mut self, view: View) {
+        self.progress.trials.clear();
         self.progress.turns.delay = if view == self.view { self.time_since_calls() } else { 0 };
     }
 
@@ -61,6 +59,7 @@ impl Replica {
         }
 
         self.progress.turns.delay = 0;
+        self.progress.trials.clear();
         !self.progress.turns.skipped.remove(&primary)
     }
 
@@ -91,18 +90,16 @@ impl Replica {
         }
     }
 
-    /// Returns the f lanes that slow primaries have kept waiting longest. If the last of those primaries was faulty,
-    /// too few flooders remain to displace the oldest honest backlog.
-    pub(super) fn backlogs(&self) -> Backlogs {
-        let max_faulty = self.council.max_faulty();
+    /// Returns the lane that a slow primary has kept waiting longest, if only one member can be faulty. An accomplice
+    /// could pose as that lane's member, so larger councils keep to equal shares and accept shorter backlogs.
+    pub(super) fn backlog(&self) -> Option<Source> {
+        if !self.may_have_backlog() {
+            return None;
+        }
         let lanes = self.requests.lanes.iter().filter(|(_, lane)| lane.unproposed() > 0);
-        let mut oldest: Vec<_> = lanes
-            .filter_map(|(source, lane)| Some((self.neglected_since(*source, lane)?, *source)))
-            .collect();
-        oldest.sort_unstable();
-
-        let lanes = oldest.into_iter().take(max_faulty).map(|(_, source)| source).collect();
-        Backlogs { lanes, shares: max_faulty + 1 }
+        let neglected =
+            lanes.filter_map(|(source, lane)| Some((self.neglected_since(*source, lane)?, *source)));
+        neglected.min().map(|(_, source)| source)
     }
 
     /// If a lane holds requests from another member's slow turn, returns the time since which others are to blame.
@@ -115,18 +112,14 @@ impl Replica {
         (age < self.max_delay() && slow.values().any(|ended| since < *ended)).then_some(since)
     }
 
-    /// Returns true if a slow turn is so recent that the primary may reserve shares for its backlogs.
-    pub(super) fn may_have_backlogs(&self) -> bool {
-        self.progress
-            .turns
-            .slow
-            .values()
-            .any(|ended| self.now.elapsed.saturating_sub(*ended) < self.max_delay())
+    /// Returns true if a slow turn is so recent that the primary may reserve a share for its backlog.
+    pub(super) fn may_have_backlog(&self) -> bool {
+        let is_recent = |ended: &u64| self.now.elapsed.saturating_sub(*ended) < self.max_delay();
+        self.council.max_faulty() == 1 && self.progress.turns.slow.values().any(is_recent)
     }
 
-    /// Returns the time by which all faulty members together can delay a request.
-    fn max_delay(&self) -> u64 {
-        self.config.view_change_timeout.saturating_mul(DELAY_TIMEOUTS * self.council.max_faulty() as u64)
+    const fn max_delay(&self) -> u64 {
+        self.config.view_change_timeout.saturating_mul(DELAY_TIMEOUTS)
     }
 
     /// Returns the time at which the oldest waiting request arrived, or else the present time.

@@ -8,7 +8,7 @@ use crate::requests::{Amount, Lane};
 /// Members receive requests in different orders, so it need not be the primary's oldest.
 const OLDEST_TIMEOUTS: u64 = 8;
 /// Time within which forwarded requests share a mark, in milliseconds.
-pub(super) const MARK_INTERVAL: u64 = 20;
+const MARK_INTERVAL: u64 = 20;
 
 /// A place in a lane, and the time at which a timer for it started.
 #[derive(Clone, Copy, Hash, Debug)]

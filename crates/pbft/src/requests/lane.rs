@@ -236,6 +236,11 @@ impl Lane {
         self.queue.next_arrival() - self.front()
     }
 
+    /// Returns true if the lane spans more requests than an amount, or has more bytes to propose.
+    pub(crate) fn exceeds(&self, amount: Amount) -> bool {
+        self.span() > amount.requests as u64 || self.unproposed_bytes > amount.bytes
+    }
+
     /// Returns true if the view began within a `period`, and the lane has become shorter since.
     pub(crate) fn is_recovering(&self, period: u64, now: u64) -> bool {
         let (began, span) = self.inherited;

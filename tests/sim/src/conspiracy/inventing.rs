@@ -16,6 +16,8 @@ const BEGIN: u64 = 300;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Filler {
     Small,
+    /// A single small entry, so that batches don't look crowded.
+    Sparse,
     /// Attestations that each exceed a small batch.
     Large,
     /// Changes of the council that nobody signed.
@@ -29,7 +31,9 @@ impl Filler {
         let number = dice.number();
         let tag = Digest::of(&number.to_be_bytes());
         let entry = match self {
-            Self::Small => Entry::PrivateCommitment(PrivateCommitment { commitment: tag, tag }),
+            Self::Small | Self::Sparse => {
+                Entry::PrivateCommitment(PrivateCommitment { commitment: tag, tag })
+            }
             Self::Large => {
                 Entry::Attestation(Attestor::named("filler.example").attest(&tag.to_string().repeat(900)))
             }
@@ -52,7 +56,7 @@ fn tell(scene: &Scene<'_>, from: &Node<'_>, audience: Audience, frames: &[Frame]
     copies.map(|(to, frame)| Whisper { from: from.process, to, after: 0, frame }).collect()
 }
 
-/// As primary, proposes full batches with few of the waiting entries.
+/// As primary, proposes batches with few of the waiting entries.
 #[derive(Clone, Debug)]
 pub(crate) struct Throttling {
     /// Time between two proposals, in milliseconds.
@@ -89,7 +93,8 @@ impl Throttling {
         let unproposed = archive.waiting(scene).iter().filter(|leaf| memory.is_first((view, **leaf)));
         let mut requests: Vec<_> = unproposed.take(self.served).copied().map(RequestDigest).collect();
         let room = self.served..scene.setting.plan.consensus.max_batch_requests;
-        let filler: Vec<_> = room.map(|_| self.filler.invent(dice)).collect();
+        let most = if matches!(self.filler, Filler::Sparse) { 1 } else { usize::MAX };
+        let filler: Vec<_> = room.take(most).map(|_| self.filler.invent(dice)).collect();
         requests.extend(filler.iter().map(|entry| RequestDigest(leaf_hash(&entry.0))));
         if requests.is_empty() {
             memory.count -= 1;

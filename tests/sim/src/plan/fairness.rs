@@ -92,8 +92,12 @@ impl Plan {
             tell(Topic::Proposals, Audience::Nobody, Moment::AtOnce),
             tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),
             tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, delay]))),
-            Plot::Throttle(throttling),
         ];
+        if self.seed % 4 == 0 {
+            return self.draw_exodus(dice);
+        }
+
+        self.plots.push(Plot::Throttle(throttling));
         if dice.happens(400) {
             let audience = dice.pick(&[Audience::One, Audience::All]);
             self.plots.push(Plot::Feed(Feeding { every: 1_000, count: 200, audience }));
@@ -106,6 +110,23 @@ impl Plan {
                 submission.via = 0;
             }
         }
+    }
+
+    /// Draws primaries that let a backlog grow at their first honest successor. Its clients then move to all the other
+    /// members, and the traitors flood, so that every lane competes with the backlog.
+    fn draw_exodus(&mut self, dice: &mut Dice) {
+        let heir = self.traitors.len();
+        let refuges: Vec<_> = (heir + 1..self.members).collect();
+        let moves_at = BEGIN + dice.pick(&[1_000, 3_000, 4_000]);
+        for submission in &mut self.submissions {
+            submission.via = if submission.at < moves_at { heir } else { dice.pick(&refuges) };
+        }
+
+        let served = dice.pick(&[0, 1]);
+        self.plots.extend([
+            Plot::Throttle(Throttling { beat: 400, served, filler: Filler::Sparse, audience: Audience::All }),
+            Plot::Feed(Feeding { every: 1_000, count: 60, audience: Audience::All }),
+        ]);
     }
 
     fn draw_usurpers(&mut self, dice: &mut Dice) {

@@ -1,0 +1,157 @@
+//! A member refuses what its lane can't clear in time, and a primary answers for making it do so.
+//!
+//! Refusals keep waits short, so the timers of requests don't show a primary that feigns an overload. But all members
+//! see that the lane is *congested*: nearly so long and old that its member refuses. Lasting congestion counts as
+//! [lateness](super::overload), whatever its cause. The council tries other primaries, and holds later ones to their pace.
+
+use alloc::vec::Vec;
+
+use super::{Replica, ViewChangeReason};
+use crate::requests::{Amount, Lane, Source};
+
+/// Number of initial timeouts within which a primary has executed a request or is replaced.
+const TURN_TIMEOUTS: u64 = 4;
+/// Number of initial timeouts of congestion after which the primary is judged.
+const TRIAL_TIMEOUTS: u64 = 10;
+/// A trial lapses after this many times its length, so that rare bursts don't add up.
+const LAPSE: u64 = 6;
+
+/// The congestion of one lane under the present primary.
+#[derive(Clone, Copy, Hash, Debug, Default)]
+pub(super) struct Trial {
+    began: u64,
+    /// Time of the last step, if the lane was congested then.
+    congested_at: Option<u64>,
+    /// Total time of congestion.
+    lasted: u64,
+    /// The amount that was executed in that time.
+    served: Amount,
+}
+
+impl Trial {
+    pub(super) fn credit(&mut self, amount: Amount) {
+        if self.congested_at.is_some() {
+            self.served += amount;
+        }
+    }
+}
+
+impl Replica {
+    /// Returns true if a further request in this replica's own lane might not be executed in time. The application
+    /// should then refuse its clients' requests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_overloaded(&self) -> bool {
+        let own = Source::Member(self.voter.id);
+        let Some(lane) = self.requests.lanes.get(&own) else { return false };
+        let now = self.now.elapsed;
+        let batch = self.full_batch();
+
+        let is_full = lane.exceeds(batch) && lane.age(now) >= self.max_backlog();
+        let is_slow = lane.span() > batch.requests as u64 && self.is_served_slowly(own, lane);
+        (is_full || is_slow) && self.has_quorum()
+    }
+
+    /// Returns the longest time whose requests a lane clears within [the bound](super::fairness) after faulty primaries.
+    /// It is sure of an equal share, or of [half of each batch](Self::backlog) if only one member can be faulty.
+    fn max_backlog(&self) -> u64 {
+        let timeout = self.config.view_change_timeout;
+        match self.council.max_faulty() as u64 {
+            0 | 1 => timeout.saturating_mul(TURN_TIMEOUTS),
+            faulty => timeout.saturating_mul(3 * faulty) / (self.council.size() as u64 - 1),
+        }
+    }
+
+    /// Returns the time whose requests a lane clears in one timeout, if they arrive at half of the council's rate.
+    /// Beside f flooders and their relays, it gets more than 1/(f + 2) of that rate.
+    fn short_backlog(&self) -> u64 {
+        self.config.view_change_timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2)
+    }
+
+    /// Returns true if this replica's `own` lane is behind while it shares full batches, or has more than is timed.
+    fn is_served_slowly(&self, own: Source, lane: &Lane) -> bool {
+        let now = self.now.elapsed;
+        let turn = self.config.view_change_timeout.saturating_mul(TURN_TIMEOUTS);
+
+        let is_crowded = self.progress.is_crowded && lane.age(now) >= self.short_backlog();
+        // The pace may be that of a faulty primary, whose backlog this one is clearing.
+        let is_untimed = self.is_active()
+            && lane.wait(now) >= self.short_backlog()
+            && !lane.is_recovering(turn, now)
+            && self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
+        is_crowded || is_untimed
+    }
+
+    /// Records whether other lanes took a third or more of a full batch while this replica's `own` lane was busy.
+    pub(super) fn note_crowding(&mut self, own: Amount, total: Amount) {
+        let Amount { requests, bytes } = total.scaled(2, 3);
+        self.progress.is_crowded = (total.requests >= self.config.max_batch_requests
+            && own.requests <= requests)
+            || (total.bytes >= self.config.max_batch_bytes / 2 && own.bytes <= bytes);
+    }
+
+    /// Returns true if a lane's member may be refusing requests. It sees them earlier, hence the margins.
+    fn is_congested(&self, source: Source, lane: &Lane) -> bool {
+        matches!(source, Source::Member(_))
+            && lane.exceeds(self.full_batch().scaled(1, 2))
+            && lane.age(self.now.elapsed) >= self.short_backlog() / 4 * 3
+    }
+
+    /// Returns true if this replica's own lane may be congested only here, since the primary sends it proposals late.
+    pub(super) fn is_kept_behind(&self) -> bool {
+        let own = Source::Member(self.voter.id);
+        self.requests.lanes.get(&own).is_some_and(|lane| self.is_congested(own, lane))
+            && !self.is_up_to_date()
+    }
+
+    /// Adds the time since the last step to the trials, and judges those that are over.
+    pub(super) fn watch_congestion(&mut self) {
+        if !self.is_active() || self.progress.primary_lacks_lanes || !self.has_quorum() {
+            return self.progress.trials.clear();
+        }
+        let now = self.now.elapsed;
+        let length = self.config.view_change_timeout.saturating_mul(TRIAL_TIMEOUTS).max(self.timeout());
+
+        self.progress.trials.retain(|_, trial| {
+            // A longer pause between two steps is not the primary's fault.
+            trial.lasted +=
+                trial.congested_at.take().map_or(0, |at| (now - at).min(self.config.status_interval));
+            now - trial.began < length.saturating_mul(LAPSE)
+        });
+
+        let congested = self
+            .requests
+            .lanes
+            .iter()
+            .filter(|(source, lane)| self.is_congested(**source, lane) && self.is_up_to_date());
+        let congested: Vec<_> = congested.map(|(source, _)| *source).collect();
+        for source in congested {
+            self.continue_trial(source, length);
+        }
+    }
+
+    fn continue_trial(&mut self, source: Source, length: u64) {
+        let now = self.now.elapsed;
+        let trial = self.progress.trials.entry(source).or_insert(Trial { began: now, ..Trial::default() });
+        trial.congested_at = Some(now);
+        let lasted = trial.lasted;
+        let pace = trial.served.scaled(self.config.view_change_timeout, lasted);
+
+        // The trials of other members may end the view a little earlier.
+        if lasted >= length / 4 * 3 && self.is_strict(source) {
+            self.note_late(source, pace);
+        }
+        if lasted < length {
+            return;
+        }
+
+        self.progress.trials.remove(&source);
+        let due = self.overload_pace(source).map(|due| due.scaled(3, 4));
+        let is_missed = due.is_some_and(|due| pace.requests < due.requests && pace.bytes < due.bytes);
+        let may_complain = self.primary() != self.voter.id && self.own_complaint().is_none();
+        if may_complain && (is_missed || self.is_strict(source)) {
+            self.note_miss(source);
+            self.give_up_on_primary(ViewChangeReason::Starvation);
+        }
+    }
+}
