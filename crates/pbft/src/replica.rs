@@ -86,7 +86,7 @@ pub enum Input {
     Tick,
     /// Like `Connected`, for a member whose program knows [`Message::Complaint`]. While this is true of all but f
     /// connected members, a replica whose timeout passes complains, and leaves the view only with f others.
-    /// Complaints are addressed to all; the application drops them on links to the remaining members.
+    /// The remaining members are sent no complaints.
     ConnectedWithComplaints(ReplicaId),
 }
 

@@ -36,8 +36,19 @@ impl Replica {
     /// Sends this replica's complaint, if it has one. Receivers don't journal complaints, and forget them when
     /// the link closes.
     pub(super) fn repeat_complaint(&mut self) {
-        if self.own_complaint().is_some() && self.can_complain() {
-            self.send(Recipient::All, Message::Complaint(self.council.epoch(), self.view));
+        if self.own_complaint().is_none() || !self.can_complain() {
+            return;
+        }
+        let complaint = Message::Complaint(self.council.epoch(), self.view);
+        if self.peers.without_complaints.is_empty() {
+            return self.send(Recipient::All, complaint);
+        }
+
+        // An older program can't decode a complaint, and may close the link.
+        for member in &self.peers.connected - &self.peers.without_complaints {
+            if self.council.contains(member) {
+                self.send(Recipient::One(member), complaint.clone());
+            }
         }
     }
 

@@ -1,8 +1,8 @@
 //! Complaints: a member leaves its view only together with f others.
 
 use jurat_pbft::{
-    Config, Epoch, Input, Message, NewView, Phase, Replica, Status, View, ViewChange, ViewChangeReason,
-    internal::Source,
+    Config, Epoch, Input, Message, NewView, Phase, Recipient, Replica, Status, View, ViewChange,
+    ViewChangeReason, internal::Source,
 };
 
 use crate::forge::{at, batch, council, id, key, request, sign, vote};
@@ -171,6 +171,18 @@ fn f_members_that_claim_older_programs_leave_complaints_on_and_their_calls_count
         backup.hear_call(older, 1);
     }
     assert_eq!(backup.position(), (1, true));
+}
+
+#[test]
+fn an_older_program_is_sent_no_complaint() {
+    let mut backup = Backup::of(4);
+    backup.step(Input::Connected(id(3)));
+    backup.time_out();
+
+    backup.replica.step(at(backup.replica.next_deadline()), Input::Tick);
+    let sent = backup.replica.take_ready().messages.into_iter();
+    let told: Vec<_> = sent.filter(|sent| sent.message == complaint(0)).map(|sent| sent.to).collect();
+    assert_eq!(told, [0, 1].map(|member| Recipient::One(id(member))));
 }
 
 #[test]
