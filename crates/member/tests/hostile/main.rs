@@ -14,6 +14,7 @@ mod congestion;
 mod copying;
 mod cosignatures;
 mod evasive;
+mod imports;
 mod ledger;
 mod net;
 mod ordering;

@@ -35,8 +35,8 @@ pub(crate) struct Net {
     pub(crate) gets_no_entries: Option<u16>,
     /// All records that member 1 has written.
     pub(crate) journal: Vec<Record>,
+    pub(crate) latency: u64,
     played: u16,
-    latency: u64,
     council: Council,
     events: BTreeMap<(u64, u64), (u16, Event)>,
     number: u64,
