@@ -7,6 +7,7 @@ use std::{
     path::PathBuf,
     sync::{OnceLock, mpsc},
     thread,
+    time::{Duration, Instant},
 };
 
 use hyper::body::Bytes;
@@ -40,6 +41,11 @@ const BYTES_AT_ONCE: usize = 4 << 20;
 const OPEN_REQUESTS: usize = 4;
 /// Maximum number of repeated statements whose withdrawals are looked up. Each takes a request.
 const MAX_LOOKUPS: usize = 32;
+/// Time for which each request of an import waits for room at an overloaded node. Imports compete for that room, so one
+/// of their many requests is bound to lose all of the usual attempts.
+const IMPORT_PATIENCE: Duration = Duration::from_mins(5);
+/// The pause that an overloaded node asks for.
+const OVERLOAD_PAUSE: Duration = Duration::from_secs(1);
 
 /// Submits the `first` attestations and those of all later rounds, and writes their receipts.
 pub(super) fn submit_all(
@@ -54,6 +60,7 @@ pub(super) fn submit_all(
     let (bar, mut last_time) = (output.progress(all as u64, "attesting"), None);
     let (mut kept, failed) = (0, OnceLock::new());
     let mut repeated = Vec::new();
+    let patience = if all > LINES_AT_ONCE { IMPORT_PATIENCE } else { Duration::ZERO };
     let fail = |failure| drop(failed.set(failure));
     // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {
@@ -77,9 +84,8 @@ pub(super) fn submit_all(
         });
         scope.spawn(move || {
             for (chunk, body) in readied.into_iter().take_while(|_| failed.get().is_none()) {
-                let (client, count) = (client.clone(), chunk.len());
-                let _ =
-                    requests.send((chunk, runtime.spawn(async move { submit(&client, count, body).await })));
+                let request = runtime.spawn(submit(client.clone(), chunk.len(), body, patience));
+                let _ = requests.send((chunk, request));
             }
         });
         scope.spawn(move || {
@@ -181,9 +187,18 @@ pub(super) fn check_places(
 }
 
 /// Submits attestations and returns the node's answer. Sending them again does no harm, since a log takes each only once.
-async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
+async fn submit(client: Client, count: usize, body: Vec<u8>, patience: Duration) -> Result<Bytes, Failure> {
     let path = "/api/v1/attestations?wait=receipt";
-    let answer = client.post_until(path, "application/x-ndjson", body, is_settled).await?.success()?;
+    let start = Instant::now();
+    let answer = loop {
+        let answer = client.post_until(path, "application/x-ndjson", body.clone(), is_settled).await?;
+        let is_overloaded = answer.status == 503 && answer.problem().title == "overloaded";
+        if !is_overloaded || start.elapsed() >= patience {
+            break answer.success()?;
+        }
+        tokio::time::sleep(OVERLOAD_PAUSE).await;
+    };
+
     match lines_of(&answer).len() {
         lines if lines == count => Ok(answer),
         lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
@@ -235,4 +250,44 @@ fn describe(attested: &Attested) -> String {
         attested.cosigners.join(", "),
         names::shown(&attested.receipt)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::{self, Read as _, Write as _},
+        iter::repeat_n,
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    /// Returns true if a submission outlasts nine refusals with this title.
+    async fn outlasts(title: &str, patience: Duration) -> bool {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let body = format!(r#"{{"title":"{title}","detail":""}}"#);
+        let rest = format!("Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+        thread::spawn(move || {
+            for status in repeat_n("503 Busy", 9).chain(["200 OK"]) {
+                let (mut stream, _) = listener.accept().unwrap();
+                stream.read_exact(&mut [0]).unwrap();
+                write!(stream, "HTTP/1.1 {status}\r\n{rest}").unwrap();
+                // Closing with unread data would reset the connection.
+                let _ = io::copy(&mut stream, &mut io::sink());
+            }
+        });
+
+        submit(Client::new(&url, Duration::from_mins(1)).unwrap(), 1, Vec::new(), patience).await.is_ok()
+    }
+
+    #[tokio::test]
+    async fn an_import_waits_for_room_and_for_nothing_else() {
+        let seen = tokio::join!(
+            outlasts("overloaded", IMPORT_PATIENCE),
+            outlasts("overloaded", Duration::ZERO),
+            outlasts("no quorum", IMPORT_PATIENCE)
+        );
+        assert_eq!(seen, (true, false, false));
+    }
 }

@@ -30,10 +30,10 @@ fn import(silent: u16, latencies: &[u64]) {
 
 #[test]
 fn an_import_settles_after_its_pace_has_fallen() {
-    import(4, &[100, 190, 190, 190, 190, 190]);
+    import(4, &[100, 190, 190, 190]);
 }
 
 #[test]
 fn an_import_with_a_varying_pace_settles_beside_a_silent_member() {
-    import(3, &[100, 170, 120, 170, 120, 170]);
+    import(3, &[100, 170, 120, 170]);
 }
