@@ -93,7 +93,7 @@ impl Plan {
             tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),
             tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, delay]))),
         ];
-        if self.seed % 4 == 0 {
+        if self.seed.is_multiple_of(4) {
             return self.draw_exodus(dice);
         }
 
