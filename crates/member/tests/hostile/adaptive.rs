@@ -85,11 +85,11 @@ fn a_backlog_is_cleared_in_time_although_its_clients_move() {
 }
 
 #[test]
-fn a_member_refuses_clients_while_its_backlog_outlasts_a_turn() {
+fn a_member_refuses_clients_while_one_turn_could_not_clear_its_backlog() {
     let mut net = slow_net(3);
     net.cores.remove(&0);
     assert!(entries(0..20).iter().all(|entry| net.submit(2, entry)));
-    net.run(3_900);
+    net.run(1_400);
     assert!(net.submit(2, &commitment(20)));
     net.run(300);
     assert!(!net.submit(2, &commitment(21)));

@@ -187,7 +187,8 @@ fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ()
 
         let midnight = MILLIS_PER_DAY - START % MILLIS_PER_DAY;
         let renewal = (0..30).find(|step| {
-            net.ahead = ahead.map(|ahead: u64| (midnight + 10_000 * step + ahead - 30_000).cast_signed());
+            net.ahead =
+                ahead.map(|ahead: u64| (midnight + 10_000 * step + ahead - 30_000).cast_signed()).into();
             net.hand_in(&[0, 1, 2], std::slice::from_ref(&refused));
             net.run(1_700);
             net.is_logged(&refused)

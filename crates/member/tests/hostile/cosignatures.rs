@@ -15,7 +15,7 @@ use crate::{
 fn a_false_clock_stops_no_honest_member() {
     let mut net = Net::new(3, 1);
     net.run(2_000);
-    net.ahead = [-16_000, 0, 16_000, 0];
+    net.ahead = vec![-16_000, 0, 16_000, 0];
     for _ in 0..180 {
         let lie = 3_600_000;
         net.say(&[0], &Frame::Clock(START + net.now + lie));

@@ -10,6 +10,7 @@
 
 mod adaptive;
 mod admission;
+mod campaign;
 mod congestion;
 mod copying;
 mod cosignatures;

@@ -1,4 +1,4 @@
-//! Three honest members in virtual time. The test plays the fourth, with that member's key
+//! A council in virtual time, mostly of four. The test plays one member at a time, with that member's key
 //! alone. No frame between honest members is lost, unless a test asks for that.
 
 use std::collections::BTreeMap;
@@ -23,10 +23,10 @@ pub(crate) struct Net {
     pub(crate) cores: BTreeMap<u16, Core<MemoryLedger>>,
     pub(crate) now: u64,
     /// Milliseconds by which each member's calendar is ahead.
-    pub(crate) ahead: [i64; 4],
+    pub(crate) ahead: Vec<i64>,
     pub(crate) halted: Vec<(u16, Halt)>,
     /// Time at which each member sent the played one its last `Clock`.
-    pub(crate) clock_sent: [u64; 4],
+    pub(crate) clock_sent: Vec<u64>,
     /// The view in which the played member proposes and votes.
     pub(crate) played_view: u64,
     /// The calls for new views that honest members have sent.
@@ -36,7 +36,8 @@ pub(crate) struct Net {
     /// All records that member 1 has written.
     pub(crate) journal: Vec<Record>,
     pub(crate) latency: u64,
-    played: u16,
+    pub(crate) played: u16,
+    size: u16,
     council: Council,
     events: BTreeMap<(u64, u64), (u16, Event)>,
     number: u64,
@@ -81,23 +82,25 @@ impl Net {
             let (keys, now) = (Keys { seed: support::seed(id as u8 + 1) }, Now::default());
             Core::recover(genesis.clone(), limits, &keys, MemoryLedger::new(), None, [], now).unwrap()
         };
+        let size = genesis.council().unwrap().size() as u16;
         let mut net = Self {
-            cores: (0..4).filter(|id| *id != played).map(|id| (id, core(id))).collect(),
+            cores: (0..size).filter(|id| *id != played).map(|id| (id, core(id))).collect(),
             now: 0,
-            ahead: [0; 4],
+            ahead: vec![0; size.into()],
             halted: Vec::new(),
-            clock_sent: [0; 4],
+            clock_sent: vec![0; size.into()],
             played_view: 0,
             calls: BTreeMap::new(),
             gets_no_entries: None,
             journal: Vec::new(),
             played,
+            size,
             latency,
             council: genesis.council().unwrap(),
             events: BTreeMap::new(),
             number: 0,
         };
-        for (one, other) in (0..4).flat_map(|one| (0..4).map(move |other| (one, other))) {
+        for (one, other) in (0..size).flat_map(|one| (0..size).map(move |other| (one, other))) {
             if one != other {
                 net.push(0, one, Event::Up(ReplicaId(other)));
             }
@@ -118,8 +121,8 @@ impl Net {
         if let Frame::Consensus(Message::ViewChange(call)) = frame {
             self.calls.insert((call.statement.view, from), call.clone());
         }
-        for id in
-            (0..4).filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
+        for id in (0..self.size)
+            .filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
         {
             if self.gets_no_entries != Some(id) || entries_in(frame).is_none() {
                 self.push(self.latency, id, Event::Frame(ReplicaId(from), frame.clone()));
@@ -135,7 +138,8 @@ impl Net {
         if let Some(halt) = effects.halt {
             self.halted.push((id, halt));
             self.cores.remove(&id);
-            return (0..4).for_each(|other| self.push(self.latency, other, Event::Down(ReplicaId(id))));
+            return (0..self.size)
+                .for_each(|other| self.push(self.latency, other, Event::Down(ReplicaId(id))));
         }
         if id == 1 {
             self.journal.extend(effects.records);
@@ -171,7 +175,7 @@ impl Net {
                 return;
             }
             self.now += 1;
-            for id in 0..4 {
+            for id in 0..self.size {
                 if self.cores.get(&id).is_some_and(|core| core.next_deadline() <= self.now) {
                     self.step(id, Event::Tick);
                 }
@@ -269,7 +273,8 @@ impl Net {
         let statement =
             NewView { view, view_changes: calls, pre_prepares: batches.iter().map(propose).collect() };
         let signature = support::sign(&self.council, signer, statement.clone()).1;
-        self.say(&[0, 1, 2, 3], &Frame::Consensus(Message::NewView(Signed { signer, statement, signature })));
+        let frame = Frame::Consensus(Message::NewView(Signed { signer, statement, signature }));
+        self.send(self.played, Recipient::All, &frame);
         low.0 + batches.len() as u64 + 1
     }
 

@@ -1,4 +1,4 @@
-//! A hostile member can't keep entries out, overfill pools, or depose an honest primary.
+//! A hostile member can't keep entries out, overfill pools, or depose an honest primary that keeps up.
 
 use std::collections::VecDeque;
 
@@ -234,11 +234,14 @@ fn a_members_rejoins_leave_time_to_replace_a_primary() {
 fn a_primary_that_throttles_one_member_is_replaced() {
     let mut net = Net::with_limits(0, 50, small_limits());
     let entries: Vec<_> = (0..1_500).map(commitment).collect();
+    let mut accepted = Vec::new();
+    let mut counts = Vec::new();
     for (round, new) in entries.chunks(10).enumerate() {
-        assert!(new.iter().all(|entry| net.submit(2, entry)));
-        net.propose(&BACKUPS, round as u64 + 1, &entries[5 * round..][..5]);
+        counts.push(accepted.len());
+        accepted.extend(new.iter().filter(|entry| net.submit(2, entry)).cloned());
+        net.propose(&BACKUPS, round as u64 + 1, &accepted[5 * round..][..5]);
         net.run(100);
-        let due = &entries[..10 * round.saturating_sub(48)];
+        let due = &accepted[..counts[round.saturating_sub(48)]];
         assert!(due.iter().all(|entry| net.is_logged(entry)), "after {} ms{}", net.now, net.describe());
     }
     assert_eq!(net.view(), 1);

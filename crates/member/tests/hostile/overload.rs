@@ -179,11 +179,12 @@ fn a_primary_that_uses_few_of_its_batches_in_flight_is_replaced() {
     limits.consensus.max_batch_requests = 4;
     limits.consensus.max_in_flight = 8;
     let mut net = Net::with_limits(0, 50, limits);
-    let load = entries(0..1_100);
-    for (beat, new) in load.chunks(10).enumerate() {
-        assert!(new.iter().all(|entry| net.submit(2, entry)));
+    let mut waiting = Vec::new();
+    for (beat, new) in entries(0..1_800).chunks(10).enumerate() {
+        waiting.extend(new.iter().filter(|entry| net.submit(2, entry)).cloned());
         for batch in [2 * beat, 2 * beat + 1] {
-            net.propose(&[1, 2, 3], batch as u64 + 1, &load[3 * batch..][..3]);
+            let served: Vec<_> = waiting.drain(..waiting.len().min(3)).collect();
+            net.propose(&[1, 2, 3], batch as u64 + 1, &served);
             net.run(50);
         }
     }

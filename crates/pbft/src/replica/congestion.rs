@@ -57,7 +57,9 @@ impl Replica {
     fn max_backlog(&self) -> u64 {
         let timeout = self.config.view_change_timeout;
         match self.council.max_faulty() as u64 {
-            0 | 1 => timeout.saturating_mul(TURN_TIMEOUTS),
+            0 => timeout.saturating_mul(TURN_TIMEOUTS),
+            // The half is certain only under the next primary, which a flood may replace after two timeouts.
+            1 => timeout.saturating_mul(3) / 2,
             faulty => timeout.saturating_mul(3 * faulty) / (self.council.size() as u64 - 1),
         }
     }

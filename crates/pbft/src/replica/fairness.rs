@@ -62,7 +62,7 @@
 //!
 //! | council | k | X | wait |
 //! |---|---|---|---|
-//! | f = 1 | 2.25, since the only flooder was the slow primary | 4 | 4.3 s |
+//! | f = 1 | 2.25, for the 2 s that the next primary is sure to stay | 1.5 | 4 s |
 //! | f ≥ 2, n members | n + 0.25, under any honest primary | 3f/(n - 1) | below 1 + 4.3f s |
 //!
 //! The rest of the 5f s is for round trips, of which a rejoin or the replacement of an honest primary takes a few.

@@ -67,7 +67,7 @@ impl Backup {
 
 #[test]
 fn a_member_accepts_no_longer_backlog_than_its_share_clears_in_time() {
-    for (size, longest) in [(4, 4_000), (7, 1_000), (9, 750), (10, 1_000)] {
+    for (size, longest) in [(4, 1_500), (7, 1_000), (9, 750), (10, 1_000)] {
         for (count, bytes) in [(2_049, 1), (5, 1 << 20)] {
             let mut backup = Backup::of(size);
             let own: Vec<_> = (0..count).map(|i| (Source::Member(id(2)), request(i), bytes)).collect();
