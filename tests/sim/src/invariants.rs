@@ -24,6 +24,7 @@ mod tenure;
 mod traffic;
 mod votes;
 mod waiting;
+mod welcome;
 
 use std::{collections::BTreeMap, fmt};
 
@@ -191,6 +192,7 @@ impl Invariants {
             Box::new(admission::Admission::default()),
             Box::new(room::Room),
             Box::new(tenure::Tenure),
+            Box::new(welcome::Welcome),
             Box::new(lag::Lag::default()),
         ])
     }

@@ -9,8 +9,8 @@ use jurat::core::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{
-    Beginning, Busywork, Calling, Crossing, Feeding, Flood, Lying, Racing, Rewriting, Scene, Scribbling,
-    Telling, Throttling, Voting, archive::Archive,
+    Beginning, Busywork, Calling, Crossing, Feeding, Feigning, Flood, Lying, Racing, Rewriting, Scene,
+    Scribbling, Telling, Throttling, Voting, archive::Archive,
 };
 use crate::dice::Dice;
 
@@ -37,12 +37,16 @@ pub(crate) enum Plot {
     Rewrite(Rewriting),
     /// Proposes invented entries in place of the waiting ones.
     Throttle(Throttling),
+    /// Proposes full batches late.
+    Feign(Feigning),
     /// Hands in invented entries, and complains.
     Feed(Feeding),
     /// Reports false clocks and progress.
     Lie(Lying),
     /// Hands in entries whose admission is changing, and complains.
     Race(Racing),
+    /// Takes up a habit at this time, in milliseconds from the start.
+    From(u64, Box<Self>),
 }
 
 /// A frame that a conspirator sends on its own initiative.
@@ -102,7 +106,8 @@ impl Plot {
         dice: &mut Dice,
     ) -> Vec<Whisper> {
         match self {
-            Self::Tell(_) | Self::Rewrite(_) => Vec::new(),
+            Self::From(since, plot) if scene.now >= *since => plot.act(memory, scene, archive, dice),
+            Self::Tell(_) | Self::Rewrite(_) | Self::From(..) => Vec::new(),
             Self::Call(calling) => calling.act(memory, scene, archive),
             Self::Cross(crossing) => crossing.act(memory, scene, archive, dice),
             Self::Begin(beginning) => beginning.act(memory, scene, archive, dice),
@@ -111,6 +116,7 @@ impl Plot {
             Self::Flood(flood) => flood.act(memory, scene, archive),
             Self::Scribble(scribbling) => scribbling.act(memory, scene),
             Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
+            Self::Feign(feigning) => feigning.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
             Self::Race(racing) => racing.act(memory, scene, dice),
             Self::Lie(lying) => lying.act(memory, scene),

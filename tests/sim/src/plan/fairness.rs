@@ -1,12 +1,12 @@
 //! Drawing of conspiracies against fair ordering. The network is stable and far-flung, the timeouts are the shipped
 //! ones, and the limits are so small that loads reach them.
 
-use jurat_pbft::{Config, Epoch, max_faulty};
+use jurat_pbft::{Config, Epoch, ReplicaId, max_faulty};
 
 use super::{Plan, Planned, Submission, Treason, Trouble};
 use crate::{
     Scenario,
-    conspiracy::{Audience, Feeding, Filler, Lying, Moment, Plot, Telling, Throttling, Topic},
+    conspiracy::{Audience, Feeding, Feigning, Filler, Lying, Moment, Plot, Telling, Throttling, Topic},
     dice::Dice,
 };
 
@@ -28,6 +28,11 @@ impl Plan {
         if self.scenario == Scenario::Censors && Dice::new(self.seed, "ten members", 0).happens(100) {
             self.members = 10;
         }
+        // A feint lasts for over 10 s, so it is played with a single hostile primary.
+        let is_feint = self.scenario == Scenario::Censors && self.seed % 8 == 5;
+        if is_feint {
+            self.members = 4;
+        }
         self.consensus = Config {
             max_in_flight: 2,
             max_batch_requests: dice.pick(&[8, 12]),
@@ -47,6 +52,7 @@ impl Plan {
         let first = if self.scenario == Scenario::Censors { 0 } else { self.members - faulty };
         self.traitors = (first..first + faulty).map(|member| (member, Treason::Conspiracy)).collect();
         match self.scenario {
+            Scenario::Censors if is_feint => self.draw_feint(dice),
             Scenario::Censors => self.draw_censors(dice),
             Scenario::Usurpers => self.draw_usurpers(dice),
             _ => self.draw_liars(dice),
@@ -67,11 +73,14 @@ impl Plan {
         }
     }
 
+    /// Returns the most entries that the council can order in a second. A batch is in flight for three messages.
+    const fn capacity(&self) -> u64 {
+        self.consensus.max_in_flight * self.consensus.max_batch_requests as u64 * 1_000 / (3 * LATENCY)
+    }
+
     fn draw_censors(&mut self, dice: &mut Dice) {
-        // A batch is in flight for at least three messages, so no council is faster than this.
         let batch = self.consensus.max_batch_requests;
-        let capacity = self.consensus.max_in_flight * batch as u64 * 1_000 / (3 * LATENCY);
-        self.draw_load(dice, capacity / 2, 10_000);
+        self.draw_load(dice, self.capacity() / 2, 10_000);
 
         let slow = Throttling {
             beat: dice.pick(&[150, 300, 800]),
@@ -96,6 +105,9 @@ impl Plan {
         if self.seed.is_multiple_of(4) {
             return self.draw_exodus(dice);
         }
+        if self.seed % 8 == 3 {
+            return self.draw_ambush(dice);
+        }
 
         self.plots.push(Plot::Throttle(throttling));
         if dice.happens(400) {
@@ -115,18 +127,57 @@ impl Plan {
     /// Draws primaries that let a backlog grow at their first honest successor. Its clients then move to all the other
     /// members, and the traitors flood, so that every lane competes with the backlog.
     fn draw_exodus(&mut self, dice: &mut Dice) {
-        let heir = self.traitors.len();
-        let refuges: Vec<_> = (heir + 1..self.members).collect();
         let moves_at = BEGIN + dice.pick(&[1_000, 3_000, 4_000]);
-        for submission in &mut self.submissions {
-            submission.via = if submission.at < moves_at { heir } else { dice.pick(&refuges) };
-        }
+        self.move_clients(dice, moves_at);
 
         let served = dice.pick(&[0, 1]);
         self.plots.extend([
             Plot::Throttle(Throttling { beat: 400, served, filler: Filler::Sparse, audience: Audience::All }),
             Plot::Feed(Feeding { every: 1_000, count: 60, audience: Audience::All }),
         ]);
+    }
+
+    /// Draws an exodus after the longest turns: the primaries serve the head of the lane, and flood only at the end.
+    fn draw_ambush(&mut self, dice: &mut Dice) {
+        // A small pool would limit the backlog by itself.
+        self.pool = Some((8_000, 16 << 20));
+        let ends_at = BEGIN + 600 + 2_800 * self.traitors.len() as u64;
+        self.move_clients(dice, ends_at);
+
+        let served = self.consensus.max_batch_requests / 4;
+        let audience = dice.pick(&[Audience::One, Audience::All]);
+        let flood = Plot::Feed(Feeding { every: 1_000, count: 100, audience });
+        self.plots.extend([
+            Plot::Throttle(Throttling { beat: 700, served, filler: Filler::Sparse, audience: Audience::All }),
+            Plot::From(ends_at - dice.pick(&[200, 1_500]), Box::new(flood)),
+        ]);
+    }
+
+    /// Sends all clients to the first honest primary, and from some time on to the other honest members.
+    fn move_clients(&mut self, dice: &mut Dice, moves_at: u64) {
+        let heir = self.traitors.len();
+        let refuges: Vec<_> = (heir + 1..self.members).collect();
+        for submission in &mut self.submissions {
+            submission.via = if submission.at < moves_at { heir } else { dice.pick(&refuges) };
+        }
+    }
+
+    /// Draws a primary that keeps the lane of the only busy member congested, everywhere or at that member alone.
+    fn draw_feint(&mut self, dice: &mut Dice) {
+        let busy: u16 = dice.pick(&[1, 2]);
+        self.draw_load(dice, self.capacity() / 2, 17_000);
+        for submission in &mut self.submissions {
+            submission.via = busy.into();
+        }
+
+        let served = self.consensus.max_batch_requests * 2 / 3;
+        let throttling = Throttling { beat: 60, served, filler: Filler::Small, audience: Audience::All };
+        let delay = dice.pick(&[700, 1_200]);
+        let victim = dice.happens(500).then_some(ReplicaId(busy));
+        self.plots = vec![
+            tell(Topic::Everything, Audience::Nobody, Moment::AtOnce),
+            Plot::Feign(Feigning { throttling, delay, victim }),
+        ];
     }
 
     fn draw_usurpers(&mut self, dice: &mut Dice) {
