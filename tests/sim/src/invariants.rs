@@ -192,7 +192,7 @@ impl Invariants {
             Box::new(admission::Admission::default()),
             Box::new(room::Room),
             Box::new(tenure::Tenure),
-            Box::new(welcome::Welcome),
+            Box::new(welcome::Welcome::default()),
             Box::new(lag::Lag::default()),
         ])
     }

@@ -6,6 +6,7 @@ use crate::{
     adaptive::flood,
     evasive::council_after_an_overload,
     net::Net,
+    ordering::small_limits,
     overload::{Clients, complain, entries, slow_net},
 };
 
@@ -75,10 +76,17 @@ fn a_primary_that_feigns_an_overload_is_replaced() {
     }
 }
 
-/// The other members see no congestion.
+/// The other members see no congestion. A lag within the batches in flight is by itself no reason to fetch decisions.
 #[test]
 fn a_primary_turns_no_clients_away_by_keeping_their_member_behind() {
-    assert_eq!(Feint { every: 1, hold: 0, lag: 16 }.play(&mut slow_net(0), 1, 140), 0);
+    for (in_flight, lag) in [(2, 16), (16, 14)] {
+        let mut limits = small_limits();
+        limits.consensus.max_batch_requests = 8;
+        limits.consensus.max_in_flight = in_flight;
+
+        let mut net = Net::with_limits(0, 50, limits);
+        assert_eq!(Feint { every: 1, hold: 0, lag }.play(&mut net, 1, 140), 0, "{lag} batches behind");
+    }
 }
 
 #[test]

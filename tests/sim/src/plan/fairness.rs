@@ -16,6 +16,8 @@ pub(super) const WAIT_PER_TRAITOR: u64 = 5_000;
 const LATENCY: u64 = 50;
 /// Time at which all links are up, in milliseconds from the start.
 const BEGIN: u64 = 300;
+/// Entries and bytes of a pool that does not limit a backlog by itself.
+const LARGE_POOL: (usize, usize) = (8_000, 16 << 20);
 
 pub(super) const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
     Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(0), since: 0 })
@@ -28,9 +30,9 @@ impl Plan {
         if self.scenario == Scenario::Censors && Dice::new(self.seed, "ten members", 0).happens(100) {
             self.members = 10;
         }
-        // A feint lasts for over 10 s, so it is played with a single hostile primary.
+        // Feints and crowds take many entries, so they are played in the smallest council.
         let is_feint = self.scenario == Scenario::Censors && self.seed % 8 == 5;
-        if is_feint {
+        if is_feint || self.is_crowd() {
             self.members = 4;
         }
         self.consensus = Config {
@@ -53,6 +55,7 @@ impl Plan {
         self.traitors = (first..first + faulty).map(|member| (member, Treason::Conspiracy)).collect();
         match self.scenario {
             Scenario::Censors if is_feint => self.draw_feint(dice),
+            Scenario::Censors if self.is_crowd() => self.draw_crowd(dice),
             Scenario::Censors => self.draw_censors(dice),
             Scenario::Usurpers => self.draw_usurpers(dice),
             _ => self.draw_liars(dice),
@@ -139,8 +142,7 @@ impl Plan {
 
     /// Draws an exodus after the longest turns: the primaries serve the head of the lane, and flood only at the end.
     fn draw_ambush(&mut self, dice: &mut Dice) {
-        // A small pool would limit the backlog by itself.
-        self.pool = Some((8_000, 16 << 20));
+        self.pool = Some(LARGE_POOL);
         let ends_at = BEGIN + 600 + 2_800 * self.traitors.len() as u64;
         self.move_clients(dice, ends_at);
 
@@ -170,14 +172,34 @@ impl Plan {
             submission.via = busy.into();
         }
 
+        // A member that lags by more than the batches in flight fetches decisions, whatever its lane holds.
+        self.consensus.max_in_flight = 16;
         let served = self.consensus.max_batch_requests * 2 / 3;
         let throttling = Throttling { beat: 60, served, filler: Filler::Small, audience: Audience::All };
-        let delay = dice.pick(&[700, 1_200]);
+        let delay = dice.pick(&[700, 850]);
         let victim = dice.happens(500).then_some(ReplicaId(busy));
         self.plots = vec![
             tell(Topic::Everything, Audience::Nobody, Moment::AtOnce),
             Plot::Feign(Feigning { throttling, delay, victim }),
         ];
+    }
+
+    /// Returns true if the censors only flood, beside a member whose clients submit more than its share.
+    pub(super) fn is_crowd(&self) -> bool {
+        self.scenario == Scenario::Censors && self.seed % 16 == 9
+    }
+
+    fn draw_crowd(&mut self, dice: &mut Dice) {
+        self.pool = Some(LARGE_POOL);
+        self.traitors = [(3, Treason::Conspiracy)].into();
+        self.draw_load(dice, self.capacity() * 2 / 3, 7_000);
+        for submission in &mut self.submissions {
+            submission.via = 1;
+        }
+
+        // The flood takes half of the rate. A larger one would be late, and cost a view change.
+        let count = self.consensus.max_batch_requests;
+        self.plots = vec![Plot::Feed(Feeding { every: 3 * LATENCY, count, audience: Audience::All })];
     }
 
     fn draw_usurpers(&mut self, dice: &mut Dice) {
