@@ -75,12 +75,13 @@ class Client(unittest.TestCase):
             found = self.find(self.photo, url)
             self.assertEqual((bool(found), found.complete), (False, url == self.log.url))
             self.assert_has(*found.redacted, index=0, decision=first, reason=f"erased by decision {first}")
-            self.assert_has(self.online(url), failed="withdrawn", withdrawal={"reason": "libel"})
+            self.assert_has(self.online(url), failed="withdrawn", withdrawal={"reason": "libel"}, erased_by=first)
         self.assert_program_agrees(self.online(), "photo")
 
         key = parse_attestation(read_receipt(self.receipt.read_bytes()).extra).attestor.key
         liar = self.log.proxy("redacted", lambda body: body.replace(key, bytes(32)))
         self.assert_has(self.find(self.photo, liar), checked=False)
+        self.assertIsNone(self.online(liar).erased_by)
 
     def test_find_tells_a_namesake_apart_and_says_when_it_is_cut_short(self):
         self.attest(self.photo, NAMESAKE)

@@ -84,6 +84,8 @@ class Verdict:
     withdrawal: Withdrawal | None = None
     """Present if a node was asked."""
     manifest: Manifest | None = field(default=None, hash=False)
+    erased_by: int | None = None
+    """Index of the council's proven decision to erase the entry. The receipt stays genuine."""
 
     def __bool__(self) -> bool:
         return self.valid

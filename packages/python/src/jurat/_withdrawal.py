@@ -8,6 +8,7 @@ from ._ed25519 import holds
 from ._identity import Standing, read_standing
 from ._json import fields_of, object_in, value_or_text
 from ._lookup import Entry, Search, first_withheld
+from ._redaction import redaction_about
 from ._source import Source, unusable
 from ._statement import Attestation
 from ._text import Failure, sha256
@@ -45,6 +46,7 @@ def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attes
     try:
         search = Search(source, anchor, withdrawal_subject(attestation))
         _check_history(search, receipt)
+        verdict = replace(verdict, erased_by=_erased_by(search, verdict.index, attestation))
         standing = _credible(standing_of(source, attestation.attestor.key), verdict.attestor_key)
         verdict = with_standing(verdict, standing)
         withdrawal = _find_withdrawal(search, attestation.attestor, standing)
@@ -60,6 +62,18 @@ def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attes
         return replace(verdict, withdrawal=withdrawal)
     reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {withdrawal.index}"
     return replace(verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+
+
+def _erased_by(search: Search, index: int | None, attestation: Attestation) -> int | None:
+    """The proven decision that erased an entry. A source can conceal one, so a failure here changes no verdict."""
+    digest = next((digest for digest, _ in attestation.statement.subjects if digest), None)
+    if index is None or digest is None or search.checkpoint.batch_time is None:
+        return None
+    try:
+        gap = redaction_about(digest, index, search.tiles.entry(index), search.tiles, search.checkpoint.size)
+    except Failure:
+        return None
+    return gap.decision if gap else None
 
 
 def _credible(said: Standing | None, pinned: Standing | None) -> Standing | None:
