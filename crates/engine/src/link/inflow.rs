@@ -44,6 +44,9 @@ pub(crate) struct Inflow {
 /// The room of a frame that waits for the driver.
 pub(crate) type Room = OwnedSemaphorePermit;
 
+// The public `Peer` has this trait, which Tokio's mutex would take away. A panic can't leave an instant half written.
+impl std::panic::RefUnwindSafe for Inflow {}
+
 impl Default for Inflow {
     fn default() -> Self {
         Self {
