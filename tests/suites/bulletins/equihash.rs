@@ -144,8 +144,10 @@ fn a_member_that_passes_on_bulletins_without_solutions_is_cut_off() {
     for member in 0..3 {
         until_read(&council, member, "weather", &["good"]);
     }
-    for i in 0..40 {
-        let posting = stamped_posting(&tapehash(&council), topic("weather"), now(), &[i], 7);
+    // One bad bulletin a second is forgiven, so slow stamping must not space them out.
+    let postings: Vec<_> =
+        (0..40).map(|i| stamped_posting(&tapehash(&council), topic("weather"), now(), &[i], 7)).collect();
+    for posting in postings {
         link.say(&hostile::body(&posting));
     }
     until_true("the end of patience", || {

@@ -106,6 +106,17 @@ fn a_true_file_stays_valid_with_its_earliest_date() {
 }
 
 #[test]
+fn an_edited_file_that_loses_the_date_in_its_name_stays_valid() {
+    let solo = Solo::start();
+    let attest = Step::Attest { node: 0, flags: "" };
+    let nameless = Step::Attest { node: 0, flags: "--no-names" };
+    let dated = Step::Rename(NAMES[1]);
+    let plain = Step::Rename(NAMES[0]);
+    let steps = [attest, Step::Edit(1), dated, attest, plain, dated, nameless, plain, attest];
+    play(&solo, [&solo.url, &solo.url], 0, &steps);
+}
+
+#[test]
 fn a_file_that_loses_the_date_in_its_name_keeps_its_earliest_receipt() {
     let solo = Solo::start();
     let attest = Step::Attest { node: 0, flags: "" };

@@ -197,9 +197,13 @@ impl<'a> Matcher<'a> {
         if self.demands.arguments.receipts.is_some() || target.digest.is_some() {
             return is_hidden(&sidecar.path);
         }
+        if target.receipts.contains(&sidecar.path) || target.manifests.contains(&sidecar.path) {
+            return false;
+        }
         let expected = claimed_digests(target);
-        let mut contents =
-            sidecar.owners().filter(|owner| owner.is_file()).map(|owner| files::digest(&owner));
+        // A date in a sidecar's name looks like a receipt's id, so the target itself may seem to own it.
+        let others = sidecar.owners().filter(|owner| *owner != target.file && owner.is_file());
+        let mut contents = others.map(|owner| files::digest(&owner));
         contents
             .all(|content| content.is_ok_and(|content| content != *digest && !expected.contains(&content)))
     }
