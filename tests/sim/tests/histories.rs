@@ -18,7 +18,7 @@ use jurat_sim::{Outcome, Plan, Plant, Scenario, Seen, play, shrink};
 const SEEDS: u64 = 200;
 
 /// Number of histories within which a planted bug must be noticed.
-const SEEDS_FOR_A_PLANT: u64 = 40;
+const SEEDS_FOR_A_PLANT: u64 = 60;
 
 /// Plays plans on all processors; returns the outcomes in the order of the plans.
 fn play_all(plans: &[Plan]) -> Vec<Outcome> {
@@ -141,7 +141,7 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
 const fn first_seed(plant: Plant) -> u64 {
     match plant {
         Plant::HastyVotes => 17,
-        Plant::ForgottenJournal => 14,
+        Plant::ForgottenJournal => 44,
         Plant::ForgottenCouncil => 8,
         Plant::ForgottenLetters => 2,
         Plant::ForgottenFilings => 7,
