@@ -31,7 +31,8 @@ pub(super) struct Refresh {
     signed: BTreeMap<ReplicaId, (MemberSignatures, [NoteSignature; 2])>,
     /// The last time that each member has told, in seconds since the Unix epoch.
     clocks: BTreeMap<ReplicaId, u64>,
-    /// The same at its last status. A status outlasts its link, and may wait in a socket while this machine is paused.
+    /// Each member's clock as of its last status, in seconds since the Unix epoch. This shows a stale status: one may
+    /// outlast its link, or wait in a socket while this machine is paused.
     reported: BTreeMap<ReplicaId, u64>,
 }
 
