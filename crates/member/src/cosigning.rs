@@ -224,6 +224,13 @@ impl Cosigning {
         Some((mark.record(), MemberSignatures { size: size.value(), log, time, cosignature }))
     }
 
+    /// Replaces this member's cosignature by one that counts for the quorum but proves no time.
+    pub(super) fn remove_date(&self, checkpoint: &Checkpoint, signatures: &mut MemberSignatures) {
+        let undated = Cosignature::sign(checkpoint, &self.cosign_key, UnixSeconds::UNDATED);
+        signatures.time = undated.time().value();
+        signatures.cosignature = undated.signature();
+    }
+
     /// Returns the records that a compacted journal must contain.
     pub(super) fn live_records(&self) -> impl Iterator<Item = Record> + '_ {
         self.signed.values().map(Mark::record)

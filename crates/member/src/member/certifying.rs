@@ -50,8 +50,8 @@ impl<L: Ledger> Core<L> {
         }
 
         // A former member gets no statuses, and the last checkpoint of its epoch may need it.
-        let is_latest = !is_late || self.is_up_to_date() || self.standing() == Standing::Former;
-        if is_latest && self.may_date() {
+        let is_ready = !is_late || self.is_up_to_date() || self.standing() == Standing::Former;
+        if is_ready && self.may_date() {
             self.send_signatures(&checkpoint, time);
         } else {
             self.cosigning.postpone(checkpoint);
@@ -68,7 +68,11 @@ impl<L: Ledger> Core<L> {
 
     /// Signs a checkpoint with an allowed date. The signatures leave once their record is durable.
     pub(super) fn send_signatures(&mut self, checkpoint: &Checkpoint, time: u64) {
-        if let Some((record, signatures)) = self.cosigning.sign(checkpoint, time) {
+        if let Some((record, mut signatures)) = self.cosigning.sign(checkpoint, time) {
+            // A former member can't tell whether the log has grown since. Its record still keeps the date.
+            if self.standing() == Standing::Former && is_old(self.stamp, time) {
+                self.cosigning.remove_date(checkpoint, &mut signatures);
+            }
             self.effects.records.push(record);
             self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Signatures(signatures.clone())));
             self.effects.sealed.push(Sealed::Back(Event::Signed(signatures)));
