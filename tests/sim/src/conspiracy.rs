@@ -19,7 +19,10 @@ mod note;
 mod plot;
 mod racing;
 mod scene;
+mod stalling;
+mod stuffing;
 mod telling;
+mod torsion;
 mod voting;
 
 use jurat::core::Frame;
@@ -40,6 +43,8 @@ pub(super) use note::Scribbling;
 pub(super) use plot::{Memory, Plot, Whisper};
 pub(super) use racing::Racing;
 pub(super) use scene::{Node, Scene};
+pub(super) use stalling::Stalling;
+pub(super) use stuffing::Bulk;
 pub(super) use telling::{Audience, Moment, Telling, Topic};
 pub(super) use voting::Voting;
 

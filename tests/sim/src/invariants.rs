@@ -8,6 +8,7 @@ mod clutter;
 mod consistency;
 mod conviction;
 mod cosigned;
+mod dates;
 mod effort;
 mod evidence;
 mod histories;
@@ -15,6 +16,7 @@ mod lag;
 mod lines;
 mod liveness;
 mod once;
+mod portable;
 mod receipts;
 mod registry;
 mod revival;
@@ -28,7 +30,7 @@ mod welcome;
 
 use std::{collections::BTreeMap, fmt};
 
-use jurat::core::{Core, CouncilHistory, Effects, Frame};
+use jurat::core::{Core, CouncilHistory, Effects, Frame, Ledger as _};
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, Note, Policy, Tree};
 use jurat_pbft::{Council, Epoch, ReplicaId, Signed, Statement};
@@ -108,12 +110,23 @@ pub(super) struct Stepped<'a> {
     pub(super) effects: &'a Effects,
 }
 
+impl Stepped<'_> {
+    /// Returns the checkpoint that the member has certified in this step, as it keeps it.
+    fn certified_note(&self) -> Result<Option<Note>, String> {
+        let Some(size) = self.effects.certified else { return Ok(None) };
+        let kept = self.core.ledger().certified_from(size).map_err(|error| error.to_string())?;
+        kept.map(|kept| Note::parse(kept.as_bytes())).transpose().map_err(|error| error.to_string())
+    }
+}
+
 /// The work of an honest member on a frame from a traitor.
 pub(super) struct Worked {
     pub(super) member: ReplicaId,
     pub(super) asker: ReplicaId,
     /// Number of memory allocations. Each signature check takes a few.
     pub(super) allocations: u64,
+    /// Their total size, in bytes.
+    pub(super) bytes: u64,
 }
 
 /// A receipt that an honest member gave to a client.
@@ -194,6 +207,8 @@ impl Invariants {
             Box::new(tenure::Tenure),
             Box::new(welcome::Welcome::default()),
             Box::new(lag::Lag::default()),
+            Box::new(dates::Dates::default()),
+            Box::new(portable::Portable),
         ])
     }
 

@@ -10,6 +10,7 @@ mod drawing;
 mod fairness;
 mod letters;
 mod losses;
+mod tricks;
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive};
 
@@ -262,6 +263,9 @@ impl Plan {
         }
         if matches!(self.scenario, Scenario::Censors | Scenario::Usurpers) {
             return fairness::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;
+        }
+        if self.scenario == Scenario::Tricks {
+            return tricks::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;
         }
         let primaries = max_faulty(self.members) as u64 + 1;
         let batches = self.submissions.len() / self.consensus.max_batch_requests + self.changes.len();

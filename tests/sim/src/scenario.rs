@@ -58,11 +58,13 @@ pub enum Scenario {
     Gatecrashers,
     /// Backups that hand in entries while keys are enrolled and revoked and allowances run out.
     Disagreements,
+    /// One trick with dates, signatures, timeouts or bulky frames. Successive seeds take the tricks in turn.
+    Tricks,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 27] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -89,6 +91,7 @@ impl Scenario {
         Self::Liars,
         Self::Gatecrashers,
         Self::Disagreements,
+        Self::Tricks,
     ];
 
     /// The name on the command line.
@@ -121,6 +124,7 @@ impl Scenario {
             Self::Liars => "liars",
             Self::Gatecrashers => "gatecrashers",
             Self::Disagreements => "disagreements",
+            Self::Tricks => "tricks",
         }
     }
 

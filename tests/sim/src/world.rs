@@ -480,7 +480,7 @@ impl World {
             effects = self.processes[p].step(self.now, event);
         });
         if let Some(asker) = asker {
-            let worked = Worked { member, asker, allocations: used.count_total };
+            let worked = Worked { member, asker, allocations: used.count_total, bytes: used.bytes_total };
             self.ask(|invariants, world| invariants.worked(&world.facts(), &worked));
         }
         let Some(effects) = effects else { return };

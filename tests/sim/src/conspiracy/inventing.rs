@@ -48,7 +48,7 @@ impl Filler {
 }
 
 /// Sends frames to an audience that stays the same during a view.
-fn tell(scene: &Scene<'_>, from: &Node<'_>, audience: Audience, frames: &[Frame]) -> Vec<Whisper> {
+pub(super) fn tell(scene: &Scene<'_>, from: &Node<'_>, audience: Audience, frames: &[Frame]) -> Vec<Whisper> {
     let occasion = (from.replica().view(), Sequence(0));
     let told =
         scene.arrived().filter(|node| audience.contains(scene, scene.council(), node.member, occasion));

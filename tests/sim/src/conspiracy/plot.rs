@@ -9,8 +9,8 @@ use jurat::core::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{
-    Beginning, Busywork, Calling, Crossing, Feeding, Feigning, Flood, Lying, Racing, Rewriting, Scene,
-    Scribbling, Telling, Throttling, Voting, archive::Archive,
+    Beginning, Bulk, Busywork, Calling, Crossing, Feeding, Feigning, Flood, Lying, Racing, Rewriting, Scene,
+    Scribbling, Stalling, Telling, Throttling, Voting, archive::Archive, torsion,
 };
 use crate::dice::Dice;
 
@@ -45,6 +45,12 @@ pub(crate) enum Plot {
     Lie(Lying),
     /// Hands in entries whose admission is changing, and complains.
     Race(Racing),
+    /// Proposes batches before their entries.
+    Stall(Stalling),
+    /// Sends one bulky frame.
+    Stuff(Bulk),
+    /// Cosigns with signatures that hold only with the cofactor.
+    AddTorsion,
     /// Takes up a habit at this time, in milliseconds from the start.
     From(u64, Box<Self>),
 }
@@ -119,6 +125,9 @@ impl Plot {
             Self::Feign(feigning) => feigning.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
             Self::Race(racing) => racing.act(memory, scene, dice),
+            Self::Stall(stalling) => stalling.act(memory, scene, archive, dice),
+            Self::Stuff(bulk) => bulk.act(memory, scene),
+            Self::AddTorsion => torsion::act(memory, scene),
             Self::Lie(lying) => lying.act(memory, scene),
         }
     }

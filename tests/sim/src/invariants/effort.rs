@@ -4,6 +4,7 @@
 //! takes a few, and hardly anything else takes many.
 
 use super::{Facts, Invariant, PerSecond, Verdict, Worked};
+use crate::conspiracy::Plot;
 
 /// Maximum number of allocations per second for one traitor: about a fifth of a processor's time, spent on
 /// signatures.
@@ -18,7 +19,11 @@ impl Invariant for Effort {
     }
 
     fn worked(&mut self, facts: &Facts<'_>, worked: &Worked) -> Verdict {
-        let Worked { member, asker, allocations } = *worked;
+        let Worked { member, asker, allocations, bytes } = *worked;
+        let is_exceeded = |plot: &Plot| matches!(plot, Plot::Stuff(bulk) if bytes > bulk.max_allocated());
+        if facts.setting.plan.plots.iter().any(is_exceeded) {
+            return Err(format!("member {member} allocates {bytes} bytes for one frame of member {asker}"));
+        }
         if self.0.add(facts.now, (member, asker), allocations) > MOST {
             return Err(format!("member {member} does nothing but check what member {asker} sends"));
         }

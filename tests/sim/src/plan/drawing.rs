@@ -68,6 +68,10 @@ impl Plan {
             plan.draw_fairness(dice);
             return plan;
         }
+        if scenario == Scenario::Tricks {
+            plan.draw_trick();
+            return plan;
+        }
         if plan.writers().is_some() {
             plan.draw_admission(dice);
             return plan;
