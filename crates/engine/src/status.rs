@@ -42,6 +42,8 @@ pub struct Detail {
     pub is_complaining: bool,
     /// Number of views about whose primary this node has complained.
     pub complaints: u64,
+    /// Number of views that were recently ended for each member's entries.
+    pub charged_views: Vec<(String, u64)>,
     /// The core's counters.
     pub counters: Counters,
     /// Number of consensus messages that were ignored, by reason.
@@ -147,6 +149,7 @@ impl Detail {
             waiting_bytes,
             is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
+            charged_views: ids.iter().map(|id| (name(*id), replica.charges(*id) as u64)).collect(),
             counters: *core.counters(),
             refused: replica.refused().iter().map(|(refusal, count)| (*refusal, *count)).collect(),
         }

@@ -79,7 +79,7 @@ pub mod internal {
     pub use crate::{
         council_change::rejoin::{MAX_REJOINS, Rejoin},
         incarnation::Incarnation,
-        member::{rejoin::Absence, roll_call::RollCall},
+        member::{appeals::LateLane, rejoin::Absence, roll_call::RollCall},
         recovery::Start,
         round_trips::{Echo, RoundTrips},
     };

@@ -1,6 +1,7 @@
 //! The state machine of one member, composed of consensus, log and registry.
 
 mod admitting;
+pub(crate) mod appeals;
 mod arrival;
 mod certifying;
 mod changing;
@@ -159,7 +160,7 @@ pub struct Core<L> {
     /// member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
     /// For each backup, the accounts whose entries it gets with proposals, and until when.
-    supplied: BTreeMap<ReplicaId, BTreeMap<Account, u64>>,
+    supplied: BTreeMap<ReplicaId, BTreeMap<Account, supply::Supply>>,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -271,6 +272,7 @@ impl<L: Ledger> Core<L> {
             Event::Frame(from, frame) => self.on_frame(from, frame),
             Event::Speaks(member, version) => {
                 self.versions.insert(member, version);
+                self.replica.set_knows_appeals(member, version >= ProtocolVersion::EXTENSIONS);
             }
             Event::Up(member) => self.on_up(member),
             Event::Down(member) => self.on_down(member),
@@ -351,6 +353,7 @@ impl<L: Ledger> Core<L> {
             self.on_entries(Account::Relay(from), entries);
         }
         self.on_erased(from, message);
+        self.on_appeal(from, message);
         if let Some(call) = roll_call::RollCall::unwrap_from(message) {
             self.on_roll_call(from, call);
         }

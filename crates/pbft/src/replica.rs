@@ -1,10 +1,13 @@
 //! The state machine of one council member, with its inputs and outputs.
 
 mod allowance;
+mod appeals;
 mod catching_up;
+mod charges;
 mod checkpointing;
 mod complaints;
 mod congestion;
+mod deadlines;
 mod epochs;
 mod fairness;
 mod fetching;
@@ -17,7 +20,6 @@ mod progress;
 mod proven;
 mod recovery;
 mod rejoin;
-mod shares;
 mod transferring;
 mod turns;
 mod view_changing;
@@ -37,7 +39,10 @@ use crate::{
     RequestDigest, Sequence, Signed, StateDigest, View, requests::Requests, slot::Slot, statement::Voter,
 };
 
+pub use appeals::Appeal;
+use appeals::Appeals;
 use catching_up::Lag;
+use charges::Charges;
 use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
 use peers::Peers;
@@ -278,6 +283,8 @@ pub struct Replica {
     /// True if the primary's proposals must keep to this replica's limits.
     limits_proposals: bool,
     progress: Progress,
+    appeals: Appeals,
+    charges: Charges,
 
     /// Last sequence passed to the application, and the time at which it counts as ordered.
     delivered: Sequence,
@@ -353,6 +360,8 @@ impl Replica {
             deferred_until: 0,
             limits_proposals: false,
             progress: Progress::default(),
+            appeals: Appeals::default(),
+            charges: Charges::new(),
             delivered: council.base(),
             delivered_time: BatchTime(0),
             executed: council.base(),
@@ -407,8 +416,9 @@ impl Replica {
         self.deliver();
         if !self.is_held {
             self.watch_progress();
-            self.skip_second_turn();
+            self.pursue_appeals();
             self.follow_complaints();
+            self.pass_over();
         }
         self.tell_status();
     }
@@ -426,7 +436,8 @@ impl Replica {
     #[must_use]
     pub fn next_deadline(&self) -> u64 {
         let timers = [self.batch_deadline(), self.progress_deadline().filter(|_| !self.is_held)];
-        timers.into_iter().flatten().fold(self.next_status, u64::min)
+        let lanes = self.open_deadlines().map(|(_, deadline)| deadline);
+        timers.into_iter().flatten().chain(lanes).fold(self.next_status, u64::min)
     }
 
     /// Verifying signatures is most of a replica's work, so a member that has sent too many invalid ones is

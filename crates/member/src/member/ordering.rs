@@ -38,6 +38,7 @@ impl<L: Ledger> Core<L> {
             return self.halt(halt);
         }
         self.effects.records.extend(records.into_iter().map(Record::Consensus));
+        self.send_appeals();
         let frame = |Outbound { to, message }| (to, Frame::Consensus(message));
         let messages: Vec<_> = messages.into_iter().map(|out| self.with_entries(frame(out))).collect();
         self.effects.frames.extend(messages);

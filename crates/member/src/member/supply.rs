@@ -13,6 +13,15 @@ use crate::{Ledger, pool::Account};
 const FIRST_SUPPLY: u64 = 300;
 /// Duration of a supply that is needed again within this time after the last one, in milliseconds.
 const LATER_SUPPLY: u64 = 3_000;
+/// Maximum duration of a supply, in milliseconds. It doubles while a backup lacks entries as soon as one has ended.
+const LONGEST_SUPPLY: u64 = 48_000;
+
+/// The time for which a backup is sent one submitter's entries.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Supply {
+    length: u64,
+    until: u64,
+}
 
 impl<L: Ledger> Core<L> {
     /// Records that a backup had to ask for an entry.
@@ -22,23 +31,26 @@ impl<L: Ledger> Core<L> {
         let Some(account) = self.pool.account_of(leaf).filter(|account| *account != own) else { return };
 
         let now = self.now.elapsed;
-        let until = self.supplied.entry(backup).or_default().entry(account).or_insert(now + FIRST_SUPPLY);
-        if *until <= now {
-            *until = now + LATER_SUPPLY;
+        let first = Supply { length: FIRST_SUPPLY, until: now + FIRST_SUPPLY };
+        let supply = self.supplied.entry(backup).or_default().entry(account).or_insert(first);
+        if let Some(pause) = now.checked_sub(supply.until) {
+            let doubled = if pause < 2 * FIRST_SUPPLY { 2 * supply.length } else { 0 };
+            supply.length = doubled.clamp(LATER_SUPPLY, LONGEST_SUPPLY);
+            supply.until = now + supply.length;
         }
     }
 
     /// Sends backups the entries of a new proposal that they probably lack.
     pub(super) fn supply(&mut self, batch: &Batch) {
         self.supplied.retain(|backup, submitters| {
-            submitters.retain(|_, until| *until + LATER_SUPPLY > self.now.elapsed);
+            submitters.retain(|_, supply| supply.until + LATER_SUPPLY > self.now.elapsed);
             !submitters.is_empty()
                 && self.replica.council().contains(*backup)
                 && !self.slow_links.contains(backup)
         });
 
         for (backup, mut submitters) in self.supplied.clone() {
-            submitters.retain(|_, until| *until > self.now.elapsed);
+            submitters.retain(|_, supply| supply.until > self.now.elapsed);
             if submitters.is_empty() {
                 continue;
             }

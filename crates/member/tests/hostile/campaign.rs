@@ -2,10 +2,16 @@
 
 use std::collections::VecDeque;
 
-use jurat_member::{CheckedEntry, Frame};
-use jurat_pbft::{Epoch, Message, View};
+use jurat_member::CheckedEntry;
+use jurat_pbft::ReplicaId;
+use rand::{SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use crate::{net::Net, ordering::small_limits, overload::entries, support};
+use crate::{
+    net::Net,
+    ordering::small_limits,
+    overload::{complain, entries},
+    support,
+};
 
 const BATCH: usize = 12;
 /// Time in which an honest primary orders a batch, in milliseconds.
@@ -18,8 +24,12 @@ struct Campaign {
     first: u16,
     /// Number of honest members that have clients.
     busy: usize,
-    /// True if one backup gets a flood of its own in each view.
-    follows_views: bool,
+    /// Number of backups that get a flood of their own in each view.
+    flooded: usize,
+    /// Number of hostile members that send those floods, one after the other. The rest keep their turns.
+    flooders: usize,
+    /// True if all hostile members keep their lanes at an honest primary busy.
+    crowds: bool,
     /// A hostile primary orders this many entries of clients in every so many beats.
     serves: (usize, u64),
     /// Number of beats after which it slows down to the head of a lane.
@@ -36,7 +46,14 @@ struct Campaign {
 struct Outcome {
     longest_wait: u64,
     refused_percent: u64,
+    /// The same for the last third of the time.
+    refused_percent_at_end: u64,
+    /// Number of ended turns of honest and of hostile primaries, without those that were passed over.
     deposed_honest: u64,
+    deposed_hostile: u64,
+    /// Time of the last view change.
+    settled_at: u64,
+    most_honest_charges: usize,
 }
 
 struct Run {
@@ -52,11 +69,21 @@ struct Run {
 }
 
 impl Campaign {
+    /// Plays, and checks the longest wait and that no honest member has used more than its credit.
+    fn check(self, seconds: u64) -> Outcome {
+        let outcome = self.play(seconds);
+        println!("{self:?}: {outcome:?}");
+        let faulty = self.size / 3;
+        assert!(outcome.longest_wait <= 5_000 * u64::from(faulty));
+        assert!(outcome.most_honest_charges < 3 * usize::from(faulty));
+        outcome
+    }
+
     /// Plays for some seconds, with clients at half of the council's rate.
     fn play(self, seconds: u64) -> Outcome {
         let mut run = Run::new(self);
         let mut outcome = Outcome::default();
-        let mut refused = 0;
+        let mut refused = Vec::new();
         let mut age = 0;
         let beats = seconds * 1_000 / BEAT;
 
@@ -64,7 +91,7 @@ impl Campaign {
             let view = run.net.view();
             let primary = view as u16 % self.size;
             let is_honest = run.honest.contains(&primary);
-            refused += run.submit(beat);
+            refused.push(run.submit(beat));
             if is_honest {
                 run.besiege(primary, age);
             } else {
@@ -74,11 +101,24 @@ impl Campaign {
 
             let wait = run.waiting.first().map_or(0, |(since, _)| run.net.now - since);
             run.waiting.retain(|(_, entry)| !run.net.is_logged(entry));
-            age = if run.net.view() == view { age + 1 } else { 0 };
             outcome.longest_wait = outcome.longest_wait.max(wait);
-            outcome.deposed_honest += u64::from(is_honest && age == 0);
+            age += 1;
+            if run.net.view() != view {
+                let deposed =
+                    if is_honest { &mut outcome.deposed_honest } else { &mut outcome.deposed_hostile };
+                *deposed += u64::from(age * BEAT > 500);
+                outcome.settled_at = run.net.now;
+                age = 0;
+            }
         }
-        Outcome { refused_percent: 200 * refused / (beats * BATCH as u64), ..outcome }
+
+        let percent = |refused: &[u64]| 200 * refused.iter().sum::<u64>() / (refused.len() * BATCH) as u64;
+        Outcome {
+            refused_percent: percent(&refused),
+            refused_percent_at_end: percent(&refused[refused.len() * 2 / 3..]),
+            most_honest_charges: run.honest.iter().map(|id| run.charges(*id)).max().unwrap(),
+            ..outcome
+        }
     }
 }
 
@@ -102,6 +142,10 @@ impl Run {
             waiting: Vec::new(),
             unproposed: VecDeque::new(),
         }
+    }
+
+    fn charges(&self, member: u16) -> usize {
+        self.net.cores[&self.honest[0]].replica().charges(ReplicaId(member))
     }
 
     fn invent(&mut self, count: usize) -> Vec<CheckedEntry> {
@@ -131,16 +175,22 @@ impl Run {
     fn besiege(&mut self, primary: u16, age: u64) {
         for member in self.hostile.clone() {
             self.net.played = member;
-            let flood = self.invent(BATCH / (1 + self.hostile.len()));
-            self.net.hand_in(&[primary], &flood);
-            let complaint = Message::Complaint(Epoch(0), View(self.net.view()));
-            self.net.say(&self.honest, &Frame::Consensus(complaint));
+            if self.campaign.crowds {
+                let flood = self.invent(BATCH / (1 + self.hostile.len()));
+                self.net.hand_in(&[primary], &flood);
+            }
+            complain(&mut self.net);
         }
 
-        if self.campaign.follows_views && age.is_multiple_of(100) {
-            let backup = *self.honest.iter().find(|id| **id > primary).unwrap_or(&self.honest[0]);
-            let flood = self.invent(10 * BATCH);
-            self.net.hand_in(&[backup], &flood);
+        if age.is_multiple_of(100) {
+            let flooders = self.hostile.iter().rev().take(self.campaign.flooders);
+            self.net.played = *flooders.min_by_key(|id| self.charges(**id)).unwrap();
+            let mut backups: Vec<_> = self.honest.iter().copied().filter(|id| *id != primary).collect();
+            backups.sort_by_key(|id| *id < primary);
+            for backup in backups.into_iter().take(self.campaign.flooded) {
+                let flood = self.invent(10 * BATCH);
+                self.net.hand_in(&[backup], &flood);
+            }
         }
     }
 
@@ -149,7 +199,8 @@ impl Run {
         let Campaign { serves, patience, delay, .. } = self.campaign;
         self.net.played = primary;
         if self.net.played_view != self.net.view() {
-            if age >= delay {
+            if age >= delay && self.net.cores.values().all(|core| core.replica().view().0 == self.net.view())
+            {
                 self.sequence = self.net.begin_view();
                 self.unproposed = self.waiting.iter().map(|(_, entry)| entry.clone()).collect();
             }
@@ -176,7 +227,9 @@ const AMBUSH: Campaign = Campaign {
     size: 4,
     first: 0,
     busy: 1,
-    follows_views: true,
+    flooded: 1,
+    flooders: 1,
+    crowds: true,
     serves: (1, 1),
     patience: 0,
     delay: 2,
@@ -192,9 +245,60 @@ fn a_backlog_is_cleared_in_time_although_floods_replace_honest_primaries() {
         Campaign { patience: 40, floods_at: 35, ..AMBUSH },
         Campaign { size: 7, ..AMBUSH },
     ] {
-        let bound = 5 * u64::from(campaign.size / 3);
-        let Outcome { longest_wait, refused_percent, deposed_honest } = campaign.play(bound + 6);
-        println!("{campaign:?}: {longest_wait} ms, {refused_percent}% refused, {deposed_honest} replaced");
-        assert!(longest_wait <= 1_000 * bound);
+        campaign.check(5 * u64::from(campaign.size / 3) + 6);
+    }
+}
+
+/// The flooders come right after the first primary, and flood another backup in each view.
+#[test]
+fn floods_cost_few_views_and_give_no_flooder_the_lead() {
+    for (size, seconds, most) in [(4, 18, 2), (7, 45, 10)] {
+        let siege = Campaign {
+            size,
+            first: 1,
+            busy: 3,
+            flooded: 2,
+            flooders: 2,
+            crowds: false,
+            clients_move: false,
+            ..AMBUSH
+        };
+        let outcome = siege.check(seconds);
+        assert!((1..=most).contains(&outcome.deposed_honest) && outcome.settled_at < seconds * 700);
+        // The second flooder has not flooded yet when its first turn comes.
+        assert!(outcome.deposed_hostile < u64::from(size / 3) && outcome.refused_percent_at_end <= 2);
+    }
+}
+
+#[test]
+fn clients_that_use_all_honest_members_are_never_refused_beside_busy_hostile_lanes() {
+    for (size, busy) in [(4, 3), (7, 5)] {
+        let crowd = Campaign { size, first: 1, busy, flooded: 0, clients_move: false, ..AMBUSH };
+        let outcome = crowd.check(6);
+        assert_eq!((outcome.refused_percent, outcome.settled_at), (0, 0));
+    }
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn random_campaigns_keep_to_the_bounds() {
+    for seed in 0..24 {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let mut pick = |values: &[u64]| *values.choose(&mut rng).unwrap();
+        let size = pick(&[4, 7]);
+        let campaign = Campaign {
+            size: size as u16,
+            first: pick(&[0, 1, 2, 3]) as u16,
+            busy: pick(&[1, 1, 2, size - size / 3]) as usize,
+            flooded: pick(&[0, 1, 1, 4]) as usize,
+            flooders: pick(&[1, 2]) as usize,
+            crowds: pick(&[0, 1, 1]) == 1,
+            serves: (pick(&[1, 3, 6, 12]) as usize, pick(&[1, 2, 4])),
+            patience: pick(&[0, 40, 400]),
+            delay: pick(&[2, 11]),
+            floods_at: pick(&[5, 25, 35, u64::MAX]),
+            clients_move: pick(&[0, 0, 1]) == 1,
+        };
+        campaign.check(20 + 30 * (size / 3));
     }
 }

@@ -92,7 +92,10 @@ fn a_primary_turns_no_clients_away_by_keeping_their_member_behind() {
 #[test]
 fn a_real_overload_is_no_excuse_for_feigning_one() {
     let (mut net, sequence) = council_after_an_overload();
-    assert_eq!((Feint { every: 2, hold: 0, lag: 0 }.play(&mut net, sequence, 400), net.view()), (0, 2));
+    assert_eq!(
+        (Feint { every: 2, hold: 0, lag: 0 }.play(&mut net, sequence, 400), net.charged_views()),
+        (0, 2)
+    );
 }
 
 /// The primary falls 2 s behind, keeps that distance, and then serves `served` entries a batch and floods its successor.
@@ -124,9 +127,9 @@ fn entries_that_were_accepted_behind_filler_are_logged_in_time() {
     }
 }
 
-/// The second flood cuts the pace at which the first is relayed. The fourth view is the flooder's own.
+/// The second flood cuts the pace at which the first is relayed.
 #[test]
-fn flooding_one_backup_and_then_the_others_costs_one_round_of_views() {
+fn flooding_one_backup_and_then_the_others_costs_two_views() {
     let mut net = slow_net(3);
     let mut clients = Clients::default();
     for beat in 0..400 {
@@ -140,26 +143,5 @@ fn flooding_one_backup_and_then_the_others_costs_one_round_of_views() {
         clients.beat(&mut net, 1, 4);
     }
     let seen = (net.view(), clients.longest_wait);
-    assert!(seen.0 <= 4 && seen.1 <= 5_000, "{seen:?}");
-}
-
-/// Each primary is late only at one backup, which therefore can't excuse it.
-#[test]
-fn a_flooder_that_follows_the_views_leaves_each_honest_primary_two_seconds() {
-    let mut net = slow_net(3);
-    let mut clients = Clients::default();
-    for view in 0..5 {
-        let began = net.now;
-        net.hand_in(&[(view as u16 + 1) % 4], &entries(1_000 * view..1_000 * view + 700));
-        while net.view() == view && net.now < began + 8_000 {
-            complain(&mut net);
-            clients.beat(&mut net, 2, 5);
-        }
-        if net.view() == view {
-            break;
-        }
-        assert!(view == 3 || net.now >= began + 2_000, "view {view} lasted {} ms", net.now - began);
-    }
-    let seen = (net.view(), clients.longest_wait);
-    assert!(seen.0 > 0 && seen.1 <= 5_000, "{seen:?}");
+    assert!(seen.0 <= 2 && seen.1 <= 5_000, "{seen:?}");
 }

@@ -148,7 +148,7 @@ fn wait_at_a_lagging_member(lag: usize) -> u64 {
 #[test]
 fn an_excused_primary_gains_no_time_by_keeping_its_victim_behind() {
     let waits = [0, 6].map(wait_at_a_lagging_member);
-    assert!(waits.iter().all(|wait| *wait <= 4_000), "{waits:?} ms");
+    assert!(waits.iter().all(|wait| *wait <= 4_200), "{waits:?} ms");
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use crate::{net::commitment, overload::slow_net};
 
-/// Keeps five batches of entries open at member 2, for 15 s with each latency. Checks that the last 30 s pass in one
-/// view, and that the import gets three quarters of the rate that the links allow.
+/// Keeps five batches of entries open at member 2, for 15 s with each latency. Checks that the last 15 s pass in one
+/// view, that at most two were charged, and that the import gets three quarters of the rate that the links allow.
 fn import(silent: u16, latencies: &[u64]) {
     let mut net = slow_net(silent);
     let mut open = Vec::new();
@@ -25,7 +25,7 @@ fn import(silent: u16, latencies: &[u64]) {
     // Two batches of eight take three messages.
     let possible: u64 = latencies.iter().map(|latency| 15_000 * 16 / (3 * latency)).sum();
     println!("{latencies:?}: views {views:?}, {submitted} of {possible} entries");
-    assert!(views.ends_with(&[net.view(); 3]) && submitted >= possible * 3 / 4);
+    assert!(views.ends_with(&[net.view(); 2]) && net.charged_views() <= 2 && submitted >= possible * 3 / 4);
 }
 
 #[test]

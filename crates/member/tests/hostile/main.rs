@@ -10,6 +10,7 @@
 
 mod adaptive;
 mod admission;
+mod appeals;
 mod campaign;
 mod congestion;
 mod copying;

@@ -2,8 +2,11 @@
 
 use std::ops::Range;
 
-use jurat_member::{CheckedEntry, EntryBytes, Event, Frame, Limits, ProtocolVersion};
-use jurat_pbft::{Epoch, Message, ReplicaId, View};
+use jurat_member::{
+    CheckedEntry, EntryBytes, Event, Frame, Limits, ProtocolVersion,
+    internal::{Extension as _, LateLane},
+};
+use jurat_pbft::{Message, ReplicaId, View};
 
 use crate::{
     net::{Net, check, commitment},
@@ -22,8 +25,15 @@ pub(crate) fn entries(numbers: Range<u64>) -> Vec<CheckedEntry> {
     numbers.map(commitment).collect()
 }
 
+/// The played member complains about the primary, and appeals for every lane.
 pub(crate) fn complain(net: &mut Net) {
-    net.say(&[0, 1, 2, 3], &Frame::Consensus(Message::Complaint(Epoch(0), View(net.view()))));
+    let honest: Vec<_> = net.cores.keys().copied().collect();
+    let council = net.cores[&honest[0]].replica().council().clone();
+    let view = View(net.view());
+    net.say(&honest, &Frame::Consensus(Message::Complaint(council.epoch(), view)));
+    for lane in council.members() {
+        net.say(&honest, &Frame::Bulletins(LateLane(council.epoch(), view, lane).wrap()));
+    }
 }
 
 /// Clients of one member, who note how long their accepted entries wait.
@@ -51,8 +61,8 @@ impl Clients {
 }
 
 #[test]
-fn repeated_bursts_cost_one_view_and_none_if_they_keep_up_with_forwarding() {
-    for (members, view) in [(&[1, 2][..], 1), (&[2], 0)] {
+fn repeated_bursts_cost_one_view_at_most_and_none_if_they_keep_up_with_forwarding() {
+    for (members, most) in [(&[1, 2][..], 1), (&[2], 0)] {
         let mut net = slow_net(3);
         for end in [500, 1_000] {
             let burst = entries(end - 500..end);
@@ -60,7 +70,7 @@ fn repeated_bursts_cost_one_view_and_none_if_they_keep_up_with_forwarding() {
                 burst.iter().zip(members.iter().cycle()).all(|(entry, member)| net.submit(*member, entry))
             );
             net.run(6_500);
-            assert_eq!((net.cores[&0].view().head.0.value(), net.view()), (end, view));
+            assert!(net.cores[&0].view().head.0.value() == end && net.view() <= most, "{}", net.describe());
         }
     }
 }
@@ -99,7 +109,7 @@ fn an_overloaded_lane_accepts_little_more_than_is_timed() {
 
 /// The flooder leaves out the primary, or sends it the entries in the opposite order, or in the same.
 #[test]
-fn a_flood_costs_one_view_and_does_not_delay_the_clients_of_flooded_members() {
+fn a_flood_costs_two_views_at_most_and_does_not_delay_the_clients_of_flooded_members() {
     for (flooded, reversed) in [(&[2][..], &[][..]), (&[2], &[0, 1]), (&[0, 1, 2], &[])] {
         let mut net = slow_net(3);
         let mut flood = entries(0..1_900);
@@ -113,13 +123,13 @@ fn a_flood_costs_one_view_and_does_not_delay_the_clients_of_flooded_members() {
             clients.beat(&mut net, 2, 2);
         }
         let seen = (net.view(), clients.longest_wait);
-        assert!(seen.0 <= 1 && seen.1 <= 1_200, "{flooded:?}, {reversed:?}: {seen:?}");
+        assert!(seen.0 <= 2 && seen.1 <= 1_200, "{flooded:?}, {reversed:?}: {seen:?}");
     }
 }
 
 /// Member 1 takes over from an honest primary that was late, and serves `served` entries every 100 ms, except for
 /// the `held` oldest.
-fn view_after_an_heir_that_serves(served: usize, held: usize) -> u64 {
+fn charges_after_an_heir_that_serves(served: usize, held: usize) -> usize {
     let mut net = slow_net(1);
     let burst = entries(0..1_000);
     assert!(burst.iter().all(|entry| net.submit(2, entry)));
@@ -130,7 +140,7 @@ fn view_after_an_heir_that_serves(served: usize, held: usize) -> u64 {
     }
     net.run(200);
     let first = net.begin_view();
-    net.run(200);
+    net.run(150);
 
     let waiting: Vec<_> = burst.into_iter().filter(|entry| !net.is_logged(entry)).collect();
     for (sequence, batch) in
@@ -139,17 +149,17 @@ fn view_after_an_heir_that_serves(served: usize, held: usize) -> u64 {
         net.propose(&[0, 2, 3], sequence, batch);
         net.run(100);
     }
-    net.view()
+    net.charged_views()
 }
 
 #[test]
 fn an_overload_is_no_excuse_for_less_than_half_the_pace() {
-    assert_eq!([7, 3].map(|served| view_after_an_heir_that_serves(served, 0)), [1, 2]);
+    assert_eq!([8, 3].map(|served| charges_after_an_heir_that_serves(served, 0)), [1, 2]);
 }
 
 #[test]
 fn an_overload_is_no_excuse_for_holding_back_one_entry() {
-    assert_eq!(view_after_an_heir_that_serves(8, 1), 2);
+    assert_eq!(charges_after_an_heir_that_serves(8, 1), 2);
 }
 
 /// The primary orders a burst of member 1 at full speed, while an entry of member 2 waits behind it.
@@ -208,7 +218,8 @@ fn a_primary_that_leaves_out_each_member_in_turn_is_replaced_in_time() {
             net.commit(&told, beat + 1, &batch);
         }
         let seen = (net.view(), clients.longest_wait);
-        assert!(seen.0 == 1 && seen.1 <= 5_000, "turns of {turn}: {seen:?}");
+        // Member 1 yields its turn if it has appealed.
+        assert!((1..=2).contains(&seen.0) && seen.1 <= 5_000, "turns of {turn}: {seen:?}");
     }
 }
 

@@ -88,6 +88,7 @@ impl Replica {
         }
         let status = Message::Status(self.status());
         self.send(Recipient::All, status);
+        self.repeat_appeals();
         self.repeat_complaint();
         self.ask_again();
         if self.delivered == self.lag.delivered_at_status || self.is_kept_behind() {

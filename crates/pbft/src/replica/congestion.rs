@@ -2,12 +2,15 @@
 //!
 //! Refusals keep waits short, so the timers of requests don't show a primary that feigns an overload. But all members
 //! see that the lane is *congested*: nearly so long and old that its member refuses. Lasting congestion counts as
-//! [lateness](super::overload), whatever its cause. The council tries other primaries, and holds later ones to their pace.
+//! [lateness](super::overload), whatever its cause. The member appeals for other primaries, and holds later ones to their pace.
 
 use alloc::vec::Vec;
 
-use super::{Replica, ViewChangeReason};
-use crate::requests::{Amount, Lane, Source};
+use super::Replica;
+use crate::{
+    ReplicaId,
+    requests::{Amount, Lane, Source},
+};
 
 /// Number of initial timeouts within which a primary has executed a request or is replaced.
 const TURN_TIMEOUTS: u64 = 4;
@@ -93,22 +96,20 @@ impl Replica {
     }
 
     /// Returns true if a lane's member may be refusing requests. It sees them earlier, hence the margins.
-    fn is_congested(&self, source: Source, lane: &Lane) -> bool {
-        matches!(source, Source::Member(_))
-            && lane.exceeds(self.full_batch().scaled(1, 2))
+    fn is_congested(&self, lane: &Lane) -> bool {
+        lane.exceeds(self.full_batch().scaled(1, 2))
             && lane.age(self.now.elapsed) >= self.short_backlog() / 4 * 3
     }
 
     /// Returns true if this replica's own lane may be congested only here, since the primary sends it proposals late.
     pub(super) fn is_kept_behind(&self) -> bool {
         let own = Source::Member(self.voter.id);
-        self.requests.lanes.get(&own).is_some_and(|lane| self.is_congested(own, lane))
-            && !self.is_up_to_date()
+        self.requests.lanes.get(&own).is_some_and(|lane| self.is_congested(lane)) && !self.is_up_to_date()
     }
 
     /// Adds the time since the last step to the trials, and judges those that are over.
     pub(super) fn watch_congestion(&mut self) {
-        if !self.is_active() || self.progress.primary_lacks_lanes || !self.has_quorum() {
+        if !self.has_quorum() {
             return self.progress.trials.clear();
         }
         let now = self.now.elapsed;
@@ -121,39 +122,42 @@ impl Replica {
             now - trial.began < length.saturating_mul(LAPSE)
         });
 
-        let congested = self
-            .requests
-            .lanes
-            .iter()
-            .filter(|(source, lane)| self.is_congested(**source, lane) && self.is_up_to_date());
-        let congested: Vec<_> = congested.map(|(source, _)| *source).collect();
-        for source in congested {
-            self.continue_trial(source, length);
+        let congested = self.requests.lanes.iter().filter(|(source, lane)| {
+            self.is_active() && self.is_congested(lane) && self.has_credit(**source)
+        });
+        // A primary learns the pace of its own lane too, which saves it an appeal against its successor.
+        let member =
+            |source| if source == self.own_lane() { Some(self.voter.id) } else { self.judged_member(source) };
+        let congested: Vec<_> = congested.filter_map(|(source, _)| member(*source)).collect();
+        for lane in congested {
+            self.continue_trial(lane, length);
         }
     }
 
-    fn continue_trial(&mut self, source: Source, length: u64) {
+    fn continue_trial(&mut self, lane: ReplicaId, length: u64) {
         let now = self.now.elapsed;
+        let source = Source::Member(lane);
         let trial = self.progress.trials.entry(source).or_insert(Trial { began: now, ..Trial::default() });
         trial.congested_at = Some(now);
         let lasted = trial.lasted;
         let pace = trial.served.scaled(self.config.view_change_timeout, lasted);
 
-        // The trials of other members may end the view a little earlier.
-        if lasted >= length / 4 * 3 && self.is_strict(source) {
-            self.note_late(source, pace);
+        // The appeal of another member may end the view a little earlier.
+        if lane == self.voter.id && lasted >= length / 4 * 3 {
+            self.note_pace(pace);
         }
         if lasted < length {
             return;
         }
 
+        // Flooders can cut a lane from half of the council's rate to about 1/(f + 2) of it, under any primary.
         self.progress.trials.remove(&source);
-        let due = self.overload_pace(source).map(|due| due.scaled(3, 4));
-        let is_missed = due.is_some_and(|due| pace.requests < due.requests && pace.bytes < due.bytes);
-        let may_complain = self.primary() != self.voter.id && self.own_complaint().is_none();
-        if may_complain && (is_missed || self.is_strict(source)) {
-            self.note_miss(source);
-            self.give_up_on_primary(ViewChangeReason::Starvation);
+        let due = self.overload_pace(source).map(|due| due.scaled(2, self.council.max_faulty() as u64 + 2));
+        let is_missed = due.is_none_or(|due| pace.requests < due.requests && pace.bytes < due.bytes);
+        if is_missed && self.primary() != lane {
+            self.note_late(lane);
+        } else {
+            self.confirm_overload(pace);
         }
     }
 }

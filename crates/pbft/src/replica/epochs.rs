@@ -74,7 +74,7 @@ impl Replica {
             // The removed member does not belong to the next council, so nobody else would inform it.
             self.send_sealed(Recipient::One(removed), Message::Epoch(link.clone()));
         }
-        self.end_turns(link.change.renews().is_some());
+        self.end_turns(link.change.renews().map(|(member, _)| member));
         self.slots.clear();
         self.enter_epoch(link, next);
         if self.mode != Mode::Retired {
@@ -95,6 +95,7 @@ impl Replica {
         self.early.clear();
         self.peers.welcomed.clear();
         self.peers.complainers.clear();
+        self.appeals.heard.clear();
         self.progress.stop();
         if let Some(fetching) = &mut self.lag.fetching {
             fetching.begin_epoch();
@@ -131,6 +132,7 @@ impl Replica {
         self.peers.accused.retain(|member| self.council.contains(*member));
         self.epoch.began_with = Some(link);
         self.view = View(0);
+        self.note_new_view();
         self.new_view = None;
         self.stable = None;
         self.epoch.ending = None;

@@ -2,7 +2,7 @@
 //!
 //! Each member has a lane. The primary fills batches from all lanes alike, and backups [time](super::progress) each
 //! lane. A faulty member may give a request to one backup alone, so its timer starts only once that backup has
-//! forwarded it. All of this is local: it changes no message, and at most delays or withholds a Prepare.
+//! forwarded it. None of this affects safety: it at most withholds a Prepare, or leads to a complaint.
 //!
 //! The public methods are for `jurat-member`, and are not a stable interface.
 //!
@@ -22,29 +22,31 @@
 //! - A backup forwards the first 512 entries of a lane after 400 ms, and the rest after 1.25 s, 2048 or 1 MiB every
 //!   100 ms. An entry's timer starts then, or at once for the backup's own clients. This prevents a member deposing a
 //!   primary with entries that it never saw.
-//! - A backup complains if a forwarded entry waits for 2 s, or for the current timeout if that is longer. This
+//! - A member's lane is *late* if a forwarded entry waits for 2 s, or for the current timeout if that is longer. This
 //!   prevents a primary staying in place on filler, or by serving a lane just enough.
-//! - A lane with which f other primaries were late in the last 10 minutes is *overloaded*: one of them was honest, or
-//!   the present one is. The 2 s then hold for as many of its oldest entries as they executed in a second. Misses by
-//!   f other primaries halve that number; the minimum is 256 entries or 512 KiB a second for all lanes. This prevents
-//!   endless view changes under a lasting load, and censorship under its cover.
-//! - If f other primaries gave a late lane less than [its share](super::shares) of their batches, their pace then
-//!   counts at once. This prevents a view change for each halving, after a flooder has cut the pace of its own lane.
+//! - A late lane ends a view only if its member [appeals](super::appeals) and a quorum follows. All members then
+//!   [charge](super::charges) the lane. This prevents a flooder starting afresh at each backup.
+//! - After 3f - 1 charges in 10 minutes, only the head of the lane is timed: 512 entries or 1 MiB of all lanes in 8 s,
+//!   and in four times as long after each further charge. This prevents endless view changes, whatever their cause.
+//! - A member is passed over as primary while f + 1 others have fewer charges. This prevents a flooder taking the lead.
+//! - A member with whose lane f other primaries were late in the last 10 minutes is [*overloaded*](super::overload). It
+//!   then appeals only for as many of its oldest entries as they executed in a second. Misses by f other primaries
+//!   halve that number. This prevents a lasting load using up its credit, and censorship under that cover.
 //! - Up to 1.5 s of the wait for a `NewView` count towards those 2 s. This prevents a primary doubling its turn by
 //!   beginning late.
-//! - After a rejoin, backups complain at once about primaries that had a second for the waiting entries. This
-//!   prevents a second turn from the return to view 0.
+//! - After a rejoin, the members pass over primaries until the same one leads, and up to 1.5 s of each wait still count.
+//!   This prevents a member gaining the lead or a second turn from the return to view 0.
 //! - Only every fth view change doubles the timeout. This prevents hostile primaries in a row doubling each other's
 //!   time.
-//! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 s
-//!   if that recurs. This prevents a round trip for each batch.
+//! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 to
+//!   48 s if that recurs. This prevents a round trip for each batch.
 //! - While the primary and f others speak a protocol below 4, any lane's progress counts for all. This prevents view
 //!   changes during an upgrade; a hostile primary gains nothing by feigning age alone.
 //! - A node whose own lane is a second behind, although it has a quorum, answers 503 beyond its reserved share. It
 //!   answers 503 beyond one batch if the lane is X seconds behind (see below), or 2/(f + 2) s while it shares full
 //!   batches or has more entries than are timed. This prevents promises that it can't keep in time.
 //! - A primary is also late with a lane that is [congested](super::congestion) for 10 s within a minute. If the lane is
-//!   overloaded, the primary stays at three quarters of its pace. A member that is congested because it lags fetches
+//!   overloaded, the primary stays at 2/(f + 2) of its pace. A member that is congested because it lags fetches
 //!   decisions. This prevents a primary keeping waits short by making a node refuse its clients.
 //!
 //! # The longest wait
@@ -52,20 +54,20 @@
 //! Links take 50 ms, and clients submit at half of the council's rate R. R is at least 2f + 1 batches a second, so the
 //! one batch that a node always accepts is less than X seconds of submissions.
 //!
-//! 1. A hostile primary is replaced 3.6 s after the first entry that it leaves out, and each further one within 2.8 s:
-//!    all honest backups forward and time that entry. With an honest primary's first batch, that makes 1 + 2.8f s.
-//! 2. An overload is no excuse. An excused hostile primary has the pace of an honest one, all backups time that much of
-//!    the lane, and its member stops accepting more.
+//! 1. A hostile primary is replaced 3.7 s after the first entry that it leaves out, and each further one within 2.9 s:
+//!    all honest backups forward and time that entry. With an honest primary's first batch, that makes 1 + 2.9f s.
+//! 2. An overload is no excuse. An excused hostile primary has the pace of an honest one, and the lane's member
+//!    times that much and stops accepting more. It keeps its credit unless the pace of honest primaries falls.
 //! 3. An honest primary gives the lane 1/k of each batch, whatever the other lanes hold. So it clears x seconds of
 //!    submissions in xk/2 seconds.
-//! 4. An entry that came x ≤ X seconds after the first one thus waits at most 1 + 2.8f - x + xk/2 seconds.
+//! 4. An entry that came x ≤ X seconds after the first one thus waits at most 1 + 2.9f - x + xk/2 seconds.
 //!
 //! | council | k | X | wait |
 //! |---|---|---|---|
-//! | f = 1 | 2.25, for the 2 s that the next primary is sure to stay | 1.5 | 4 s |
-//! | f ≥ 2, n members | n + 0.25, under any honest primary | 3f/(n - 1) | below 1 + 4.3f s |
+//! | f = 1 | 2.25, for the 2 s that the next primary is sure to stay | 1.5 | 4.1 s |
+//! | f ≥ 2, n members | n + 0.25, under any honest primary | 3f/(n - 1) | below 1 + 4.4f s |
 //!
-//! The rest of the 5f s is for round trips, of which a rejoin or the replacement of an honest primary takes a few.
+//! The rest of the 5f s is for round trips, of which a rejoin, or replacing or passing over a primary, takes a few.
 //! Backups forward at most 20 480 entries or 10 MiB of a lane a second. Only congestion shows throttling above that.
 
 use alloc::{collections::BTreeSet, vec::Vec};
@@ -107,6 +109,8 @@ impl Replica {
     /// take it out of a lane by sending it later.
     #[doc(hidden)]
     pub fn claim(&mut self, source: Source, digest: RequestDigest, max_len: usize) {
+        // Only this replica appeals for its clients, so it must time all their requests.
+        let max_len = if source == self.own_lane() { usize::MAX } else { max_len };
         // A backup times what it has forwarded, and a flooder may have sent that to the primary in another order.
         if matches!(source, Source::Member(_)) || self.primary() == self.voter.id {
             self.requests.claim(source, digest, max_len, self.now.elapsed);
@@ -158,7 +162,7 @@ impl Replica {
         let rest = self.rest();
         let long_overdue = self.config.view_change_timeout.saturating_mul(5) / 4;
 
-        let timed = self.requests.lanes.iter().map(|(source, lane)| self.times_rest_of(*source, lane));
+        let timed = self.requests.lanes.keys().map(|source| self.times_rest_of(*source));
         let timed: Vec<bool> = timed.collect();
 
         let mut due = Vec::new();
@@ -176,10 +180,10 @@ impl Replica {
     }
 
     /// Returns true if more than the head of a lane is needed to judge the primary. Copies would worsen an overload, so
-    /// no more are outstanding than its pace covers.
-    fn times_rest_of(&self, source: Source, lane: &Lane) -> bool {
-        let is_below = |pace: Amount| lane.outstanding() < pace.requests as u64;
-        self.is_strict(source) || self.overload_pace(source).is_some_and(is_below)
+    /// they end with the verdict.
+    fn times_rest_of(&self, source: Source) -> bool {
+        let is_open = |member| member != self.primary() && !self.appeals.late.contains(&member);
+        self.has_credit(source) && matches!(source, Source::Member(member) if is_open(member))
     }
 
     /// Returns the amount that is forwarded at once from behind the head. A primary can throttle a lane to this rate

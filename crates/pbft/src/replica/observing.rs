@@ -56,8 +56,8 @@ impl Replica {
     /// application should then send them to all members, who join the complaint only if they wait too.
     #[must_use]
     pub fn is_complaining(&self) -> bool {
-        self.own_complaint().is_some()
-            && self.execution_deadline().is_some_and(|deadline| deadline <= self.now.elapsed)
+        let is_overdue = || self.execution_deadline().is_some_and(|deadline| deadline <= self.now.elapsed);
+        (self.own_complaint().is_some() && is_overdue()) || self.is_appealing()
     }
 
     /// Number of views about whose primary this replica has complained since it started.

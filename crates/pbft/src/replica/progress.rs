@@ -7,8 +7,10 @@
 //! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
 //!   batch,
 //! - the oldest one within eight timeouts of its becoming the oldest,
-//! - each one within [a maximum wait](super::overload) if the lane is a member's, or before too many later ones if its
+//! - each one within [a maximum wait](super::deadlines) if the lane is a member's, or before too many later ones if its
 //!   source is unknown.
+//!
+//! A member's lane that falls short leads to an [appeal](super::appeals), and anything else to a complaint.
 //!
 //! These clocks stand still while this replica copies batches that were decided without it. Only the maximum wait
 //! runs on, and is judged once the replica is up to date: a primary could otherwise stop the backups' clocks in turn.
@@ -16,17 +18,13 @@
 use alloc::collections::BTreeMap;
 
 use super::{
-    Mode, Replica, ViewChangeReason, congestion::Trial, overload::Lateness, shares::Tally, turns::Turns,
-    watch::Watch,
+    Mode, Replica, ViewChangeReason, congestion::Trial, overload::Lateness, turns::Turns, watch::Watch,
 };
 use crate::{
     Epoch, RequestDigest, Sequence, View,
     requests::{Amount, Lane, Source},
 };
 
-/// A primary whose queue exceeds one batch must execute at least the full batch divided by this number within
-/// two timeouts. A full batch is not required, because members may have different batch limits.
-const FAIR_SHARE: usize = 4;
 /// Number of timeouts after which a doubled timeout is halved, however long batches take.
 const DECAY_TIMEOUTS: u64 = 32;
 /// Maximum number of times that this period is doubled, on a network that needs the longer timeout.
@@ -36,11 +34,10 @@ const MAX_FAILED_DECAYS: u32 = 6;
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Progress {
     /// Start of the current wait: time since which requests are waiting and none of them was executed.
-    idle_since: Option<u64>,
+    pub(super) idle_since: Option<u64>,
     pub(super) watches: BTreeMap<Source, Watch>,
-    pub(super) lateness: BTreeMap<Source, Lateness>,
+    pub(super) lateness: Option<Lateness>,
     pub(super) turns: Turns,
-    pub(super) tallies: BTreeMap<Source, Tally>,
     pub(super) trials: BTreeMap<Source, Trial>,
     /// True if this replica's own lane has to share full batches with others.
     pub(super) is_crowded: bool,
@@ -73,7 +70,6 @@ impl Progress {
     pub(super) fn stop(&mut self) {
         self.idle_since = None;
         self.watches.clear();
-        self.tallies.clear();
     }
 
     /// Resets the expectations and the timeout.
@@ -167,11 +163,10 @@ impl Replica {
             total += *amount;
         }
         for (source, amount) in removed {
-            self.note_share(source, amount, requests.len());
             if let Some(trial) = self.progress.trials.get_mut(&source) {
                 trial.credit(amount);
             }
-            if source == Source::Member(self.voter.id) {
+            if source == self.own_lane() {
                 // A request that waited in several lanes takes only one place in the batch.
                 let places = total.requests.min(requests.len());
                 self.note_crowding(amount, total.scaled(places as u64, total.requests as u64));
@@ -182,6 +177,7 @@ impl Replica {
         }
 
         self.progress.delivered_at = self.now.elapsed;
+        self.progress.turns.yielded = 0;
         if total.requests > 0 || !self.requests.any_forwarded() {
             self.progress.idle_since = None;
         }
@@ -241,13 +237,12 @@ impl Replica {
         [stuck, self.starvation_deadline()].into_iter().flatten().min()
     }
 
-    /// Returns the time at which the primary will have left out a request, or all but a few, for too long.
+    /// Returns the time at which the primary will have left out a request of unknown source, or all but a few, for too long.
     fn starvation_deadline(&self) -> Option<u64> {
         let timeout = self.timeout();
         let overtaken = self.requests.lanes.get(&Source::Unknown).and_then(Lane::starved_since);
         let overtaken = overtaken.map(|since| since.saturating_add(timeout.saturating_mul(2)));
-        let deadlines = self.progress.watches.keys().filter_map(|source| self.lane_deadline(*source));
-        deadlines.chain(overtaken).min()
+        self.lane_deadline(Source::Unknown).into_iter().chain(overtaken).min()
     }
 
     /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
@@ -272,7 +267,7 @@ impl Replica {
             self.progress.idle_since = Some(now);
             self.next_status = self.next_status.min(now + self.config.status_interval);
         }
-        self.note_late_lanes();
+        self.measure_lateness();
         self.watch_lanes();
         if self.progress_deadline().is_some_and(|deadline| deadline <= now) {
             let is_starved = self.starvation_deadline().is_some_and(|deadline| deadline <= now);
@@ -281,30 +276,8 @@ impl Replica {
                 Mode::Active if is_starved => ViewChangeReason::Starvation,
                 Mode::Active | Mode::Following | Mode::Retired => ViewChangeReason::NoProgress,
             };
-            self.note_missed_paces();
             self.give_up_on_primary(reason);
         }
         self.watch_congestion();
-    }
-
-    /// Brings the timers of all lanes up to date.
-    fn watch_lanes(&mut self) {
-        let now = self.now.elapsed;
-        let parts = FAIR_SHARE * self.requests.busy().count().max(1);
-        let share = Amount {
-            requests: self.config.max_batch_requests / parts,
-            bytes: self.config.max_batch_bytes / parts,
-        };
-
-        for (source, lane) in &self.requests.lanes {
-            if let Some(oldest) = lane.oldest_forwarded().filter(|_| self.progress.idle_since.is_some()) {
-                let share = share.at_least(self.overload_pace(*source).unwrap_or_default());
-                let timed = self.timed_places(*source, lane);
-                let watch = self.progress.watches.entry(*source).or_insert_with(|| Watch::new(now));
-                watch.update(lane, oldest, share, timed, now);
-            } else {
-                self.progress.watches.remove(source);
-            }
-        }
     }
 }

@@ -1,9 +1,10 @@
-//! A primary's turn: it begins when a quorum calls for the view, and a rejoin doesn't grant a second one.
+//! A primary's turn: it begins when a quorum calls for the view, and it continues through a rejoin.
 //!
 //! Every view and epoch restarts the timers of waiting requests. A faulty member must not gain time by sending its
-//! NewView late, nor by rejoining, which returns the council to view 0.
+//! NewView late. Nor must it gain time or the lead by rejoining, which returns the council to view 0. The members
+//! *pass over* a primary whose turn it is not: they complain at once.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 
 use super::{Mode, Replica, ViewChangeReason};
 use crate::{
@@ -21,16 +22,58 @@ pub(super) struct Turns {
     delay: u64,
     /// The end of each member's last turn in which a request waited for a timeout.
     slow: BTreeMap<ReplicaId, u64>,
-    /// Members that had such a turn with the requests that waited at the last rejoin.
-    skipped: BTreeSet<ReplicaId>,
-    /// Time of the last rejoin.
-    rejoined_at: u64,
+    /// Time until which the primary is passed over for its [charges](super::charges).
+    yields_until: u64,
+    /// Number of primaries that have yielded since the last decision.
+    pub(super) yielded: usize,
+    /// The way back to the turn that the last rejoin interrupted.
+    way_back: Option<WayBack>,
+}
+
+/// The first view of an epoch that is not passed over.
+#[derive(Clone, Copy, Hash, Debug)]
+struct WayBack {
+    view: View,
+    /// True if its primary continues a turn.
+    continues: bool,
+    /// Time after which the others evidently went elsewhere.
+    until: u64,
 }
 
 impl Replica {
+    fn way_back(&self) -> Option<WayBack> {
+        self.progress.turns.way_back.filter(|way| self.view <= way.view && self.now.elapsed < way.until)
+    }
+
+    fn continues_turn(&self) -> bool {
+        self.way_back().is_some_and(|way| way.continues)
+    }
+
+    /// Forgets the findings about the last primary, unless its turn continues.
+    pub(super) fn note_new_view(&mut self) {
+        let is_new_turn = !self.continues_turn();
+        let yields = is_new_turn && self.primary_yields();
+        self.progress.turns.yielded += usize::from(yields);
+        self.progress.turns.yields_until =
+            if yields { self.now.elapsed.saturating_add(self.timeout()) } else { 0 };
+        if is_new_turn {
+            self.progress.trials.clear();
+            self.appeals.late.clear();
+        }
+    }
+
+    /// Returns true if the primary of a new view must yield, or would get a yielded turn without having a link. Members
+    /// may disagree on both, so this ends after one round without a decision.
+    fn primary_yields(&self) -> bool {
+        let primary = self.primary();
+        let turns = &self.progress.turns;
+        let is_away = primary != self.voter.id && !self.is_connected(primary);
+        turns.yielded < self.council.size()
+            && (self.must_yield(primary) || (is_away && self.now.elapsed < turns.yields_until))
+    }
+
     /// Records how long the primary took to begin a view.
     pub(super) fn begin_turn(&mut self, view: View) {
-        self.progress.trials.clear();
         self.progress.turns.delay = if view == self.view { self.time_since_calls() } else { 0 };
     }
 
@@ -40,15 +83,19 @@ impl Replica {
         self.timeout().saturating_sub(deadline.saturating_sub(self.now.elapsed))
     }
 
-    /// Returns the time for which a lane's oldest request waited for the NewView. The limit leaves every primary half
-    /// a timeout to execute it.
+    /// Returns the time for which a lane's oldest request waited for the NewView, or before a rejoin in this turn. The
+    /// limit leaves every primary half a timeout to execute it.
     pub(super) fn wait_for_new_view(&self, lane: &Lane) -> u64 {
         let before_view = lane.age(self.now.elapsed).saturating_sub(lane.wait(self.now.elapsed));
-        before_view.min(self.progress.turns.delay).min(self.config.view_change_timeout.saturating_mul(3) / 2)
+        let delay = if self.continues_turn() { u64::MAX } else { self.progress.turns.delay };
+        before_view.min(delay).min(self.config.view_change_timeout.saturating_mul(3) / 2)
     }
 
-    /// Ends the primary's turn. Returns false if it was skipped, which shows nothing about the network.
+    /// Ends the primary's turn. Returns false if it was passed over, which shows nothing about the network.
     pub(super) fn end_turn(&mut self) -> bool {
+        if self.is_passed_over() {
+            return false;
+        }
         let now = self.now.elapsed;
         let primary = self.primary();
         let longest = self.requests.busy().map(|lane| lane.wait(now) + self.wait_for_new_view(lane)).max();
@@ -59,33 +106,34 @@ impl Replica {
         }
 
         self.progress.turns.delay = 0;
-        self.progress.trials.clear();
-        !self.progress.turns.skipped.remove(&primary)
+        true
     }
 
-    /// Ends the last turn of an epoch.
-    pub(super) fn end_turns(&mut self, is_rejoin: bool) {
+    /// Ends the last view of an epoch. After a rejoin the same primary leads, unless it is on its way out. A primary that
+    /// orders its own rejoin is faulty.
+    pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>) {
+        let earlier = self.way_back().filter(|way| self.view < way.view);
+        let continues = rejoined != Some(self.primary()) && self.own_complaint().is_none();
+        let view = if continues { self.view } else { self.view.next() };
+        let view = View(view.0 % self.council.size() as u64);
+        let until = self.now.elapsed.saturating_add(self.max_delay());
+
         self.end_turn();
-
-        let oldest = self.oldest_arrival();
-        let turns = &mut self.progress.turns;
-        turns.slow.retain(|_, ended| is_rejoin && *ended > oldest);
-        turns.skipped = turns.slow.keys().copied().collect();
-        turns.rejoined_at = self.now.elapsed;
+        self.progress.turns.delay = 0;
+        self.progress.turns.way_back =
+            rejoined.map(|_| earlier.unwrap_or(WayBack { view, continues, until }));
     }
 
-    /// Complains at once about a primary that had its turn before a rejoin, while requests from then still wait.
-    pub(super) fn skip_second_turn(&mut self) {
-        if self.progress.turns.skipped.is_empty() {
-            return;
-        }
-        if self.oldest_arrival() >= self.progress.turns.rejoined_at {
-            return self.progress.turns.skipped.clear();
-        }
+    /// Returns true if it is not the primary's turn. A primary that has stayed nevertheless is judged like any other.
+    pub(super) fn is_passed_over(&self) -> bool {
+        self.now.elapsed < self.progress.turns.yields_until
+            || self.way_back().is_some_and(|way| self.view < way.view)
+    }
 
+    /// Complains about a primary whose turn it is not.
+    pub(super) fn pass_over(&mut self) {
         let votes = self.is_active() || self.is_changing_view();
-        let is_skipped = self.progress.turns.skipped.contains(&self.primary());
-        if votes && is_skipped && self.own_complaint().is_none() {
+        if votes && self.is_passed_over() && self.can_complain() && self.own_complaint().is_none() {
             self.give_up_on_primary(ViewChangeReason::Starvation);
         }
     }
@@ -120,11 +168,5 @@ impl Replica {
 
     const fn max_delay(&self) -> u64 {
         self.config.view_change_timeout.saturating_mul(DELAY_TIMEOUTS)
-    }
-
-    /// Returns the time at which the oldest waiting request arrived, or else the present time.
-    fn oldest_arrival(&self) -> u64 {
-        let now = self.now.elapsed;
-        now - self.requests.busy().map(|lane| lane.age(now)).max().unwrap_or(0)
     }
 }

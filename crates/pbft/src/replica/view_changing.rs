@@ -78,8 +78,9 @@ impl Replica {
     fn move_to(&mut self, view: View) {
         if view != self.view {
             self.peers.complainers.clear();
+            self.view = view;
+            self.note_new_view();
         }
-        self.view = view;
     }
 
     /// Returns the members that have called for a view after the current one.

@@ -65,9 +65,13 @@ impl Watch {
     /// Returns the time at which the lane will have moved too little, or a request will have waited for `max_wait`.
     pub(super) fn deadline(&self, timeout: u64, max_wait: u64) -> u64 {
         let goal = self.goal.since.saturating_add(timeout.saturating_mul(2));
-        let oldest = self.oldest.since.saturating_add(timeout.saturating_mul(OLDEST_TIMEOUTS));
         let late = self.forwarded.front().map_or(u64::MAX, |mark| mark.since.saturating_add(max_wait));
-        goal.min(oldest).min(late)
+        goal.min(self.stuck_at(timeout)).min(late)
+    }
+
+    /// Returns the time at which the oldest request will have been the oldest for too long.
+    pub(super) const fn stuck_at(&self, timeout: u64) -> u64 {
+        self.oldest.since.saturating_add(timeout.saturating_mul(OLDEST_TIMEOUTS))
     }
 
     /// The starting times of the timers for the lane's movement.

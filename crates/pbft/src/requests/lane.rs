@@ -167,11 +167,6 @@ impl Lane {
         self.queue.get(digest).is_some_and(|(arrival, _)| arrival < self.forwarded_below)
     }
 
-    /// Returns an upper bound of the number of forwarded requests that wait.
-    pub(crate) fn outstanding(&self) -> u64 {
-        self.oldest_forwarded().map_or(0, |oldest| self.forwarded_below - oldest)
-    }
-
     /// Returns an upper bound of the number of requests before this one.
     pub(crate) fn place_of(&self, digest: &RequestDigest) -> Option<usize> {
         Some(self.queue.find(digest)?.min(self.len()))

@@ -255,6 +255,8 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;
         let lag = status.members.iter().filter_map(|member| Some((member.name.clone(), member.lag?)));
         labelled_gauge(&mut encoder, "member_lag", "Batches that a member is behind", lag)?;
+        let help = "Views that were recently ended because a member's entries were late";
+        labelled_gauge(&mut encoder, "member_charged_views", help, detail.charged_views.iter().cloned())?;
         let silence = status.members.iter().filter_map(|member| Some((member.name.clone(), member.silence?)));
         let help = "Milliseconds since a member was heard";
         labelled_gauge(&mut encoder, "member_silence_milliseconds", help, silence)?;
