@@ -65,11 +65,22 @@ impl Replica {
     /// Returns true if the primary of a new view must yield, or would get a yielded turn without having a link. Members
     /// may disagree on both, so this ends after one round without a decision.
     fn primary_yields(&self) -> bool {
-        let primary = self.primary();
+        let now = self.now.elapsed;
         let turns = &self.progress.turns;
-        let is_away = primary != self.voter.id && !self.is_connected(primary);
-        turns.yielded < self.council.size()
-            && (self.must_yield(primary) || (is_away && self.now.elapsed < turns.yields_until))
+        let size = self.council.size();
+        let is_away = |member| member != self.voter.id && !self.is_connected(member);
+        let is_due = self.must_yield(self.primary()) || (is_away(self.primary()) && now < turns.yields_until);
+
+        // A faulty primary must not come round again before the backlog of its last turn is cleared.
+        let mut later =
+            (1..size as u64).map(|ahead| self.council.primary(View(self.view.0.saturating_add(ahead))));
+        let heir = later.find(|member| !self.must_yield(*member) && !is_away(*member));
+        is_due && turns.yielded < size && heir.is_some_and(|heir| !self.was_just_slow(heir))
+    }
+
+    fn was_just_slow(&self, member: ReplicaId) -> bool {
+        let ended = self.progress.turns.slow.get(&member);
+        ended.is_some_and(|ended| self.now.elapsed.saturating_sub(*ended) < self.max_delay())
     }
 
     /// Records how long the primary took to begin a view.
@@ -141,7 +152,7 @@ impl Replica {
     /// Returns the lane that a slow primary has kept waiting longest, if only one member can be faulty. An accomplice
     /// could pose as that lane's member, so larger councils keep to equal shares and accept shorter backlogs.
     pub(super) fn backlog(&self) -> Option<Source> {
-        if !self.may_have_backlog() {
+        if self.council.max_faulty() != 1 {
             return None;
         }
         let lanes = self.requests.lanes.iter().filter(|(_, lane)| lane.unproposed() > 0);
@@ -158,12 +169,6 @@ impl Replica {
 
         let since = (self.now.elapsed - age).max(slow.get(&member).copied().unwrap_or(0));
         (age < self.max_delay() && slow.values().any(|ended| since < *ended)).then_some(since)
-    }
-
-    /// Returns true if a slow turn is so recent that the primary may reserve a share for its backlog.
-    pub(super) fn may_have_backlog(&self) -> bool {
-        let is_recent = |ended: &u64| self.now.elapsed.saturating_sub(*ended) < self.max_delay();
-        self.council.max_faulty() == 1 && self.progress.turns.slow.values().any(is_recent)
     }
 
     const fn max_delay(&self) -> u64 {
