@@ -51,7 +51,8 @@ impl Replica {
         let batch = self.full_batch();
 
         let is_full = lane.exceeds(batch) && lane.age(now) >= self.max_backlog();
-        let is_slow = lane.span() > batch.requests as u64 && self.is_served_slowly(own, lane);
+        let is_slow = lane.span() > batch.requests as u64
+            && (self.is_served_slowly(own, lane) || self.exceeds_share(lane));
         (is_full || is_slow) && self.has_quorum()
     }
 
@@ -85,6 +86,29 @@ impl Replica {
             && !lane.is_recovering(turn, now)
             && self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
         is_crowded || is_untimed
+    }
+
+    /// Returns true if another lane is far behind, and this replica's holds more than an equal share clears in one and a
+    /// half timeouts. Clients that were refused elsewhere come at once, so the lane's age would show that too late.
+    fn exceeds_share(&self, own: &Lane) -> bool {
+        let others = self.requests.lanes.iter().filter(|(source, lane)| {
+            matches!(source, Source::Member(id) if *id != self.voter.id)
+                && lane.len() > self.config.max_batch_requests
+        });
+        let executed = || self.progress.recent.iter().map(|(_, len)| len).sum::<usize>();
+        others.clone().any(|(_, lane)| lane.age(self.now.elapsed) >= self.max_backlog())
+            && own.len() * (others.count() + 1) > executed() * 3 / 2
+    }
+
+    /// Records the length of a delivered batch, and forgets those that are a timeout older.
+    pub(super) fn note_rate(&mut self, len: usize) {
+        let now = self.now.elapsed;
+        let recent = &mut self.progress.recent;
+        while recent.pop_front_if(|(at, _)| now - *at >= self.config.view_change_timeout).is_some() {}
+        match recent.back_mut() {
+            Some((at, sum)) if *at == now => *sum += len,
+            _ => recent.push_back((now, len)),
+        }
     }
 
     /// Records whether other lanes took a third or more of a full batch while this replica's `own` lane was busy.

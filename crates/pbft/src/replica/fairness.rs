@@ -45,7 +45,8 @@
 //!   changes during an upgrade; a hostile primary gains nothing by feigning age alone.
 //! - A node whose own lane is a second behind, although it has a quorum, answers 503 beyond its reserved share. It
 //!   answers 503 beyond one batch if the lane is X seconds behind (see below), or 2/(f + 2) s while it shares full
-//!   batches or has more entries than are timed. This prevents promises that it can't keep in time.
+//!   batches or has more entries than are timed. Beside a lane that is X seconds behind, it accepts 1.5 s of its share.
+//!   This prevents promises that it can't keep in time.
 //! - A primary is also late with a lane that is [congested](super::congestion) for 10 s within a minute. If the lane is
 //!   overloaded, the primary stays at 2/(f + 2) of its pace. A member that is congested because it lags fetches
 //!   decisions. This prevents a primary keeping waits short by making a node refuse its clients.

@@ -15,7 +15,7 @@
 //! These clocks stand still while this replica copies batches that were decided without it. Only the maximum wait
 //! runs on, and is judged once the replica is up to date: a primary could otherwise stop the backups' clocks in turn.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 
 use super::{
     Mode, Replica, ViewChangeReason, congestion::Trial, overload::Lateness, turns::Turns, watch::Watch,
@@ -39,6 +39,8 @@ pub(super) struct Progress {
     pub(super) lateness: Option<Lateness>,
     pub(super) turns: Turns,
     pub(super) trials: BTreeMap<Source, Trial>,
+    /// Times and lengths of the latest batches.
+    pub(super) recent: VecDeque<(u64, usize)>,
     /// True if this replica's own lane has to share full batches with others.
     pub(super) is_crowded: bool,
     /// True if the primary orders requests as they arrive, so that one lane may wait for another.
@@ -178,6 +180,9 @@ impl Replica {
 
         self.progress.delivered_at = self.now.elapsed;
         self.progress.turns.yielded = 0;
+        if self.limits_proposals {
+            self.note_rate(requests.len());
+        }
         if total.requests > 0 || !self.requests.any_forwarded() {
             self.progress.idle_since = None;
         }
