@@ -9,7 +9,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, TreeSize, UnixMillis};
-use jurat_pbft::{Batch, BatchTime, CommitProof, Decision, Input, Now, Replica, RequestDigest, Sequence};
+use jurat_pbft::{Batch, BatchTime, CommitProof, Decision, Now, Replica, RequestDigest, Sequence};
 use jurat_trust::{OrderedTime, Registry, SnapshotError};
 use serde::{Deserialize, Serialize};
 
@@ -380,21 +380,13 @@ impl<L: Ledger> Core<L> {
 
     /// Passes the pool's entries to the replica. Those of other members wait apart, since they may be a flood.
     fn resume_waiting(&mut self) {
-        let mut own = Vec::new();
-        let mut foreign = Vec::new();
-        for (leaf, entry) in
-            self.pool.iter().filter(|(leaf, _)| !self.is_held_back(leaf) && !self.is_suspended(leaf))
-        {
-            match self.pool.account_of(leaf) {
-                Some(relay @ Account::Relay(_)) => {
-                    foreign.push((relay.source(), RequestDigest(*leaf), entry.0.len()));
-                }
-                _ => own.push((RequestDigest(*leaf), entry.0.len())),
-            }
-        }
-
-        self.replica.step(self.now, Input::Requests(own));
-        self.replica.submit(self.now, &foreign);
+        let waiting =
+            self.pool.iter().filter(|(leaf, _)| !self.is_held_back(leaf) && !self.is_suspended(leaf));
+        let requests = waiting.filter_map(|(leaf, entry)| {
+            Some((self.pool.account_of(leaf)?.source(), RequestDigest(*leaf), entry.0.len()))
+        });
+        let requests: Vec<_> = requests.collect();
+        self.replica.submit(self.now, &requests);
     }
 
     /// Continues a rejoin that the journal has begun, and begins the roll call.

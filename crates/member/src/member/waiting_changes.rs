@@ -97,7 +97,7 @@ impl<L: Ledger> Core<L> {
         from: ReplicaId,
         mut entries: Vec<CheckedEntry>,
     ) -> Vec<CheckedEntry> {
-        entries.retain(|entry| {
+        entries.retain_mut(|entry| {
             if !entry.is_council_change() || self.changes.contains_key(entry.leaf()) {
                 return true;
             }
@@ -113,7 +113,7 @@ impl<L: Ledger> Core<L> {
                 self.changes.insert(*entry.leaf(), self.waiting_change(possible, is_wanted));
             }
             self.counters.refused_changes += u64::from(!is_taken);
-            is_taken
+            self.changes.contains_key(entry.leaf())
         });
         entries
     }
@@ -148,7 +148,14 @@ impl<L: Ledger> Core<L> {
 
     /// Returns the change that an entry asks for, if the council would make it now and it is new. The
     /// cheapest checks come first.
-    fn possible_change(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<(CouncilChange, Council)> {
+    ///
+    /// If the change waits with other signatures, that copy replaces the entry, and so gets a place in the sender's
+    /// lane. A primary could otherwise bury its own removal in its own lane, which nobody times.
+    fn possible_change(
+        &mut self,
+        from: ReplicaId,
+        entry: &mut CheckedEntry,
+    ) -> Option<(CouncilChange, Council)> {
         let (is_own, now) = (from == self.replica.id(), self.now.elapsed);
         let may_be = self.standing() == Standing::Member
             && self.ending.is_none()
@@ -163,7 +170,8 @@ impl<L: Ledger> Core<L> {
             let waiting = waiting.possible.as_ref().map(|(waiting, _)| (waiting.epoch(), waiting.change()));
             waiting == Some((change.epoch(), change.change()))
         };
-        if self.changes.values().any(is_same) {
+        if let Some((leaf, _)) = self.changes.iter().find(|(_, waiting)| is_same(waiting)) {
+            entry.clone_from(self.pool.find(leaf)?);
             return None;
         }
         let next = self.council_after(&change)?;

@@ -18,6 +18,7 @@ mod cosignatures;
 mod evasive;
 mod imports;
 mod ledger;
+mod loopholes;
 mod net;
 mod ordering;
 mod overload;

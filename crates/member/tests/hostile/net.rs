@@ -109,6 +109,25 @@ impl Net {
         net
     }
 
+    /// Starts member 1 again from its journal, with an empty log.
+    pub(crate) fn restart(&mut self, limits: Limits) {
+        let genesis = self.cores[&1].genesis().clone();
+        let keys = Keys { seed: support::seed(2) };
+        let now = Now { elapsed: self.now, wall: BatchTime(START + self.now) };
+        let core =
+            Core::recover(genesis, limits, &keys, MemoryLedger::new(), None, self.journal.clone(), now);
+        self.cores.insert(1, core.unwrap());
+        for other in (0..self.size).filter(|other| *other != 1) {
+            self.push(0, 1, Event::Up(ReplicaId(other)));
+            self.push(0, other, Event::Up(ReplicaId(1)));
+        }
+    }
+
+    /// Makes the played member sign for the epoch of the honest ones.
+    pub(crate) fn follow_epoch(&mut self) {
+        self.council = self.cores.values().next().unwrap().replica().council().clone();
+    }
+
     fn push(&mut self, after: u64, to: u16, event: Event) {
         self.number += 1;
         self.events.insert((self.now + after, self.number), (to, event));
@@ -269,7 +288,7 @@ impl Net {
         let signer = ReplicaId(self.played);
         let calls: Vec<_> = self.cores.keys().map(|id| self.calls[&(view, *id)].clone()).collect();
         let stable = calls.iter().filter_map(|call| Some(call.statement.stable.as_ref()?.sequence()));
-        let low = stable.max().unwrap_or(Sequence(0));
+        let low = stable.max().unwrap_or(self.council.base());
         let prepared = calls.iter().flat_map(|call| &call.statement.prepared).filter(|of| of.sequence > low);
         let batches: BTreeMap<_, _> = prepared.map(|of| (of.sequence, of.batch)).collect();
 

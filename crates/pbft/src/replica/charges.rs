@@ -56,8 +56,10 @@ impl Replica {
     }
 
     /// Returns true if the primary answers for every request of a lane, and not just for the movement of its head.
+    /// One that should have yielded always does, since it may have used up the lane's credit in an earlier turn.
     pub(super) fn has_credit(&self, source: Source) -> bool {
-        matches!(source, Source::Member(lane) if self.charges(lane) < self.credit())
+        let Source::Member(lane) = source else { return false };
+        (self.charges(lane) < self.credit() || self.must_yield(self.primary()))
             && !self.progress.primary_lacks_lanes
     }
 

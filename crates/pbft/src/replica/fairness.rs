@@ -29,7 +29,7 @@
 //! - After 3f - 1 charges in 10 minutes, only the head of the lane is timed: 512 entries or 1 MiB of all lanes in 8 s,
 //!   and in four times as long after each further charge. This prevents endless view changes, whatever their cause.
 //! - A member is passed over as primary while f + 1 others have fewer charges, unless its heir was slow in the last 5 s.
-//!   This prevents a flooder taking the lead.
+//!   It then answers for lanes without credit too. This prevents a flooder taking the lead, or gaining by it.
 //! - A member with whose lane f other primaries were late in the last 10 minutes is [*overloaded*](super::overload). It
 //!   then appeals only for as many of its oldest entries as they executed in a second. Misses by f other primaries
 //!   halve that number. This prevents a lasting load using up its credit, and censorship under that cover.
@@ -37,6 +37,7 @@
 //!   beginning late.
 //! - After a rejoin, the members pass over primaries until the same one leads, and up to 1.5 s of each wait still count.
 //!   This prevents a member gaining the lead or a second turn from the return to view 0.
+//!   Those waits also count if the primary stays through any other change of the council.
 //! - Only every fth view change doubles the timeout. This prevents hostile primaries in a row doubling each other's
 //!   time.
 //! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 to

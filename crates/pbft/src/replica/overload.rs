@@ -68,10 +68,15 @@ impl Replica {
         lane.measure_after(timeout, now);
         let pace = lane.pace(timeout, now);
 
+        // After a rejoin or a pause of this replica, a lane is late before its pace is known. An honest primary would
+        // be recorded with a pace of zero, which excuses any other.
+        let observed = self.progress.turns.delay + lane.wait(now).min(timeout) + lane.measured_for(now);
+        let is_measured = observed >= timeout.saturating_mul(7) / 4;
+
         // The appeal of another member may end the view a little earlier.
         let is_late = lane.wait(now) >= self.max_wait(own).saturating_sub(timeout / 8);
         let is_moving = self.is_active() && now.saturating_sub(self.progress.delivered_at) < self.timeout();
-        if is_late && is_moving {
+        if is_late && is_moving && is_measured {
             self.note_pace(pace);
         }
     }

@@ -19,7 +19,7 @@ const DELAY_TIMEOUTS: u64 = 5;
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Turns {
     /// Time between a quorum's calls for this view and its NewView.
-    delay: u64,
+    pub(super) delay: u64,
     /// The end of each member's last turn in which a request waited for a timeout.
     slow: BTreeMap<ReplicaId, u64>,
     /// Time until which the primary is passed over for its [charges](super::charges).
@@ -121,8 +121,8 @@ impl Replica {
     }
 
     /// Ends the last view of an epoch. After a rejoin the same primary leads, unless it is on its way out. A primary that
-    /// orders its own rejoin is faulty.
-    pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>) {
+    /// orders its own rejoin is faulty. Any other change gives the lead to the `first` member, but no second turn in a row.
+    pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>, first: ReplicaId) {
         let earlier = self.way_back().filter(|way| self.view < way.view);
         let continues = rejoined != Some(self.primary()) && self.own_complaint().is_none();
         let view = if continues { self.view } else { self.view.next() };
@@ -131,8 +131,10 @@ impl Replica {
 
         self.end_turn();
         self.progress.turns.delay = 0;
-        self.progress.turns.way_back =
-            rejoined.map(|_| earlier.unwrap_or(WayBack { view, continues, until }));
+        self.progress.turns.way_back = match rejoined {
+            Some(_) => earlier.or(Some(WayBack { view, continues, until })),
+            None => (first == self.primary()).then_some(WayBack { view: View(0), continues: true, until }),
+        };
     }
 
     /// Returns true if it is not the primary's turn. A primary that has stayed nevertheless is judged like any other.

@@ -213,6 +213,11 @@ impl Lane {
             (self.wait(now) >= wait).then(|| self.behind.unwrap_or((now, self.front(), Amount::default())));
     }
 
+    /// Returns the time for which the [pace](Self::pace) has been measured.
+    pub(crate) fn measured_for(&self, now: u64) -> u64 {
+        self.behind.map_or(0, |(since, ..)| now.saturating_sub(since))
+    }
+
     /// Returns the average amount that was executed in order in a `period` while the lane has been behind.
     pub(crate) fn pace(&self, period: u64, now: u64) -> Amount {
         let (since, front, executed) = self.behind.unwrap_or_default();
