@@ -1,5 +1,7 @@
 //! The one way into the pool: decides which checked entries are stored, and whose room they take.
 
+use std::collections::BTreeSet;
+
 use jurat_crypto::Digest;
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, internal::Source};
 
@@ -102,6 +104,10 @@ impl<L: Ledger> Core<L> {
     /// Removes private commitments of members that submit too many. No signature shows their author, so the
     /// members that forward or propose them are responsible.
     fn within_budget(&mut self, account: Account, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
+        // Otherwise a backup could spend the primary's allowance on copies of a proposed commitment.
+        let mut seen = BTreeSet::new();
+        entries.retain(|entry| !entry.is_commitment() || seen.insert(*entry.leaf()));
+
         entries.retain(|entry| {
             let taken = !entry.is_commitment() || self.pay_for_commitment(account, *entry.leaf());
             self.counters.overflowed_commitments += u64::from(!taken);

@@ -167,8 +167,11 @@ impl<L: Ledger> Core<L> {
         }
         let change = entry.council_change()?;
         let is_same = |waiting: &WaitingChange| {
-            let waiting = waiting.possible.as_ref().map(|(waiting, _)| (waiting.epoch(), waiting.change()));
-            waiting == Some((change.epoch(), change.change()))
+            let Some((waiting, _)) = &waiting.possible else { return false };
+            // A member can sign any number of rejoins, and backups would not judge a batch of them in time.
+            let has_same_seat =
+                waiting.rejoin().zip(change.rejoin()).is_some_and(|(old, new)| old.id == new.id);
+            waiting.epoch() == change.epoch() && (has_same_seat || waiting.change() == change.change())
         };
         if let Some((leaf, _)) = self.changes.iter().find(|(_, waiting)| is_same(waiting)) {
             entry.clone_from(self.pool.find(leaf)?);

@@ -11,6 +11,7 @@
 mod adaptive;
 mod admission;
 mod appeals;
+mod backups;
 mod campaign;
 mod congestion;
 mod copying;

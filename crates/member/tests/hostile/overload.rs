@@ -223,12 +223,12 @@ fn a_primary_that_leaves_out_each_member_in_turn_is_replaced_in_time() {
     }
 }
 
-/// These links need twice the timeout, like links of 400 ms with the default one.
+/// These links need twice the timeout, like links of 550 ms with the default one.
 #[test]
 fn a_slow_network_tries_the_short_timeout_ever_more_rarely() {
     let mut limits = Limits::default();
     limits.consensus.view_change_timeout = 100;
-    let mut net = Net::with_limits(4, 40, limits);
+    let mut net = Net::with_limits(4, 55, limits);
     for number in 0..100 {
         // The primary's own entries would save a message.
         net.submit((net.view() as u16 + 1) % 4, &commitment(number));

@@ -29,7 +29,7 @@
 //! - After 3f - 1 charges in 10 minutes, only the head of the lane is timed: 512 entries or 1 MiB of all lanes in 8 s,
 //!   and in four times as long after each further charge. This prevents endless view changes, whatever their cause.
 //! - A member is passed over as primary while f + 1 others have fewer charges, unless its heir was slow in the last 5 s.
-//!   It then answers for lanes without credit too. This prevents a flooder taking the lead, or gaining by it.
+//!   It then answers for lanes without credit too. This prevents a flooder appealing its way to the lead, or gaining by it.
 //! - A member with whose lane f other primaries were late in the last 10 minutes is [*overloaded*](super::overload). It
 //!   then appeals only for as many of its oldest entries as they executed in a second. Misses by f other primaries
 //!   halve that number. This prevents a lasting load using up its credit, and censorship under that cover.

@@ -2,7 +2,7 @@
 //! paper, with additions).
 //!
 //! Only requests that are waiting here and were [forwarded](super::fairness) count, so a primary gains nothing by
-//! ordering old requests again. It must execute one of them within each timeout, and from every lane
+//! ordering old requests again. It must execute one of them within [about a timeout](Replica::max_idle), and from every lane
 //!
 //! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
 //!   batch,
@@ -238,8 +238,16 @@ impl Replica {
 
     /// Returns the time at which the primary will have executed too little.
     pub(super) fn execution_deadline(&self) -> Option<u64> {
-        let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.timeout()));
+        let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.max_idle()));
         [stuck, self.starvation_deadline()].into_iter().flatten().min()
+    }
+
+    /// Returns the time within which some request must be executed. The timeout covers four messages, but a member that
+    /// hides its request makes backups ask for the body, which takes two more. Lanes limit what a primary gains by that.
+    fn max_idle(&self) -> u64 {
+        let is_proposed = self.slots.get(&self.delivered.next()).is_some_and(|slot| slot.proposal.is_some());
+        let round_trip = if self.limits_proposals && is_proposed { self.timeout() / 2 } else { 0 };
+        self.timeout().saturating_add(round_trip)
     }
 
     /// Returns the time at which the primary will have left out a request of unknown source, or all but a few, for too long.
