@@ -71,7 +71,8 @@ impl<L: Ledger> Core<L> {
             // The counter is public, and must not show who submitted a private commitment.
             let counted = u64::from(jurat_log::PrivateCommitment::of_entry(&entry.0).is_none());
             if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
-                if is_member {
+                // A former member still answers for the entries that it hands over.
+                if is_member || self.history.seat(from).is_some() {
                     self.claim(account, leaf);
                 }
                 self.counters.repeated_entries += counted;

@@ -155,3 +155,16 @@ fn a_turn_that_a_rejoin_cut_short_excuses_no_primary() {
     let turn = censor(&mut net, first, &victims);
     assert!(turn <= 4_000, "{turn} ms");
 }
+
+#[test]
+fn a_change_of_membership_keeps_the_primary_or_leads_to_its_successor() {
+    for (removed, primary) in [(4, 1), (0, 1), (1, 2)] {
+        let mut net = council(5);
+        assert!(net.submit(2, &commitment(0)));
+        net.run(3_000);
+        assert!(net.submit(2, &removal(&net, removed, 4)[0]));
+        net.run(1_000);
+        let replica = net.cores[&2].replica();
+        assert_eq!((replica.council().epoch().0, replica.primary()), (1, ReplicaId(primary)));
+    }
+}

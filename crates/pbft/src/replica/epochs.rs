@@ -74,7 +74,7 @@ impl Replica {
             // The removed member does not belong to the next council, so nobody else would inform it.
             self.send_sealed(Recipient::One(removed), Message::Epoch(link.clone()));
         }
-        self.end_turns(link.change.renews().map(|(member, _)| member), next.primary(View(0)));
+        self.end_turns(link.change.renews().map(|(member, _)| member), &next);
         self.slots.clear();
         self.enter_epoch(link, next);
         if self.mode != Mode::Retired {

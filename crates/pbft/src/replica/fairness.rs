@@ -35,9 +35,8 @@
 //!   halve that number. This prevents a lasting load using up its credit, and censorship under that cover.
 //! - Up to 1.5 s of the wait for a `NewView` count towards those 2 s. This prevents a primary doubling its turn by
 //!   beginning late.
-//! - After a rejoin, the members pass over primaries until the same one leads, and up to 1.5 s of each wait still count.
+//! - In a new epoch, the members pass over primaries until the same one leads, and up to 1.5 s of each wait still count.
 //!   This prevents a member gaining the lead or a second turn from the return to view 0.
-//!   Those waits also count if the primary stays through any other change of the council.
 //! - Only every fth view change doubles the timeout. This prevents hostile primaries in a row doubling each other's
 //!   time.
 //! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 to

@@ -1,14 +1,14 @@
-//! A primary's turn: it begins when a quorum calls for the view, and it continues through a rejoin.
+//! A primary's turn: it begins when a quorum calls for the view, and it continues in the next epoch.
 //!
 //! Every view and epoch restarts the timers of waiting requests. A faulty member must not gain time by sending its
-//! NewView late. Nor must it gain time or the lead by rejoining, which returns the council to view 0. The members
+//! NewView late. Nor must it gain time or the lead by a new epoch, which returns the council to view 0. The members
 //! *pass over* a primary whose turn it is not: they complain at once.
 
 use alloc::collections::BTreeMap;
 
 use super::{Mode, Replica, ViewChangeReason};
 use crate::{
-    ReplicaId, View,
+    Council, ReplicaId, View,
     requests::{Lane, Source},
 };
 
@@ -22,11 +22,11 @@ pub(super) struct Turns {
     pub(super) delay: u64,
     /// The end of each member's last turn in which a request waited for a timeout.
     slow: BTreeMap<ReplicaId, u64>,
-    /// Time until which the primary is passed over for its [charges](super::charges).
-    yields_until: u64,
+    /// Time until which the primary is passed over.
+    passed_until: u64,
     /// Number of primaries that have yielded since the last decision.
     pub(super) yielded: usize,
-    /// The way back to the turn that the last rejoin interrupted.
+    /// The way back to the turn that the end of the last epoch interrupted.
     way_back: Option<WayBack>,
 }
 
@@ -52,10 +52,11 @@ impl Replica {
     /// Forgets the findings about the last primary, unless its turn continues.
     pub(super) fn note_new_view(&mut self) {
         let is_new_turn = !self.continues_turn();
+        let is_on_the_way = self.way_back().is_some_and(|way| self.view < way.view);
         let yields = is_new_turn && self.primary_yields();
         self.progress.turns.yielded += usize::from(yields);
-        self.progress.turns.yields_until =
-            if yields { self.now.elapsed.saturating_add(self.timeout()) } else { 0 };
+        self.progress.turns.passed_until =
+            if yields || is_on_the_way { self.now.elapsed.saturating_add(self.timeout()) } else { 0 };
         if is_new_turn {
             self.progress.trials.clear();
             self.appeals.late.clear();
@@ -69,7 +70,7 @@ impl Replica {
         let turns = &self.progress.turns;
         let size = self.council.size();
         let is_away = |member| member != self.voter.id && !self.is_connected(member);
-        let is_due = self.must_yield(self.primary()) || (is_away(self.primary()) && now < turns.yields_until);
+        let is_due = self.must_yield(self.primary()) || (is_away(self.primary()) && now < turns.passed_until);
 
         // A faulty primary must not come round again before the backlog of its last turn is cleared.
         let mut later =
@@ -94,7 +95,7 @@ impl Replica {
         self.timeout().saturating_sub(deadline.saturating_sub(self.now.elapsed))
     }
 
-    /// Returns the time for which a lane's oldest request waited for the NewView, or before a rejoin in this turn. The
+    /// Returns the time for which a lane's oldest request waited for the NewView, or in the last epoch in this turn. The
     /// limit leaves every primary half a timeout to execute it.
     pub(super) fn wait_for_new_view(&self, lane: &Lane) -> u64 {
         let before_view = lane.age(self.now.elapsed).saturating_sub(lane.wait(self.now.elapsed));
@@ -120,27 +121,30 @@ impl Replica {
         true
     }
 
-    /// Ends the last view of an epoch. After a rejoin the same primary leads, unless it is on its way out. A primary that
-    /// orders its own rejoin is faulty. Any other change gives the lead to the `first` member, but no second turn in a row.
-    pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>, first: ReplicaId) {
-        let earlier = self.way_back().filter(|way| self.view < way.view);
-        let continues = rejoined != Some(self.primary()) && self.own_complaint().is_none();
-        let view = if continues { self.view } else { self.view.next() };
-        let view = View(view.0 % self.council.size() as u64);
-        let until = self.now.elapsed.saturating_add(self.max_delay());
+    /// Ends the last view of an epoch. The same primary leads the `next` council, unless it is on its way out. A primary
+    /// that orders its own rejoin is faulty.
+    pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>, next: &Council) {
+        let stays = rejoined != Some(self.primary()) && self.own_complaint().is_none();
+        let (view, stays) = match self.way_back().filter(|way| self.view < way.view) {
+            Some(earlier) => (earlier.view, earlier.continues),
+            None => (if stays { self.view } else { self.view.next() }, stays),
+        };
+        let place = |view| next.members().position(|member| member == self.council.primary(view));
+        let way_back = place(view).or_else(|| place(view.next())).map(|found| WayBack {
+            view: View(found as u64),
+            continues: stays && place(view).is_some(),
+            until: self.now.elapsed.saturating_add(self.max_delay()),
+        });
 
         self.end_turn();
         self.progress.turns.delay = 0;
-        self.progress.turns.way_back = match rejoined {
-            Some(_) => earlier.or(Some(WayBack { view, continues, until })),
-            None => (first == self.primary()).then_some(WayBack { view: View(0), continues: true, until }),
-        };
+        // Applications without lanes are promised that an epoch stays in view 0.
+        self.progress.turns.way_back = way_back.filter(|_| self.limits_proposals);
     }
 
-    /// Returns true if it is not the primary's turn. A primary that has stayed nevertheless is judged like any other.
+    /// Returns true if it is not the primary's turn. A primary that stays for a timeout is judged like any other.
     pub(super) fn is_passed_over(&self) -> bool {
-        self.now.elapsed < self.progress.turns.yields_until
-            || self.way_back().is_some_and(|way| self.view < way.view)
+        self.now.elapsed < self.progress.turns.passed_until
     }
 
     /// Complains about a primary whose turn it is not.
