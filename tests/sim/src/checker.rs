@@ -61,7 +61,7 @@ impl World {
         };
 
         let event = Event::Checked { from, refused: count - entries.len(), entries };
-        let longest = if self.setting.plan.seed % 7 == 3 { SLOW_CHECK } else { 3 };
+        let longest = if self.setting.plan.has_slow_checks() { SLOW_CHECK } else { 3 };
         let at = self.soon(0..=longest);
         self.at(at, Happening::Node(p, self.processes[p].life, Inner::Checked(count, event)));
     }

@@ -7,6 +7,7 @@
 
 mod archive;
 mod beginning;
+mod besieging;
 mod busywork;
 mod calling;
 mod crossing;
@@ -31,6 +32,7 @@ use jurat_pbft::ReplicaId;
 use super::{dice::Dice, invariants::shown, schedule::Happening, world::World};
 use archive::Archive;
 pub(super) use beginning::Beginning;
+pub(super) use besieging::Besieging;
 pub(super) use busywork::{Busywork, Work};
 pub(super) use calling::{Calling, Shown};
 pub(super) use crossing::Crossing;

@@ -204,7 +204,7 @@ impl Invariants {
             Box::new(traffic::Traffic::default()),
             Box::new(admission::Admission::default()),
             Box::new(room::Room),
-            Box::new(tenure::Tenure),
+            Box::new(tenure::Tenure::default()),
             Box::new(welcome::Welcome::default()),
             Box::new(lag::Lag::default()),
             Box::new(dates::Dates::default()),

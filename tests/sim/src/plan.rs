@@ -217,6 +217,11 @@ impl Plan {
         self.members + self.changes.iter().filter_map(|wanted| wanted.change.joins()).count()
     }
 
+    /// Returns true if members take long to check each other's entries.
+    pub(super) const fn has_slow_checks(&self) -> bool {
+        self.seed % 7 == 3
+    }
+
     /// Returns the successive councils, by ids.
     fn councils(&self) -> Vec<Vec<usize>> {
         let mut councils = vec![(0..self.members).collect::<Vec<usize>>()];

@@ -58,7 +58,7 @@ pub enum Scenario {
     Gatecrashers,
     /// Backups that hand in entries while keys are enrolled and revoked and allowances run out.
     Disagreements,
-    /// One trick with dates, signatures, timeouts or bulky frames. Successive seeds take the tricks in turn.
+    /// One trick with dates, signatures, timeouts, floods or bulky frames. Successive seeds take the tricks in turn.
     Tricks,
 }
 

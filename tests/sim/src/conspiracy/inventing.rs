@@ -13,7 +13,7 @@ use super::{Audience, Memory, Node, Scene, Whisper, archive::Archive};
 use crate::{dice::Dice, writers::STRANGER};
 
 /// Time from which entries are invented, in milliseconds from the start. All links are up by then.
-const BEGIN: u64 = 300;
+pub(super) const BEGIN: u64 = 300;
 
 /// A kind of invented entry.
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +30,7 @@ pub(crate) enum Filler {
 }
 
 impl Filler {
-    fn invent(self, dice: &mut Dice) -> EntryBytes {
+    pub(super) fn invent(self, dice: &mut Dice) -> EntryBytes {
         let number = dice.number();
         let tag = Digest::of(&number.to_be_bytes());
         let entry = match self {

@@ -9,8 +9,8 @@ use jurat::core::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{
-    Beginning, Bulk, Busywork, Calling, Crossing, Feeding, Feigning, Flood, Lying, Racing, Rewriting, Scene,
-    Scribbling, Stalling, Telling, Throttling, Voting, archive::Archive, torsion,
+    Beginning, Besieging, Bulk, Busywork, Calling, Crossing, Feeding, Feigning, Flood, Lying, Racing,
+    Rewriting, Scene, Scribbling, Stalling, Telling, Throttling, Voting, archive::Archive, torsion,
 };
 use crate::dice::Dice;
 
@@ -41,6 +41,8 @@ pub(crate) enum Plot {
     Feign(Feigning),
     /// Hands in invented entries, and complains.
     Feed(Feeding),
+    /// Floods another backup in each view, and complains.
+    Besiege(Besieging),
     /// Reports false clocks and progress.
     Lie(Lying),
     /// Hands in entries whose admission is changing, and complains.
@@ -124,6 +126,7 @@ impl Plot {
             Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
             Self::Feign(feigning) => feigning.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
+            Self::Besiege(besieging) => besieging.act(memory, scene, dice),
             Self::Race(racing) => racing.act(memory, scene, dice),
             Self::Stall(stalling) => stalling.act(memory, scene, archive, dice),
             Self::Stuff(bulk) => bulk.act(memory, scene),

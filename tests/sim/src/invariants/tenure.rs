@@ -1,9 +1,31 @@
-//! Backups can't depose an honest primary that is not overloaded, on a stable network.
+//! Backups can't depose an honest primary that is not overloaded, on a stable network. One that floods and appeals ends
+//! at most 3f - 1 views, and does not gain the lead.
+
+use jurat_pbft::{View, max_faulty};
 
 use super::{Facts, Invariant, Stepped, Verdict};
-use crate::Scenario;
+use crate::{Plan, Scenario, conspiracy::Plot};
 
-pub(super) struct Tenure;
+/// Time within which a primary is passed over, in milliseconds.
+const PASSING: u64 = 500;
+
+#[derive(Default)]
+pub(super) struct Tenure {
+    /// The highest view of an honest member.
+    view: u64,
+    /// Time at which the first one reached it.
+    since: u64,
+}
+
+/// Returns the number of honest primaries' views that may end, if the traitors of a plan do nothing but attack those.
+fn max_ended(plan: &Plan) -> Option<usize> {
+    let credit = plan.plots.iter().find_map(|plot| match plot {
+        Plot::Besiege(siege) if siege.appeals => Some(3 * max_faulty(plan.members) - 1),
+        Plot::Besiege(_) => Some(0),
+        _ => (plan.scenario == Scenario::Usurpers).then_some(0),
+    });
+    credit.map(|credit| credit * plan.traitors.len())
+}
 
 impl Invariant for Tenure {
     fn name(&self) -> &'static str {
@@ -11,8 +33,21 @@ impl Invariant for Tenure {
     }
 
     fn stepped(&mut self, facts: &Facts<'_>, stepped: &Stepped<'_>) -> Verdict {
-        if facts.setting.plan.scenario == Scenario::Usurpers && stepped.core.replica().view().0 > 0 {
-            return Err(format!("member {} leaves the view of an honest primary", stepped.member));
+        let Some(most) = max_ended(&facts.setting.plan) else { return Ok(()) };
+        let replica = stepped.core.replica();
+        if replica.view().0 > self.view {
+            *self = Self { view: replica.view().0, since: facts.now };
+        }
+
+        let is_honest = |view: &u64| facts.setting.is_honest(replica.council().primary(View(*view)));
+        if (0..self.view).filter(is_honest).count() > most {
+            return Err(format!(
+                "member {} leaves more than {most} views of honest primaries",
+                stepped.member
+            ));
+        }
+        if !is_honest(&self.view) && facts.now - self.since > PASSING {
+            return Err(format!("a flooder that appealed leads view {}", self.view));
         }
         Ok(())
     }

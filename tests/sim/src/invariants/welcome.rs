@@ -1,4 +1,4 @@
-//! A primary that feigns an overload can't make a member refuse its clients for long.
+//! A primary that feigns an overload can't make a member refuse its clients for long, and neither can a flooder.
 
 use std::collections::BTreeSet;
 
@@ -27,6 +27,12 @@ impl Invariant for Welcome {
     }
 
     fn stepped(&mut self, facts: &Facts<'_>, stepped: &Stepped<'_>) -> Verdict {
+        let is_besieged = facts.setting.plan.plots.iter().any(|plot| matches!(plot, Plot::Besiege(_)));
+        // Slow checks of the flood delay every batch, so the clients exceed their share and are rightly refused.
+        if is_besieged && !facts.setting.plan.has_slow_checks() && !stepped.core.view().accepts_entries {
+            return Err(format!("a flood makes member {} refuse its clients", stepped.member));
+        }
+
         let is_feigned = facts.setting.plan.plots.iter().any(|plot| matches!(plot, Plot::Feign(_)));
         if !is_feigned || !(GRACE..facts.setting.plan.calm_from).contains(&facts.now) {
             return Ok(());

@@ -23,6 +23,16 @@ pub(super) const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Pl
     Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(0), since: 0 })
 }
 
+pub(super) fn small_batches(max_batch_requests: usize) -> Config {
+    Config {
+        max_in_flight: 2,
+        max_batch_requests,
+        max_batch_bytes: 8 << 10,
+        batch_delay: 25,
+        ..Config::default()
+    }
+}
+
 impl Plan {
     pub(super) fn draw_fairness(&mut self, dice: &mut Dice) {
         self.members = dice.pick(&[4, 4, 7]);
@@ -35,13 +45,7 @@ impl Plan {
         if is_feint || self.is_crowd() {
             self.members = 4;
         }
-        self.consensus = Config {
-            max_in_flight: 2,
-            max_batch_requests: dice.pick(&[8, 12]),
-            max_batch_bytes: 8 << 10,
-            batch_delay: 25,
-            ..Config::default()
-        };
+        self.consensus = small_batches(dice.pick(&[8, 12]));
         self.pool = Some((dice.pick(&[400, 800]), 512 << 10));
         self.latency = LATENCY..=LATENCY;
         self.sync = 0..=1;

@@ -1,10 +1,15 @@
-//! Drawing of single tricks with dates, signatures, timeouts and frames. Each needs a setting that chance hardly
-//! finds, so the seed chooses the trick and varies only small delays.
+//! Drawing of single tricks with dates, signatures, timeouts, floods and frames. Each needs a setting that chance
+//! hardly finds, so the seed chooses the trick and varies only small delays.
 
 use jurat_pbft::{Config, Epoch};
 
-use super::{Membership, Plan, Planned, Submission, Treason, Trouble, Wanted, fairness::tell};
-use crate::conspiracy::{Audience, Bulk, Moment, Plot, Stalling, Telling, Topic};
+use super::{
+    Membership, Plan, Planned, Submission, Treason, Trouble, Wanted,
+    fairness::{small_batches, tell},
+};
+use crate::conspiracy::{
+    Audience, Besieging, Bulk, Filler, Moment, Plot, Stalling, Telling, Throttling, Topic,
+};
 
 /// Maximum wait of an accepted entry for each traitor, in milliseconds. It is just below a doubled timeout.
 pub(super) const WAIT_PER_TRAITOR: u64 = 1_950;
@@ -27,7 +32,7 @@ impl Plan {
         self.submit_at(&[500, 3_000, 4_000]);
         self.calm_from = 5_000;
 
-        match self.seed % 12 {
+        match self.seed % 15 {
             0 => self.skews[0] = -TOLERATED,
             1 => self.skews[0] = TOLERATED,
             2 => self.plots = vec![withhold(Topic::Cosignatures), Plot::AddTorsion],
@@ -39,7 +44,10 @@ impl Plan {
             8 => self.draw_stuffing(Bulk::Batches),
             9 => self.draw_stuffing(Bulk::UnwantedBatch),
             10 => self.draw_leap(),
-            _ => self.draw_silent_row(),
+            11 => self.draw_silent_row(),
+            12 => self.draw_siege(Besieging { appeals: true }, 500, 14_000),
+            13 => self.draw_siege(Besieging { appeals: false }, 30, 6_000),
+            _ => self.draw_late_beginning(),
         }
     }
 
@@ -61,6 +69,33 @@ impl Plan {
         self.skews = vec![0; self.members];
         self.traitors = (0..3).map(|member| (member, Treason::Silence(0))).collect();
         self.submissions = vec![Submission { at: 500, entry: 0, via: 5, leaves: true }];
+    }
+
+    /// Draws a flooder that is next in line, while a client comes to the first flooded backup `every` few milliseconds.
+    fn draw_siege(&mut self, siege: Besieging, every: usize, until: u64) {
+        self.consensus = small_batches(8);
+        self.pool = Some((400, 512 << 10));
+        self.traitors = [(1, Treason::Conspiracy)].into();
+        self.plots = vec![withhold(Topic::Calls), Plot::Besiege(siege)];
+        self.submit_at(&(500..until).step_by(every).collect::<Vec<_>>());
+        self.calm_from = until;
+    }
+
+    /// Draws a traitor that inherits a doubled timeout, begins its view just in time, and orders only filler.
+    fn draw_late_beginning(&mut self) {
+        self.traitors = [(1, Treason::Conspiracy)].into();
+        self.troubles.push(Planned { at: 400, trouble: Trouble::Pause { member: 0, lasts: 2_800 } });
+        self.submit_at(&[500]);
+        self.plots = vec![
+            withhold(Topic::Proposals),
+            tell(Topic::NewViews, Audience::All, Moment::After(1_800)),
+            Plot::Throttle(Throttling {
+                beat: 300,
+                served: 0,
+                filler: Filler::Sparse,
+                audience: Audience::All,
+            }),
+        ];
     }
 
     /// Cuts a member off after the first entry.
