@@ -299,13 +299,25 @@ impl<L: Ledger> Core<L> {
             self.replica.withdraw_all(&[request]);
             // A change named by a proposal may still be decided, and its body is then needed.
             if !self.replica.named_requests().any(|named| *named == request) {
-                self.pool.remove(&leaf);
-                self.changes.remove(&leaf);
+                self.keep_if_possible(leaf);
             }
             // The step may count on the bodies in the pool, so it comes last.
             self.consensus(Input::Tick);
         }
         self.choose_learner();
+    }
+
+    /// Treats a change that no proposal names like a new one. If it came with a proposal that was abandoned, a client
+    /// may have submitted it meanwhile.
+    fn keep_if_possible(&mut self, leaf: Digest) {
+        self.changes.remove(&leaf);
+        let entry = self.pool.find(&leaf).cloned();
+        let possible = entry.and_then(|mut entry| self.possible_change(self.replica.id(), &mut entry));
+        if possible.is_some() {
+            self.changes.insert(leaf, self.waiting_change(possible, false));
+        } else {
+            self.pool.remove(&leaf);
+        }
     }
 
     /// Returns the state on which a judgement depends: the epoch, and the number of operations applied to the

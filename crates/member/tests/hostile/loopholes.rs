@@ -1,8 +1,8 @@
 //! A hostile primary finds no entry that nobody times: not after restarts, changes of the council or charges.
 
 use jurat_crypto::Digest;
-use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Limits};
-use jurat_pbft::ReplicaId;
+use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
+use jurat_pbft::{Epoch, Message, ReplicaId, View};
 use jurat_trust::RulesVersion;
 
 use crate::{
@@ -32,7 +32,7 @@ fn entry_of(change: &CouncilChange) -> Vec<CheckedEntry> {
 }
 
 fn removal(net: &Net, member: u16, signers: usize) -> Vec<CheckedEntry> {
-    let history = net.cores[&1].history();
+    let history = net.cores[&2].history();
     entry_of(&support::signed(history, support::leave(history, member), signers))
 }
 
@@ -166,5 +166,56 @@ fn a_change_of_membership_keeps_the_primary_or_leads_to_its_successor() {
         net.run(1_000);
         let replica = net.cores[&2].replica();
         assert_eq!((replica.council().epoch().0, replica.primary()), (1, ReplicaId(primary)));
+    }
+}
+
+/// Member 1 throttles a lane, orders a change at the last moment, and is late to begin its view in the next epoch.
+#[test]
+fn a_slow_primary_gains_no_time_on_the_way_back_to_its_view() {
+    for beats in [1, 6] {
+        let mut net = Net::with_genesis(&support::genesis(5), 1, 50, limits());
+        for member in [4, 1] {
+            net.played = member;
+            net.say(&[0, 2, 3], &Frame::Consensus(Message::Complaint(Epoch(0), View(0))));
+        }
+        take_the_lead(&mut net, 1, |_| {});
+        net.run(100);
+
+        let victims = entries(0..20);
+        assert!(victims.iter().all(|entry| net.submit(3, entry)));
+        let began = net.now;
+        for (sequence, batch) in (1..=beats).zip(victims.chunks(1)) {
+            net.propose(&honest(&net), sequence, batch);
+            net.run(510);
+        }
+        net.propose(&honest(&net), beats + 1, &removal(&net, 4, 4));
+        net.run(1_200);
+        net.cores.remove(&4);
+        net.follow_epoch();
+        assert_eq!(net.cores[&2].history().epoch().0, 1);
+
+        if net.view() == 1 {
+            let first = net.begin_view();
+            censor(&mut net, first, &[]);
+        }
+        net.run((began + 5_000).saturating_sub(net.now));
+        let is_done = victims.iter().all(|entry| net.is_logged(entry));
+        assert!(is_done && net.now == began + 5_000, "{} ms{}", net.now - began, net.describe());
+    }
+}
+
+/// Each backup learns of the removal from a different proposal, so none is prepared.
+#[test]
+fn a_primary_cannot_void_its_removal_by_proposing_it_first() {
+    for pause in [100, 1_000] {
+        let mut net = council(5);
+        let removal = removal(&net, 0, 4).remove(0);
+        for member in honest(&net) {
+            net.propose(&[member], 1, &[removal.clone(), commitment(member.into())]);
+        }
+        net.run(pause);
+        assert!(net.submit(2, &removal) && net.cores[&2].keeps(removal.bytes()));
+        net.run(4_000);
+        assert!(net.is_logged(&removal), "{}", net.describe());
     }
 }

@@ -36,7 +36,7 @@
 //! - Up to 1.5 s of the wait for a `NewView` count towards those 2 s. This prevents a primary doubling its turn by
 //!   beginning late.
 //! - In a new epoch, the members pass over primaries until the same one leads, and up to 1.5 s of each wait still count.
-//!   This prevents a member gaining the lead or a second turn from the return to view 0.
+//!   A change of membership ends a slow turn. This prevents a member gaining the lead or time from the return to view 0.
 //! - Only every fth view change doubles the timeout. This prevents hostile primaries in a row doubling each other's
 //!   time.
 //! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 to

@@ -108,23 +108,29 @@ impl Replica {
         if self.is_passed_over() {
             return false;
         }
-        let now = self.now.elapsed;
-        let primary = self.primary();
-        let longest = self.requests.busy().map(|lane| lane.wait(now) + self.wait_for_new_view(lane)).max();
-        // Until a view begins, the lanes show the waits under the previous primary.
-        let used = if self.is_changing_view() { self.time_since_calls() } else { longest.unwrap_or(0) };
-        if used >= self.config.view_change_timeout {
-            self.progress.turns.slow.insert(primary, now);
+        if self.is_turn_slow() {
+            self.progress.turns.slow.insert(self.primary(), self.now.elapsed);
         }
 
         self.progress.turns.delay = 0;
         true
     }
 
+    /// Returns true if a request has been waiting for a timeout in this turn.
+    fn is_turn_slow(&self) -> bool {
+        let now = self.now.elapsed;
+        let longest = self.requests.busy().map(|lane| lane.wait(now) + self.wait_for_new_view(lane)).max();
+        // Until a view begins, the lanes show the waits under the previous primary.
+        let used = if self.is_changing_view() { self.time_since_calls() } else { longest.unwrap_or(0) };
+        used >= self.config.view_change_timeout
+    }
+
     /// Ends the last view of an epoch. The same primary leads the `next` council, unless it is on its way out. A primary
-    /// that orders its own rejoin is faulty.
+    /// that orders its own rejoin is faulty. A slow one could add a late NewView to its turn, so it stays only through a
+    /// rejoin, by which a flooder could otherwise end views without a charge.
     pub(super) fn end_turns(&mut self, rejoined: Option<ReplicaId>, next: &Council) {
-        let stays = rejoined != Some(self.primary()) && self.own_complaint().is_none();
+        let may_stay = rejoined.map_or_else(|| !self.is_turn_slow(), |member| member != self.primary());
+        let stays = may_stay && self.own_complaint().is_none();
         let (view, stays) = match self.way_back().filter(|way| self.view < way.view) {
             Some(earlier) => (earlier.view, earlier.continues),
             None => (if stays { self.view } else { self.view.next() }, stays),
