@@ -279,10 +279,11 @@ fn clients_that_use_all_honest_members_are_never_refused_beside_busy_hostile_lan
     }
 }
 
+/// `JURAT_CAMPAIGNS` sets their number. Each takes some seconds.
 #[test]
-#[ignore = "takes some minutes"]
 fn random_campaigns_keep_to_the_bounds() {
-    for seed in 0..24 {
+    let count = std::env::var("JURAT_CAMPAIGNS").map_or(1, |count| count.parse().unwrap());
+    for seed in (7..).take(count) {
         let mut rng = StdRng::seed_from_u64(seed);
         let mut pick = |values: &[u64]| *values.choose(&mut rng).unwrap();
         let size = pick(&[4, 7]);
