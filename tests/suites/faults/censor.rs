@@ -68,13 +68,23 @@ fn body_of(attestations: &[Attestation]) -> String {
     attestations.iter().map(|attestation| attestation.to_envelope() + "\n").collect()
 }
 
-/// Submits attestations, and returns the time until all have receipts.
-fn wait_for_receipts(http: &Http, body: &str) -> Duration {
+/// Submits attestations until the node accepts them. Returns the time from that attempt to their receipts, and the time
+/// for which they were refused.
+fn wait_for_receipts(http: &Http, body: &str) -> (Duration, Duration) {
     let began = Instant::now();
-    let answer = http.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.as_bytes());
-    let waited = began.elapsed();
-    assert!(answer.unwrap().text().lines().all(|line| line.contains(r#""receipt""#)));
-    waited
+    let mut refused = Duration::ZERO;
+    for _ in 0..90 {
+        let answer =
+            http.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.as_bytes()).unwrap();
+        let waited = began.elapsed().saturating_sub(refused);
+        if answer.status != 503 {
+            assert_eq!(answer.text().lines().find(|line| !line.contains(r#""receipt""#)), None);
+            return (waited, refused);
+        }
+        thread::sleep(5 * BEAT);
+        refused = began.elapsed();
+    }
+    panic!("the node keeps refusing");
 }
 
 /// Returns the entries a second that busy clients get from three members.
@@ -105,11 +115,16 @@ fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
         Ok(rate) => rate.parse().unwrap(),
         Err(_) => 100,
     };
-    println!("longest wait at {rate} entries a second: {:?}", longest_wait(rate));
+    let waits = waits_under_a_censor(rate);
+    let longest = waits.iter().map(|(waited, _)| waited).max().unwrap();
+    let with_retries = waits.iter().map(|(waited, refused)| *waited + *refused).max().unwrap();
+    let refused = waits.iter().filter(|(_, refused)| !refused.is_zero()).count();
+    println!("longest wait at {rate} entries a second: {longest:?}");
+    println!("{refused} of {BEATS} requests got 503 at first; longest wait with retries: {with_retries:?}");
 }
 
-/// Returns the longest wait for a receipt if clients submit this many entries a second, and the primary serves a fifth.
-fn longest_wait(rate: usize) -> Duration {
+/// Returns the waits for receipts if clients submit this many entries a second, and the primary serves a fifth.
+fn waits_under_a_censor(rate: usize) -> Vec<(Duration, Duration)> {
     let per_beat = rate / 5;
     let load = attestations(BEATS * per_beat);
     let mut bodies = load.chunks(per_beat).map(body_of).collect::<VecDeque<_>>();
@@ -141,7 +156,7 @@ fn longest_wait(rate: usize) -> Duration {
         }
     }
 
-    let longest = clients.into_iter().map(|client| client.join().unwrap()).max().unwrap();
+    let waits = clients.into_iter().map(|client| client.join().unwrap()).collect();
     assert_ne!(council.status(1).unwrap()["view"], 0);
-    longest
+    waits
 }
