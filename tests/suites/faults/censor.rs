@@ -73,7 +73,9 @@ fn body_of(attestations: &[Attestation]) -> String {
 fn wait_for_receipts(http: &Http, body: &str) -> (Duration, Duration) {
     let began = Instant::now();
     let mut refused = Duration::ZERO;
-    for _ in 0..90 {
+    let mut attempts = 0..90;
+    loop {
+        assert!(attempts.next().is_some(), "the node keeps refusing");
         let answer =
             http.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.as_bytes()).unwrap();
         let waited = began.elapsed().saturating_sub(refused);
@@ -84,7 +86,6 @@ fn wait_for_receipts(http: &Http, body: &str) -> (Duration, Duration) {
         thread::sleep(5 * BEAT);
         refused = began.elapsed();
     }
-    panic!("the node keeps refusing");
 }
 
 /// Returns the entries a second that busy clients get from three members.

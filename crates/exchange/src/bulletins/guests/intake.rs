@@ -77,6 +77,8 @@ impl BulletinExchange {
             }
             _ if has_seat || author == guests.own => true,
             Content::Confirmation { .. } => guests.is_guest(&author),
+            // A member's card has no name, and may come before the news that it has joined.
+            Content::Card(card) if card.name.0.is_empty() && !guests.standings.contains_key(&author) => false,
             Content::Card(card) => {
                 card.name().ok_or(Refused::Bad)?;
                 if guests.standings.contains_key(&author) {

@@ -427,3 +427,18 @@ fn cheap_messages_through_many_members_do_not_fill_the_inbox_of_a_guest() {
     network.connect(&[(ANA, 0)]);
     assert_eq!(network.inbox(ANA), ["cheap"]);
 }
+
+#[test]
+fn a_guest_takes_the_card_of_a_member_that_it_learns_of_later() {
+    let mut network = Network::new(0, &[]);
+    let mut earlier = seats();
+    earlier.remove(&seat(3));
+    network.nodes[ANA].set_hosts(&earlier, "ana", true, network.now);
+    network.connect(&[(ANA, 0)]);
+
+    network.nodes[ANA].set_hosts(&seats(), "ana", true, network.now);
+    network.run();
+    network.send(ANA, 3, "welcome");
+    network.run();
+    assert_eq!(network.inbox(3), ["welcome"]);
+}
