@@ -17,7 +17,7 @@ mod message;
 mod offers;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
@@ -117,6 +117,8 @@ pub struct BulletinExchange {
     items: BTreeMap<Digest, Item>,
     me: Option<ReplicaId>,
     neighbours: BTreeMap<ReplicaId, Neighbour>,
+    /// The nodes with a link, including one that has yet to join.
+    links: BTreeSet<ReplicaId>,
     spreader: Option<Spreader<ReplicaId>>,
     /// Counters of the spreaders of earlier councils.
     spread_before: SpreadCounts,
@@ -147,6 +149,7 @@ impl BulletinExchange {
             items: BTreeMap::new(),
             me: None,
             neighbours: BTreeMap::new(),
+            links: BTreeSet::new(),
             spreader: None,
             spread_before: SpreadCounts::default(),
             spread_private: SpreadCounts::default(),
@@ -184,6 +187,7 @@ impl BulletinExchange {
         others: &BTreeMap<ReplicaId, VerifyingKey>,
         now: Now,
     ) {
+        let has_joined = self.me.is_none() && me.is_some();
         self.me = me;
         self.neighbours.retain(|id, _| others.contains_key(id));
         for (id, key) in others {
@@ -193,6 +197,13 @@ impl BulletinExchange {
         self.catching_up.retain(|id| others.contains_key(id));
         self.offers.retain(|id| others.contains_key(&id));
         self.admit_guests();
+
+        // A newcomer keeps the links over which it copied the log, but nobody has heard its greetings there.
+        for member in self.links.clone() {
+            if has_joined || !self.is_up(member) {
+                self.up(member, now);
+            }
+        }
 
         let before = self.spreader.take();
         let seed = self.entropy.next_u64();
@@ -211,6 +222,7 @@ impl BulletinExchange {
 
     /// Reports a link to a member.
     pub fn up(&mut self, member: ReplicaId, now: Now) {
+        self.links.insert(member);
         if let Some(neighbour) = self.neighbours.get_mut(&member) {
             neighbour.is_up = true;
             let key = neighbour.key;
@@ -222,6 +234,7 @@ impl BulletinExchange {
 
     /// Reports that the link to a member is gone.
     pub fn down(&mut self, member: ReplicaId, now: Now) {
+        self.links.remove(&member);
         if let Some(neighbour) = self.neighbours.get_mut(&member) {
             neighbour.is_up = false;
         }

@@ -442,3 +442,28 @@ fn a_guest_takes_the_card_of_a_member_that_it_learns_of_later() {
     network.run();
     assert_eq!(network.inbox(3), ["welcome"]);
 }
+
+/// A newcomer copies the log over the links that it then keeps as a member.
+#[test]
+fn a_link_from_before_a_member_joined_carries_letters() {
+    let mut network = Network::new(0, &[]);
+    for member in 0..3 {
+        let mut others = seats();
+        others.retain(|id, _| ![seat(member), seat(3)].contains(id));
+        let node = &mut network.nodes[member];
+        node.set_council(Some(seat(member)), &others, network.now);
+        node.up(seat(3), network.now);
+        others.insert(seat(3), address(3));
+        node.set_council(Some(seat(member)), &others, network.now);
+    }
+    let mut others = seats();
+    others.remove(&seat(3));
+    for me in [None, Some(seat(3))] {
+        network.nodes[3].set_council(me, &others, network.now);
+    }
+
+    network.run();
+    network.send(0, 3, "welcome");
+    network.run();
+    assert_eq!(network.inbox(3), ["welcome"]);
+}
