@@ -19,12 +19,14 @@ pub(super) struct Tenure {
 
 /// Returns the number of honest primaries' views that may end, if the traitors of a plan do nothing but attack those.
 fn max_ended(plan: &Plan) -> Option<usize> {
-    let credit = plan.plots.iter().find_map(|plot| match plot {
-        Plot::Besiege(siege) if siege.appeals => Some(3 * max_faulty(plan.members) - 1),
-        Plot::Besiege(_) => Some(0),
-        _ => (plan.scenario == Scenario::Usurpers).then_some(0),
-    });
-    credit.map(|credit| credit * plan.traitors.len())
+    let credit = (3 * max_faulty(plan.members)).saturating_sub(1) * plan.traitors.len();
+    plan.plots.iter().find_map(|plot| match plot {
+        Plot::Besiege(siege) => Some(if siege.appeals { credit } else { 0 }),
+        _ if plan.scenario != Scenario::Usurpers => None,
+        // Slow checks halve the council's rate, so that a wave overloads it.
+        Plot::Feed(feeding) if feeding.count > 1 && plan.has_slow_checks() => Some(credit),
+        _ => Some(0),
+    })
 }
 
 impl Invariant for Tenure {
