@@ -275,6 +275,9 @@ fn members_that_missed_the_author_fetch_a_posts_file_whether_they_read_it_or_not
     council.kill(2);
     gate(0, "post", &["--file", &report(&council, 60_000)]).success();
     until_true("a copy", || stored(&council, 3) == 2 * 32_872);
+    // The post travels by gossip, apart from its file, and may arrive after it.
+    let items = |member: usize| council.metric(member, "jurat_gate_items");
+    until_true("a copy of the post", || items(3) == items(0));
     council.kill(0);
 
     for member in [1, 2] {
