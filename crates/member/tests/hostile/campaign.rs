@@ -281,6 +281,7 @@ fn clients_that_use_all_honest_members_are_never_refused_beside_busy_hostile_lan
 
 /// `JURAT_CAMPAIGNS` sets their number. Each takes some seconds.
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a person chooses the number of seeds")]
 fn random_campaigns_keep_to_the_bounds() {
     let count = std::env::var("JURAT_CAMPAIGNS").map_or(1, |count| count.parse().unwrap());
     for seed in (7..).take(count) {
