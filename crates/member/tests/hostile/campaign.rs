@@ -46,7 +46,7 @@ struct Campaign {
 struct Outcome {
     longest_wait: u64,
     refused_percent: u64,
-    /// The same for the last third of the time.
+    /// Percentage of refused submissions in the last third of the time.
     refused_percent_at_end: u64,
     /// Number of ended turns of honest and of hostile primaries, without those that were passed over.
     deposed_honest: u64,
