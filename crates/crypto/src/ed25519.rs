@@ -426,7 +426,7 @@ mod tests {
     proptest! {
         /// Keys and nonces with any torsion, nonces of small order, and signatures with a changed bit.
         #[test]
-        fn verdicts_are_those_of_zebra(
+        fn verdicts_are_those_of_another_implementation(
             secret: [u8; 32], nonce: Option<[u8; 32]>, torsion in (0_usize..8, 0_usize..8), message: Vec<u8>,
             flipped in prop::option::of(0_usize..512),
         ) {
@@ -438,8 +438,8 @@ mod tests {
             if let Some(bit) = flipped {
                 bytes[bit / 8] ^= 1 << (bit % 8);
             }
-            let zebra = ed25519_zebra::VerificationKey::try_from(key).unwrap();
-            let is_valid = zebra.verify(&bytes.into(), &message).is_ok();
+            let other = ed25519_consensus::VerificationKey::try_from(key).unwrap();
+            let is_valid = other.verify(&bytes.into(), &message).is_ok();
             prop_assert_eq!(is_valid, flipped.is_none());
             let signed = (VerifyingKey::from_bytes(key).unwrap(), message, Signature::from_bytes(bytes));
             prop_assert_eq!(signed.0.verify(&signed.1, &signed.2).is_ok(), is_valid);
