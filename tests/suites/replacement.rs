@@ -3,9 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
-#[path = "replacement/anchors.rs"]
 mod anchors;
-#[path = "replacement/new_keys.rs"]
 mod new_keys;
 
 use std::{

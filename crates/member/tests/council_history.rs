@@ -3,7 +3,7 @@
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
-mod support;
+use crate::support;
 
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{BatchStamp, Checkpoint, MAX_COUNCIL_CHANGE_BYTES, SubjectRoot, TreeSize, UnixMillis};

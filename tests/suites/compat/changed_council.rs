@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use jurat_tests::{Calendar, Council, Http, Node, until_true};
 use serde_json::Value;
 
-use crate::{archive::unpack, council::jurat};
+use crate::compat::{archive::unpack, council::jurat};
 
 /// 2026-12-29 12:20 UTC, two minutes after the council stopped.
 const THEN: u64 = 1_798_546_800;

@@ -8,7 +8,7 @@ use jurat_tests::{
 };
 use serde_json::Value;
 
-use crate::{
+use crate::compat::{
     archive::unpack,
     offer::{NOTHING, gone_metrics, gone_routes},
 };

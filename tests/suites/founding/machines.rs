@@ -33,7 +33,7 @@ fn four_machines_follow_the_manual() {
     };
     let mut inside = Command::new("unshare");
     inside.args(way).arg(env::current_exe().unwrap()).arg("--nocapture");
-    inside.args(["--exact", "machines::four_machines_follow_the_manual"]);
+    inside.args(["--exact", "founding::machines::four_machines_follow_the_manual"]);
     inside.env(INSIDE, "1").env("JURAT_BIN", binary()).stdin(Stdio::null());
     finish(inside).success();
 }

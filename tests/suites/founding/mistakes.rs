@@ -4,7 +4,7 @@ use std::fs;
 
 use jurat_tests::{Node, until_true};
 
-use crate::{ORIGIN, Organisation, assert_unusable, founded, founder, founder_at, prepared};
+use crate::founding::{ORIGIN, Organisation, assert_unusable, founded, founder, founder_at, prepared};
 
 /// With an empty journal, the node could contradict the votes that it has cast in the first network.
 #[test]

@@ -5,7 +5,7 @@ use std::io::{Read as _, Write as _};
 use jurat_http::RequestKind;
 use jurat_tests::Council;
 
-use crate::{ATTESTATIONS, WAIT, ana, raw};
+use crate::http::{ATTESTATIONS, WAIT, ana, raw};
 
 /// A request that leaves the connection open.
 const OTHER: &str = "GET /healthz HTTP/1.1\r\n\r\n";

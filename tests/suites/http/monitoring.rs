@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use jurat_tests::{Council, parse_openmetrics, until_true, wire::overheard};
 use serde_json::Value;
 
-use crate::{WAIT, ana};
+use crate::http::{WAIT, ana};
 
 const ALERTS: &str = include_str!("../../../packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../packaging/monitoring/dashboard.json");

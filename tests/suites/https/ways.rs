@@ -10,7 +10,7 @@ use std::{
 
 use jurat_tests::{Council, Finished, Ports, command, finish, path};
 
-use crate::front::{self, certificate};
+use crate::https::front::{self, certificate};
 
 const LOGIN: &str = "staff:s%40cret";
 const BASIC: &str = "authorization: basic c3rhzmy6c0bjcmv0";

@@ -52,7 +52,7 @@ impl Drop for Store {
 fn a_log_with_three_publishers_only_grows() {
     let ports = Ports::reserve();
     let dir = tempfile::tempdir().unwrap();
-    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::skipped("weed") };
+    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::interop::skipped("weed") };
     let store = Http::new(([127, 0, 0, 1], ports.base()).into());
     until_true("the store to answer", || store.get("/healthz").is_ok());
 
@@ -77,7 +77,7 @@ fn a_log_with_three_publishers_only_grows() {
     // On a busy disk, ten seconds may pass between two flushes.
     for count in 1..=12 {
         until("a further published checkpoint", || {
-            crate::attest(&council, 3, &Attestor::named(&format!("lab.example/{entries}")), 5);
+            crate::interop::attest(&council, 3, &Attestor::named(&format!("lab.example/{entries}")), 5);
             entries += 5;
             let checkpoint = store.get("/bucket/log/checkpoint").unwrap();
             sizes.extend(checkpoint.text().lines().nth(1).and_then(|size| size.parse::<u64>().ok()));

@@ -9,7 +9,7 @@ use jurat_log::{
 };
 use jurat_tests::{Attestor, Council, Finished, Node, Ports, path, until, until_true};
 
-use crate::{
+use crate::publish::{
     Bucket, attest, until_published,
     withholding::{MARKER, follower_of, is_in, is_marked, marked_files, run, start_publishing, submit},
 };

@@ -11,7 +11,7 @@ use jurat_log::Attestation;
 use jurat_tests::{Attestor, Council, Finished, Http, jurat_in, leaf_hash, path, until_true};
 use serde_json::{Value, json};
 
-use crate::{Bucket, KEY_ID, Publisher, SECRET, attest, publish, until_published};
+use crate::publish::{Bucket, KEY_ID, Publisher, SECRET, attest, publish, until_published};
 
 pub(crate) const MARKER: &str = "a-name-that-must-disappear";
 

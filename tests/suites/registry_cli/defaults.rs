@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use jurat_tests::{Finished, command, finish, path};
 use serde_json::Value;
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 /// A person of a federation, with a configuration of her own.
 struct Person<'a> {

@@ -13,7 +13,7 @@ use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Council, Federation, until};
 use jurat_trust::{Act, Action, Description, Draft, Name, OrderedTime, ProposalId, Settings, WitnessRule};
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 const OPERATIONS: &str = "/api/v1/operations?wait=receipt";
 const REASON: &str = "adopted version 255 of the registry's rules, which this program doesn't know";

@@ -1,6 +1,6 @@
 //! From three registrations to an approved proposal.
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 #[test]
 fn federations_earn_trust_and_agree_with_a_witness_from_outside() {

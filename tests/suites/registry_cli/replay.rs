@@ -7,7 +7,7 @@ use jurat_log::{Checkpoint, Note};
 use jurat_tests::path;
 use serde_json::Value;
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 /// Returns an answer without the fields that describe its log.
 fn said(mut answer: Value) -> Value {

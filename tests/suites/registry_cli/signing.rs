@@ -4,7 +4,7 @@ use std::fs;
 
 use jurat_tests::until_true;
 
-use crate::{Office, does};
+use crate::registry_cli::{Office, does};
 
 #[test]
 fn several_people_sign_copies_of_one_registration() {

@@ -5,7 +5,7 @@ use std::fs;
 use data_encoding::BASE64;
 use serde_json::json;
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 #[test]
 fn a_revocation_is_prepared_offline_and_needs_no_key_later() {

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use jurat_tests::{binary, finish, path};
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 const PAGE: &str = include_str!("../../../docs/registry.md");
 

@@ -3,7 +3,7 @@
 use jurat_tests::{path, until_true};
 use serde_json::json;
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 #[test]
 fn the_newcomer_votes_and_the_former_member_does_not() {

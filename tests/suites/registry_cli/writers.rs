@@ -9,7 +9,7 @@ use jurat_tests::{Answer, Attestor, Council, Federation, Http, Node, Place, Port
 use jurat_trust::{KeyBytes, Operation, SignedOperation};
 use serde_json::json;
 
-use crate::Office;
+use crate::registry_cli::Office;
 
 const WAIT: &str = "/api/v1/attestations?wait=receipt";
 

@@ -8,7 +8,7 @@ use jurat_tests::Attestor;
 use serde_json::json;
 use sha2::{Digest as _, Sha512};
 
-use crate::paper::Paper;
+use crate::verify::paper::Paper;
 
 #[test]
 fn absence_is_not_claimed_of_a_file_that_was_attested_by_another_digest() {

@@ -5,7 +5,7 @@ use std::fs;
 use jurat_tests::{Attestor, jurat_in};
 use serde_json::{Value, json};
 
-use crate::paper::{Claim, Paper};
+use crate::verify::paper::{Claim, Paper};
 
 #[test]
 fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {

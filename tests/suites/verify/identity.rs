@@ -9,7 +9,7 @@ use jurat_log::NoteText;
 use jurat_tests::{Attestor, jurat_in};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::verify::{
     fixture::{Fixture, Receipt, flip_line},
     newsroom::{Newsroom, outcome},
     paper::{Claim, Paper},

@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::{Value, json};
 
-use crate::paper::{Claim, Paper};
+use crate::verify::paper::{Claim, Paper};
 
 fn paper() -> Paper {
     Paper::new("log.example/paper", 1)

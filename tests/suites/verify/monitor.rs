@@ -9,7 +9,7 @@ use jurat_tests::{
     ATTESTED, Attestor, Council, Process, TiledLog, command, json_lines, jurat_in, tiled_policy, until_true,
 };
 
-use crate::paper::Paper;
+use crate::verify::paper::Paper;
 
 fn follow(dir: &Path, policy: &Path) -> Process {
     let key = Attestor::named("press.example").vkey().to_string();

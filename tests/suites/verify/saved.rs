@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::paper::{Claim, Paper};
+use crate::verify::paper::{Claim, Paper};
 
 /// The ways in which a text is saved, with their names.
 fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {

@@ -13,7 +13,7 @@ use jurat_log::{Attestation, Receipt, STATEMENT_PAYLOAD_TYPE};
 use jurat_tests::{Attestor, Http};
 use serde_json::json;
 
-use crate::newsroom::{Newsroom, outcome};
+use crate::verify::newsroom::{Newsroom, outcome};
 
 const SOURCES: [&str; 2] = ["--node {node}", "--registry {node}"];
 

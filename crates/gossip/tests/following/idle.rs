@@ -4,7 +4,7 @@ use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 use jurat_gossip::{FollowOutput, Follower, SyncTimes};
 use jurat_log::{Cosignature, Note, Policy, UnixMillis, UnixSeconds};
 
-use crate::{
+use crate::following::{
     LATER,
     site::{ORIGIN, Site},
 };

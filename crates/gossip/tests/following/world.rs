@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, convert::Infallible};
 use jurat_gossip::{FollowOutput, Follower, GetFailure, RequestId, Supplier, SyncTimes};
 use jurat_log::{Checkpoint, Fetch, ForkEvidence, Note, Origin, TileCoord, TileKind, UnixMillis};
 
-use crate::{
+use crate::following::{
     LATER,
     site::{Lie, ORIGIN, Site, policy, size},
 };

@@ -9,7 +9,7 @@ use jurat_log::{
 };
 use proptest::prelude::*;
 
-use crate::{
+use crate::properties::{
     council::{ORIGIN, checkpoint_over, cosigning_key, log_key, log_vkey, stamp, time},
     subjects::Memory,
     tree::index,

@@ -7,7 +7,7 @@ use jurat_log::{
 };
 use proptest::{prelude::*, sample::Index};
 
-use crate::tree::{damage, flip, leaves, size};
+use crate::properties::tree::{damage, flip, leaves, size};
 
 const LOG: &str = "log.example";
 

@@ -6,7 +6,7 @@ use jurat_log::{
 };
 use proptest::{collection::vec, prelude::*, sample::Index};
 
-use crate::tree::{damage, flip, index, leaves, size};
+use crate::properties::tree::{damage, flip, index, leaves, size};
 
 #[derive(Clone, Debug)]
 struct Item {

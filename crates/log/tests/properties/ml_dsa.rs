@@ -9,7 +9,7 @@ use jurat_log::{
     Witness,
 };
 
-use crate::tree::size;
+use crate::properties::tree::size;
 
 const LOG: &str = "log.example";
 

@@ -8,7 +8,7 @@ use jurat_log::{
 };
 use proptest::{collection::vec, prelude::*};
 
-use crate::council::{self, cosigner_vkey, log_vkey};
+use crate::properties::council::{self, cosigner_vkey, log_vkey};
 
 fn checkpoint() -> Checkpoint {
     council::checkpoint(TreeSize::new(20_852_163).unwrap(), Digest::of(b"root"))

@@ -4,7 +4,7 @@ use jurat_crypto::{Digest, KeyName, SignatureType, Vkey};
 use jurat_log::{Checkpoint, Cosignature, EndorsementError, Note, NoteSignature, Policy, TreeSize};
 use proptest::prelude::*;
 
-use crate::council::{ORIGIN, checkpoint, cosigning_key, log_vkey, note, time};
+use crate::properties::council::{ORIGIN, checkpoint, cosigning_key, log_vkey, note, time};
 
 /// Cosigners 0 to 3 are the members.
 const FOLLOWER: u8 = 4;

@@ -7,7 +7,7 @@ use jurat_log::{
 };
 use proptest::{collection::vec, prelude::*};
 
-use crate::council::{self, checkpoint, cosigner_vkey, log_vkey, members, note, policy};
+use crate::properties::council::{self, checkpoint, cosigner_vkey, log_vkey, members, note, policy};
 
 fn parse(text: &str) -> Result<Policy, PolicyTextError> {
     Policy::parse(text.as_bytes())

@@ -10,7 +10,7 @@ use jurat_log::{
 };
 use proptest::{prelude::*, sample::Index};
 
-use crate::tree::{flip, index, size};
+use crate::properties::tree::{flip, index, size};
 
 #[derive(Debug, thiserror::Error, PartialEq, Eq, Clone)]
 #[error("{0} bytes, more than asked for")]

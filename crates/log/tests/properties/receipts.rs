@@ -8,7 +8,7 @@ use jurat_log::{
 };
 use proptest::prelude::*;
 
-use crate::{
+use crate::properties::{
     council::{self, checkpoint, cosigner_vkey, log_vkey, note, policy, stamp, time},
     tree::size,
 };

@@ -7,7 +7,7 @@ use jurat_log::{
 };
 use proptest::prelude::*;
 
-use crate::{
+use crate::properties::{
     council::{self, checkpoint_over, note, policy, stamp},
     subjects::Memory,
     tree::{index, size},

@@ -9,7 +9,7 @@ use jurat_log::{
 };
 use proptest::{collection::vec, prelude::*, sample::Index};
 
-use crate::tree::{index, size};
+use crate::properties::tree::{index, size};
 
 #[derive(Default)]
 pub(crate) struct Memory(Vec<Vec<u8>>);
@@ -180,7 +180,7 @@ proptest! {
             let text = proof.to_string();
             prop_assert_eq!(SubjectProof::parse(text.as_bytes()), Ok(proof));
             // A different map, and every other spelling of this text.
-            let other = SubjectRoot::from_digest(crate::tree::flip(*root.digest(), bit));
+            let other = SubjectRoot::from_digest(crate::properties::tree::flip(*root.digest(), bit));
             prop_assert!(SubjectProof::parse(text.as_bytes()).unwrap().verify(&other).is_err());
             let mut bytes = text.clone().into_bytes();
             let position = bit % bytes.len();

@@ -4,7 +4,7 @@ use jurat_crypto::Digest;
 use jurat_log::{ConsistencyProof, EMPTY_ROOT, ProofError, Subtree, Tree, tree_root};
 use proptest::{prelude::*, sample::Index};
 
-use crate::tree::{damage, flip, leaves, naive_root, size};
+use crate::properties::tree::{damage, flip, leaves, naive_root, size};
 
 #[test]
 fn an_empty_subtree_needs_the_empty_root_and_no_hash() {

@@ -8,7 +8,7 @@ use jurat_log::{
 };
 use proptest::{collection::vec, prelude::*, sample::Index};
 
-use crate::tree::{leaves, size};
+use crate::properties::tree::{leaves, size};
 
 /// The tiles on a log's web server.
 #[derive(Default)]

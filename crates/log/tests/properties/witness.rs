@@ -8,7 +8,7 @@ use jurat_log::{
 };
 use proptest::prelude::*;
 
-use crate::tree::{flip, leaves, naive_root, size};
+use crate::properties::tree::{flip, leaves, naive_root, size};
 
 const LOG: &str = "log.example";
 
@@ -35,7 +35,7 @@ fn note(leaves: usize, root: Digest) -> Note {
 }
 
 fn root(leaves: usize) -> Digest {
-    naive_root(&crate::tree::leaves(leaves))
+    naive_root(&crate::properties::tree::leaves(leaves))
 }
 
 fn proof(old: usize, new: usize) -> ConsistencyProof {

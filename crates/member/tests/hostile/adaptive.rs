@@ -5,7 +5,7 @@ use jurat_member::{Core, CouncilChange, EntryBytes, Event, Frame, Keys, Limits, 
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     ledger::MemoryLedger,
     net::{Net, START, attestation, commitment},
     ordering::small_limits,
@@ -135,7 +135,7 @@ fn a_rejoin_gives_no_second_turn() {
     let history = net.cores[&1].history();
     let seat = history.seat(ReplicaId(0)).unwrap();
     let change = CouncilChange::to_rejoin(history, seat, &support::seed(1), Digest::of(&[0]), false);
-    let change = crate::net::check(vec![EntryBytes(change.to_entry().unwrap().encode().into())]);
+    let change = crate::hostile::net::check(vec![EntryBytes(change.to_entry().unwrap().encode().into())]);
 
     assert!(net.submit(2, &commitment(0)));
     for sequence in 1..=3 {

@@ -11,7 +11,7 @@ use jurat_trust::{
 };
 use rand::{SeedableRng as _, rngs::StdRng};
 
-use crate::{
+use crate::hostile::{
     net::{self, Net, START, attestation, commitment},
     support,
 };

@@ -8,7 +8,7 @@ use jurat_member::{
 use jurat_pbft::{Epoch, Message, ReplicaId, View};
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     net::{Net, commitment},
     overload::{Clients, complain, entries, slow_net},
     support,

@@ -5,7 +5,7 @@ use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits};
 use jurat_pbft::ReplicaId;
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     net::{Net, commitment},
     overload::{complain, entries},
     support,

@@ -6,7 +6,7 @@ use jurat_member::CheckedEntry;
 use jurat_pbft::ReplicaId;
 use rand::{SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use crate::{
+use crate::hostile::{
     net::Net,
     ordering::small_limits,
     overload::{complain, entries},

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::{
+use crate::hostile::{
     adaptive::flood,
     evasive::council_after_an_overload,
     net::Net,

@@ -3,7 +3,7 @@
 use jurat_member::{DecidedBatch, EntryBytes, Frame};
 use jurat_pbft::{Batch, BatchTime, CommitProof, RequestDigest, Sequence, View};
 
-use crate::net::{Net, START, commitment};
+use crate::hostile::net::{Net, START, commitment};
 
 #[test]
 fn an_answer_is_read_only_as_far_as_an_honest_one_goes() {

@@ -5,7 +5,7 @@ use jurat_log::Note;
 use jurat_member::{Event, Frame, MemberSignatures, Record};
 use jurat_pbft::ReplicaId;
 
-use crate::{
+use crate::hostile::{
     net::{Net, START, attestation},
     support,
 };

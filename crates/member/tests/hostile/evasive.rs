@@ -7,7 +7,7 @@ use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits, ProtocolVers
 use jurat_pbft::{Message, ReplicaId};
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     net::{Net, check, commitment},
     overload::{complain, entries, slow_net},
     support,

@@ -1,6 +1,6 @@
 //! A long import congests its lane although all members are honest. The council still settles on a primary.
 
-use crate::{net::commitment, overload::slow_net};
+use crate::hostile::{net::commitment, overload::slow_net};
 
 /// Keeps five batches of entries open at member 2, for 15 s with each latency. Checks that the last 15 s pass in one
 /// view, that at most two were charged, and that the import gets three quarters of the rate that the links allow.

@@ -68,7 +68,7 @@ impl Ledger for MemoryLedger {
             let Ok(Entry::RegistryOperation(operation)) = Entry::decode(&bytes.0) else { return None };
             Notice::of(
                 SignedOperation::decode(operation.as_bytes()).ok()?.operation(),
-                OrderedTime(crate::net::START),
+                OrderedTime(crate::hostile::net::START),
             )
         }))
     }

@@ -5,7 +5,7 @@ use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
 use jurat_pbft::{Epoch, Message, ReplicaId, View};
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     evasive::council_after_an_overload,
     net::{Net, check, commitment},
     ordering::small_limits,

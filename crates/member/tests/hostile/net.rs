@@ -15,7 +15,7 @@ use jurat_pbft::{
 };
 use rand::{SeedableRng as _, rngs::StdRng};
 
-use crate::{ledger::MemoryLedger, support};
+use crate::hostile::{ledger::MemoryLedger, support};
 
 pub(crate) const START: u64 = 1_700_000_000_000;
 

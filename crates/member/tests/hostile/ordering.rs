@@ -8,7 +8,7 @@ use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
 use jurat_pbft::{Config, Epoch, Message, ReplicaId, RequestDigest, View};
 use jurat_trust::RulesVersion;
 
-use crate::{
+use crate::hostile::{
     net::{self, Net, attestation, commitment},
     support,
 };

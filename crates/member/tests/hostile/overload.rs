@@ -8,7 +8,7 @@ use jurat_member::{
 };
 use jurat_pbft::{Message, ReplicaId, View};
 
-use crate::{
+use crate::hostile::{
     net::{Net, check, commitment},
     ordering::small_limits,
     support,

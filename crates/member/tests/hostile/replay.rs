@@ -3,7 +3,7 @@
 use jurat_member::{Core, Keys, Ledger as _, Limits, Record};
 use jurat_pbft::Now;
 
-use crate::{
+use crate::hostile::{
     ledger::MemoryLedger,
     net::{Net, attestation},
     support,

@@ -9,7 +9,7 @@ use jurat_log::{
 use jurat_member::{EntryBytes, Frame, Ledger as _, internal::Extension};
 use serde::{Deserialize, Serialize};
 
-use crate::{
+use crate::hostile::{
     net::{Net, attestation},
     support,
 };

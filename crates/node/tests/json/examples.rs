@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::{run::Printed, tables::shape_in};
+use crate::json::{run::Printed, tables::shape_in};
 
 const HEADING: &str = "\n## ";
 const BLOCK: &str = "```json\n";

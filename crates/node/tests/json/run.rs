@@ -14,7 +14,7 @@ use jurat_gossip::{BootstrapManifest, Role};
 use jurat_log::{Checkpoint, Note, Origin, TreeSize, UnixSeconds};
 use serde_json::Value;
 
-use crate::support;
+use crate::json::support;
 
 const PATIENCE: Duration = Duration::from_mins(1);
 

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::shape::{Field, Shape};
+use crate::json::shape::{Field, Shape};
 
 /// The names of schemas, with their types. Other objects are described where they are used.
 const SCHEMAS: &[(&str, &str)] = &[

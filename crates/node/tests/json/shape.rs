@@ -3,7 +3,7 @@
 use data_encoding::{BASE64, HEXLOWER};
 use serde_json::Value;
 
-use crate::source::{self, Item, Module};
+use crate::json::source::{self, Item, Module};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Shape {

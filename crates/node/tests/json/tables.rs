@@ -1,6 +1,6 @@
 //! The tables of fields in `docs/json.md`. Each follows a comment that names its type.
 
-use crate::shape::{Field, Shape};
+use crate::json::shape::{Field, Shape};
 
 const MARKER: &str = "<!-- fields of ";
 

@@ -4,7 +4,7 @@ use jurat_crypto::Digest;
 use jurat_trust::{Action, ActionType, Operation, Registry, RegistryRules, SignedOperation};
 use proptest::prelude::*;
 
-use crate::moves::{self, any_move};
+use crate::model::moves::{self, any_move};
 
 proptest! {
     #[test]

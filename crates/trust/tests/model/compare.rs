@@ -6,7 +6,7 @@ use jurat_trust::{
 };
 use proptest::{prop_assert, prop_assert_eq, test_runner::TestCaseError};
 
-use crate::{
+use crate::model::{
     reference::{Model, Stand, Status},
     world::{admin_key, fed, public},
 };
@@ -19,7 +19,7 @@ pub(crate) fn everything(registry: &Registry, model: &Model) -> Same {
 }
 
 pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
-    crate::moves::name_proposals(model);
+    crate::model::moves::name_proposals(model);
     prop_assert_eq!(registry.time().0, model.time);
     prop_assert_eq!(registry.rules() >= RegistryRules::Second, model.second);
     prop_assert_eq!(registry.rules() >= RegistryRules::Third, model.third);
@@ -71,13 +71,13 @@ fn allowances(registry: &Registry, model: &Model) -> Same {
     if model.allowances.is_empty() {
         return Ok(());
     }
-    let founders = model.federations.keys().filter(|name| crate::moves::is_founder(name));
+    let founders = model.federations.keys().filter(|name| crate::model::moves::is_founder(name));
     let roster = founders.map(|name| ((&public(&admin_key(name))).into(), true)).collect();
     let payers = Payers::of(registry, roster, registry.time());
 
     for (label, key) in &model.keys {
         let name = &key.federation;
-        let is_known = crate::moves::is_founder(name) || model.admitted.contains(name);
+        let is_known = crate::model::moves::is_founder(name) || model.admitted.contains(name);
         let may_write =
             is_known && model.is_active(name) && key.until.is_none_or(|until| until >= model.time);
         let expected = if may_write { model.allowances.get(name).copied().unwrap_or(1 << 30) } else { 0 };

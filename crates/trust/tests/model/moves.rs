@@ -11,7 +11,7 @@ use jurat_trust::{
 };
 use proptest::prelude::*;
 
-use crate::{
+use crate::model::{
     reference::{Ask, Do, Federation, Key, Model, Stand, Status, What, Wish},
     world::{START, World, admin_key, fed, network, public, score, signed, team, team_key},
 };
@@ -348,12 +348,12 @@ pub(crate) fn beginning(rules: RulesVersion) -> (World, Model) {
     );
     let mut world = World { registry: registry.unwrap(), now: OrderedTime(START) };
     for name in founders {
-        for team in crate::world::registration(name).teams {
+        for team in crate::model::world::registration(name).teams {
             world.run(name, Act::AddTeam(team)).unwrap();
         }
     }
     for name in others {
-        let mut registration = crate::world::registration(name);
+        let mut registration = crate::model::world::registration(name);
         registration.settings = registration.settings.with_recovery(*name == RECOVERABLE);
         world.run(name, Act::Register(registration)).unwrap();
     }

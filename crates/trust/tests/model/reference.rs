@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::moves::is_founder;
+use crate::model::moves::is_founder;
 
 const DAY: u64 = 86_400_000;
 const CAPS: [(u64, u64, u64); 6] =
@@ -579,7 +579,7 @@ impl Model {
                 self.fourth = version == 4;
                 // Founders become as old as the first registered federations.
                 let founders = self.federations.values_mut().filter(|federation| federation.created == 0);
-                founders.for_each(|founder| founder.created = crate::world::START);
+                founders.for_each(|founder| founder.created = crate::model::world::START);
             }
         }
     }

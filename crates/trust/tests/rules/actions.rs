@@ -6,7 +6,7 @@ use jurat_trust::{
     Operation, Outcome, Parameter, PolicyChange, PolicyError, Rejection, Status,
 };
 
-use crate::world::{World, admin_key, fed, public, trust};
+use crate::rules::world::{World, admin_key, fed, public, trust};
 
 fn add(name: &str) -> Action {
     Action::CouncilAdd(

@@ -6,7 +6,7 @@ use jurat_trust::{
     SignedOperation,
 };
 
-use crate::world::{World, admin_key, fed, key, network, public, registration, signed, team, trust};
+use crate::rules::world::{World, admin_key, fed, key, network, public, registration, signed, team, trust};
 
 #[test]
 fn every_operation_needs_its_signatures() {
@@ -23,7 +23,7 @@ fn every_operation_needs_its_signatures() {
         ("b", Act::Dissolve),
         ("b", trust("a", 5_000)),
         ("a", Act::RecordInteraction { target: fed("e"), successful: true }),
-        ("a", Act::SetScore { target: fed("e"), score: crate::world::score(1) }),
+        ("a", Act::SetScore { target: fed("e"), score: crate::rules::world::score(1) }),
         ("a", Act::Propose(draft)),
         ("a", Act::Withdraw { proposal: id }),
         ("b", Act::Approve { proposal: id, teams: vec![team(1)] }),

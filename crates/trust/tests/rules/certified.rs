@@ -5,7 +5,7 @@ use jurat_trust::{
     Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, RegistryRules, Rotation, WitnessRule,
 };
 
-use crate::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
+use crate::rules::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
 
 /// `a` proposes an action, and the council approves it if it may be proposed.
 fn pass(world: &mut World, action: &Action, newcomers: &[&str]) {

@@ -2,7 +2,7 @@
 
 use jurat_trust::{Act, Action, Event, Health, Parameter, PolicyChange, ProposalId, Rejection, Risk};
 
-use crate::world::{World, fed, registration, score};
+use crate::rules::world::{World, fed, registration, score};
 
 /// Creates a world that does not refuse reciprocal proposals, so that any history can be built.
 fn lenient() -> World {

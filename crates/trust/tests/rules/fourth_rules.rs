@@ -5,7 +5,7 @@ use jurat_trust::{
     WitnessRule,
 };
 
-use crate::world::{World, fed, network, trust};
+use crate::rules::world::{World, fed, network, trust};
 
 /// `a` proposes an action, and the others approve it.
 pub(crate) fn decide(

@@ -2,7 +2,7 @@
 
 use jurat_trust::{Act, FederationId, Operation, Relationship, Status};
 
-use crate::world::{World, fed, registration, score, signed, trust};
+use crate::rules::world::{World, fed, registration, score, signed, trust};
 
 fn picture() -> World {
     let mut world = World::new();

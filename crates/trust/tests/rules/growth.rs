@@ -9,7 +9,7 @@ use jurat_trust::{
 };
 use proptest::prelude::*;
 
-use crate::{
+use crate::rules::{
     fourth_rules::admit,
     revocations::{revoke_itself, vouch},
     world::{World, network, public, registration, signed, trust},

@@ -5,7 +5,7 @@ use jurat_trust::{
     Revocation, Rotation,
 };
 
-use crate::world::{World, fed, public, team, trust};
+use crate::rules::world::{World, fed, public, team, trust};
 
 fn bytes(label: &str) -> KeyBytes {
     KeyBytes::from(&public(label))

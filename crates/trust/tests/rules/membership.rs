@@ -5,7 +5,7 @@ use jurat_trust::{
     internal::RECLAIM_VOTES,
 };
 
-use crate::{
+use crate::rules::{
     fourth_rules::{decide, restored},
     world::{World, admin_key, fed, public, signed, trust},
 };

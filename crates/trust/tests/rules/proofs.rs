@@ -3,7 +3,7 @@
 use jurat_crypto::{Digest, NetworkId};
 use jurat_trust::{Action, ActionProof, ActionProofError, Event, Parameter, PolicyChange, ProposalId};
 
-use crate::world::{World, fed, network};
+use crate::rules::world::{World, fed, network};
 
 /// Creates a world with several proposals, and returns the id and action of each that was carried out.
 fn world() -> (World, Vec<(ProposalId, Action)>) {

@@ -5,7 +5,7 @@ use jurat_trust::{
     ProposalStatus, Proposals, Rejection, Settings, SignedOperation, TextError,
 };
 
-use crate::world::{World, fed, public, team, trust};
+use crate::rules::world::{World, fed, public, team, trust};
 
 fn status(world: &World, id: &ProposalId) -> ProposalStatus {
     world.registry.proposal(id).unwrap().status
@@ -172,7 +172,7 @@ fn at_most_64_are_affected_the_proposer_included() {
     let mut world = World::new();
     let names: Vec<_> = (0..64).map(|n| format!("n{n}")).collect();
     for name in &names {
-        world.run(name, Act::Register(crate::world::registration(name))).unwrap();
+        world.run(name, Act::Register(crate::rules::world::registration(name))).unwrap();
     }
     let names: Vec<_> = names.iter().map(String::as_str).collect();
     assert_eq!(world.propose("a", &names), Err(Rejection::TooManyAffected(65)));

@@ -5,7 +5,7 @@ use jurat_trust::{
     Rejection, RulesVersion, Settings, WitnessRule,
 };
 
-use crate::{
+use crate::rules::{
     fourth_rules::restored,
     revocations::revoke_itself,
     world::{World, admin_key, fed, public, registration, signed, team, team_key, trust},

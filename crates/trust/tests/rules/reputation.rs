@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_trust::{Act, Rejection, Relationship};
 
-use crate::world::{World, fed, score, trust};
+use crate::rules::world::{World, fed, score, trust};
 
 fn reputation(world: &World, name: &str) -> u16 {
     world.registry.reputation(&fed(name)).unwrap().basis_points()

@@ -5,7 +5,7 @@ use jurat_trust::{
     Revoker, Rotation, RulesVersion,
 };
 
-use crate::{
+use crate::rules::{
     fourth_rules::restored,
     world::{START, World, public, signed, trust},
 };

@@ -5,7 +5,7 @@ use jurat_trust::{
     ProposalStatus, Registry, RegistryRules, Rejection, Relationship, Rotation, WitnessRule,
 };
 
-use crate::world::{START, World, fed, public, registration, score, team, trust};
+use crate::rules::world::{START, World, fed, public, registration, score, team, trust};
 
 fn worlds() -> [World; 2] {
     [RegistryRules::First, RegistryRules::Second].map(World::under)

@@ -2,7 +2,7 @@
 
 use jurat_trust::{MAX_SEQUENCE_STEP, Operation, Rejection, SequenceDomain};
 
-use crate::world::{World, admin_key, fed, signed, trust};
+use crate::rules::world::{World, admin_key, fed, signed, trust};
 
 #[test]
 fn a_replay_is_stale() {

@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_trust::{Act, DecodeError, KeyGroup, Registry, Rotation, SnapshotError};
 
-use crate::world::{World, fed, public, registration, team, trust};
+use crate::rules::world::{World, fed, public, registration, team, trust};
 
 /// Creates a world with a record of each kind.
 fn full() -> World {

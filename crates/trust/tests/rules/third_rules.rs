@@ -7,7 +7,9 @@ use jurat_trust::{
     SequenceDomain, WitnessRule,
 };
 
-use crate::world::{World, admin_key, fed, public, registration, score, signed, team, team_key, trust};
+use crate::rules::world::{
+    World, admin_key, fed, public, registration, score, signed, team, team_key, trust,
+};
 
 fn worlds() -> [World; 2] {
     [RegistryRules::Second, RegistryRules::Third].map(World::under)

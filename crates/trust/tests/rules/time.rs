@@ -3,7 +3,7 @@
 use jurat_trust::{Event, MILLIS_PER_DAY, OrderedTime, ProposalStatus, Rejection};
 use proptest::prelude::*;
 
-use crate::world::{START, World, fed, trust};
+use crate::rules::world::{START, World, fed, trust};
 
 #[test]
 fn times_that_go_backwards_are_refused() {

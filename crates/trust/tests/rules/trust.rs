@@ -2,7 +2,7 @@
 
 use jurat_trust::{Act, Event, NextLevel, Rejection, Relationship};
 
-use crate::world::{World, fed, score, trust};
+use crate::rules::world::{World, fed, score, trust};
 
 fn interact(target: &str, successful: bool) -> Act {
     Act::RecordInteraction { target: fed(target), successful }

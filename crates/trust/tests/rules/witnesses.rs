@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_trust::{Act, ProposalStatus, Rejection, Relationship};
 
-use crate::world::{World, fed, score, team, trust};
+use crate::rules::world::{World, fed, score, team, trust};
 
 #[test]
 fn a_witness_is_not_affected() {

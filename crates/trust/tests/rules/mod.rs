@@ -3,8 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "../world/mod.rs"]
-mod world;
+use crate::world;
 
 mod actions;
 mod authority;

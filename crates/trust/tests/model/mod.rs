@@ -3,8 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "../world/mod.rs"]
-mod world;
+use crate::world;
 
 mod bytes;
 mod compare;
@@ -16,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_trust::{Registry, RegistryRules, RulesVersion};
 use proptest::{prelude::*, strategy::ValueTree};
 
-use crate::{
+use crate::model::{
     moves::{Move, any_move},
     reference::{Do, Stand},
     world::World,

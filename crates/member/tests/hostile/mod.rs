@@ -25,6 +25,5 @@ mod ordering;
 mod overload;
 mod replay;
 mod storm;
-#[path = "../support/mod.rs"]
-mod support;
+use crate::support;
 mod tombstones;

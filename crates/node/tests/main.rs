@@ -1,0 +1,5 @@
+//! Tests of the crate's public interface, as one program.
+
+mod hardening;
+mod hashcash;
+mod json;

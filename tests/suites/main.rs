@@ -1,0 +1,32 @@
+//! The suites, as one program. `cargo xtask integration NAME` runs one module.
+
+mod bulletins;
+mod clock;
+mod compat;
+mod council;
+mod demo;
+mod doctor;
+mod evidence;
+mod faults;
+mod follower;
+mod founding;
+mod fuzz_corpus;
+mod gates;
+mod http;
+mod https;
+mod interop;
+mod links;
+mod log_tools;
+mod membership;
+mod mirror;
+mod moving;
+mod output;
+mod proxy;
+mod publish;
+mod recovery;
+mod registry;
+mod registry_cli;
+mod replacement;
+mod upgrade;
+mod verify;
+mod witness;
