@@ -8,6 +8,7 @@ mod changed_council;
 mod council;
 mod examples;
 mod items;
+mod limited_council;
 mod mail;
 mod offer;
 mod pbft_restart;

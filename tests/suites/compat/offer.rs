@@ -14,7 +14,8 @@ macro_rules! of_all_releases {
     ($file:literal) => {
         concat!(
             include_str!(concat!("../../compat/8fca680/", $file)),
-            include_str!(concat!("../../compat/4c134ca/", $file))
+            include_str!(concat!("../../compat/4c134ca/", $file)),
+            include_str!(concat!("../../compat/9a29121/", $file))
         )
     };
 }
@@ -190,7 +191,12 @@ fn json_fields_stay() {
 #[test]
 fn configurations_are_read() {
     let dir = tempfile::tempdir().unwrap();
-    for text in [MEMBER, FOLLOWER, include_str!("../../compat/4c134ca/member.toml")] {
+    for text in [
+        MEMBER,
+        FOLLOWER,
+        include_str!("../../compat/4c134ca/member.toml"),
+        include_str!("../../compat/9a29121/guest.toml"),
+    ] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
     }
