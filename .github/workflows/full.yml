@@ -9,6 +9,15 @@ permissions:
   contents: read
 
 jobs:
+  advisories:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: cargo install --locked cargo-deny
+      - run: cargo deny check advisories
+
   full:
     runs-on: ubuntu-latest
     timeout-minutes: 300
