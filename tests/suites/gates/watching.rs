@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    thread,
+    fs, thread,
     time::Duration,
 };
 
@@ -22,8 +22,6 @@ const RESTLESS: [&str; 7] = [
 ];
 /// Counters whose steps come at any time, each with the size of a step.
 const COARSE: [(&str, u64); 2] = [("jurat_received_bytes_total", 16 << 10), ("jurat_journal_bytes", 1 << 20)];
-/// Number of councils in which a value must give the same act away.
-const COUNCILS: usize = 5;
 /// Number of further looks in which the members may come to show the same changes, and the pause before each.
 const LOOKS: usize = 12;
 const PAUSE: Duration = Duration::from_millis(250);
@@ -79,22 +77,23 @@ fn unequal(before: &[View], after: &[View]) -> BTreeSet<String> {
     seen.iter().flat_map(|other| other.symmetric_difference(&seen[0])).map(|(name, _)| name.clone()).collect()
 }
 
-/// A busy machine stalls members, and the view changes and repeated messages leave their counters unequal for good. That
-/// happens at any time, while a leak shows in the same value at the same act of every new council.
-#[test]
-fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
-    let mut leaks = watch_a_council();
-    for _ in 1..COUNCILS {
-        if !leaks.is_empty() {
-            leaks = &leaks & &watch_a_council();
-        }
+/// Starts a council with the longest timeout. With the default, a busy machine causes complaints and repeated messages,
+/// which leave the members' counters unequal.
+fn patient_council() -> Council {
+    let council = Council::found();
+    for (index, member) in council.members().iter().enumerate() {
+        let config = member.dir.join("node.toml");
+        let text = fs::read_to_string(&config).unwrap();
+        fs::write(config, text.replace("[peer]\n", "[peer]\ntimeout = 30\n")).unwrap();
+        council.run(index);
     }
-    assert_eq!(leaks, BTreeSet::new());
+    council.until_connected();
+    council
 }
 
-/// Returns each act with each value that has set a member apart.
-fn watch_a_council() -> BTreeSet<(&'static str, String)> {
-    let council = Council::start();
+#[test]
+fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
+    let council = patient_council();
     let description = council.http(0).get("/openapi.json").unwrap().json();
     let routes = description["paths"].as_object().unwrap().keys();
     let routes: Vec<_> =
@@ -130,7 +129,6 @@ fn watch_a_council() -> BTreeSet<(&'static str, String)> {
         ("send in order", 3, &|| send(3, &["--ordered"])),
         ("remove", 4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-2"]).code, Some(0))),
     ];
-    let mut traces = BTreeSet::new();
     for (label, size, act) in acts {
         let before = views();
         act();
@@ -142,7 +140,7 @@ fn watch_a_council() -> BTreeSet<(&'static str, String)> {
                 odd = unequal(&before, &views());
             }
         }
-        traces.extend(odd.into_iter().map(|name| (label, name)));
+        assert_eq!(odd, BTreeSet::new(), "{label}");
     }
 
     // The watcher does notice what one member counts in public.
@@ -160,10 +158,9 @@ fn watch_a_council() -> BTreeSet<(&'static str, String)> {
     let before = view(&council, 1, &routes);
     send(1, &["--ordered"]);
     let changed = changes(&before, &view(&council, 1, &routes));
-    traces.extend(changed.into_iter().map(|(name, _)| ("send while cut off", name)));
+    assert_eq!(changed, BTreeSet::new(), "send while cut off");
     for member in [0, 2] {
         council.run(member);
     }
     council.until_same_log(5);
-    traces
 }
