@@ -1,6 +1,7 @@
 #!/bin/sh
-# Packs every crate for a registry, and compiles each one from the packed files alone. Then compiles the first
-# example of each README as a project of its own, with the dependencies that the README shows.
+# Packs every crate for a registry, and compiles each one from the packed files alone, with and without its default
+# features. Then compiles programs outside the workspace: the first example of each README, with the dependencies
+# that the README shows, and tests/outside.
 # usage: packaging/crates.sh TARGET_DIRECTORY
 #
 # `cargo package` can verify by itself, but it caches the packed crates by version. With a version that stays the same,
@@ -23,6 +24,7 @@ touch "$out/macros/src/lib.rs"
 } >"$out/macros/Cargo.toml"
 
 cp Cargo.lock "$out"
+outside=$PWD/tests/outside
 cd "$out"
 printf '[workspace]\nresolver = "3"\nmembers = ["unpacked/*", "macros"]\n\n[profile.dev]\ndebug = false\n\n[patch.crates-io]\n' >Cargo.toml
 for archive in package/*.crate; do
@@ -34,7 +36,9 @@ for archive in package/*.crate; do
 done
 # One at a time, so that no crate profits from features that another one turns on.
 for crate in unpacked/*; do
-    cargo check --package macros --package "$(basename "$crate")" --target-dir "$target/crates-checked"
+    for features in "" --no-default-features; do
+        cargo check --package macros --package "$(basename "$crate")" $features --target-dir "$target/crates-checked"
+    done
 done
 
 block() { awk -v first="\`\`\`$1" 'inside && /^```/ { exit } inside { print } $0 == first { inside = 1 }' "$2"; }
@@ -47,6 +51,18 @@ for crate in unpacked/*; do
     } >"$crate-example/Cargo.toml"
 done
 cargo check --package macros --package '*-example' --target-dir "$target/crates-checked"
+
+mkdir unpacked/outside
+cp -R "$outside/src" unpacked/outside
+sed -e '/^\[workspace\]/d' -e 's/path = "[^"]*"/version = "*"/' "$outside/Cargo.toml" >unpacked/outside/Cargo.toml
+cargo check --package macros --package jurat-outside --target-dir "$target/crates-checked"
+
+# A verdict needs no runtime, groups, database or argument parser.
+needed=$(cargo tree --package jurat-verify --edges normal,build --prefix none)
+if echo "$needed" | grep -E '^(tokio|openmls|redb|clap) '; then
+    echo "error: jurat-verify must build without these" >&2
+    exit 1
+fi
 
 # Checking a receipt must stay light.
 packages=$(cargo tree --package jurat-log --no-default-features --edges normal,build --prefix none | cut -d' ' -f1,2 | sort -u | wc -l)

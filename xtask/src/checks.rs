@@ -1,10 +1,13 @@
 //! The short checks: `check` while editing, and `test` and `ci` for each change.
 
 use crate::{
+    fuzzing::{BRIEF_FUZZING, fuzz_runs},
     steps::Step,
-    tasks::{chaos, interop_with, none, package, packages, step, with_binary},
-    test_programs::WITHOUT_OVERLAYS,
-    tools::cargo_deny,
+    tasks::{
+        build_tests, chaos, install, none, package, packages, peers, step, target_dir, tests_of,
+        tests_with_peers, with_binary,
+    },
+    tools::{CARGO_FUZZ, CXX, cargo_deny},
 };
 
 pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -20,15 +23,17 @@ pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
 }
 
 pub(crate) fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let mut steps = check(arguments)?;
-    steps.extend([
-        // Build everything at once, so that nothing is compiled twice and the tested program consists of the
-        // same crates that the tests are linked with.
-        step("build", "cargo build --workspace --all-targets"),
-        Step::new("tests", with_binary("cargo xtask test-programs")),
+    none(arguments)?;
+    Ok(vec![
+        build_tests(),
+        Step::new("tests", tests_of("quick")),
         Step::new("examples", with_binary("cargo test --workspace --doc --no-fail-fast")),
-    ]);
-    Ok(steps)
+    ])
+}
+
+/// Returns the step that compiles each crate alone, and programs outside the workspace that use them.
+pub(crate) fn single_crates() -> Step {
+    step("crates", &format!("packaging/crates.sh {}", target_dir().display()))
 }
 
 pub(crate) fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -37,13 +42,18 @@ pub(crate) fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     // Advisories change independently of the project, and checking them needs the network. So `cargo deny
     // check advisories` is left to people and nightly jobs.
     steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
-    // The benchmarks are a workspace of their own, which no other step builds.
-    let lints = "nice -n 19 cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings";
-    steps.push(step("benchmarks", lints).in_background());
 
-    steps.extend(interop_with(WITHOUT_OVERLAYS));
+    // These builds have target directories of their own, and fill the time in which the suites wait.
+    steps.extend(install(&[CXX, CARGO_FUZZ]));
+    let benchmarks =
+        step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings");
+    steps.extend([benchmarks, single_crates(), BRIEF_FUZZING.build()?].map(Step::in_background));
+
+    steps.extend(peers());
+    steps.push(tests_with_peers("integration"));
     steps.extend(packages(&[])?);
     steps.extend(package(&["--debug".into()])?);
     steps.extend(chaos(&["--smoke".into()])?);
+    steps.extend(fuzz_runs(None, &BRIEF_FUZZING)?);
     Ok(steps)
 }

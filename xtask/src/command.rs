@@ -27,6 +27,11 @@ impl CommandLine {
         self
     }
 
+    /// Makes the line run at the lowest priority.
+    pub(crate) fn niced(self) -> Self {
+        Self { environment: self.environment, ..Self::new("nice -n 19").args(&self.words) }
+    }
+
     /// Returns the program and its arguments.
     pub(crate) fn words(&self) -> &[String] {
         &self.words

@@ -1,15 +1,15 @@
 //! The long checks before a release. They take hours, so each part can also run alone.
 
+use std::hash::{BuildHasher, RandomState};
+
 use crate::{
+    checks::single_crates,
     command::CommandLine,
+    fuzzing::{SHORT_FUZZING, fuzz_runs},
     platforms::platforms,
     releases::compare_items,
     steps::Step,
-    tasks::{
-        SHORT_FUZZING, chaos, fuzz_runs, install, interop, package, package_dir, sim, step, target_dir,
-        upgrade, with_binary,
-    },
-    test_programs::LONG_SIMULATIONS,
+    tasks::{DIST, chaos, install, interop, package, package_dir, sim, step, target_dir, tests_of, upgrade},
     tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, path_with_peers},
 };
 
@@ -17,16 +17,17 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 11] = [
+const PARTS: [(&str, Part); 12] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
-    ("crates", || Ok(vec![step("crates", &format!("packaging/crates.sh {}", target_dir().display()))])),
+    ("crates", || Ok(vec![single_crates()])),
+    ("properties", || Ok(vec![Step::new("properties", tests_of("quick"))])),
     ("interop", slow_interop),
     ("release", release),
     ("platforms", || platforms(&[])),
     ("fuzz", fuzz),
-    ("histories", || Ok(histories())),
+    ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
     ("sim", || sim(&[])),
     ("chaos", || chaos(&[])),
 ];
@@ -38,10 +39,12 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
         return Err(format!("there is no part {name:?}; there are {}", known.join(", ")));
     }
 
+    // The seed is part of each printed line, so a failure can be repeated.
+    let seed = RandomState::new().hash_one(());
     let mut steps = Vec::new();
     for (name, part) in PARTS {
         if names.is_empty() || names.iter().any(|wanted| wanted == name) {
-            steps.extend(part()?.into_iter().map(|step| step.without_skipping().long()));
+            steps.extend(part()?.into_iter().map(|step| step.without_skipping().with_seed(seed).long()));
         }
     }
     Ok(steps)
@@ -53,9 +56,8 @@ fn documentation() -> Vec<Step> {
 }
 
 fn slow_interop() -> Result<Vec<Step>, String> {
-    let radio = with_binary("cargo test --workspace --test interop reticulum")
-        .env("PATH", path_with_peers())
-        .env("JURAT_LINE_BITS", "5000");
+    let radio =
+        tests_of("overlays interop::reticulum").env("PATH", path_with_peers()).env("JURAT_LINE_BITS", "5000");
     Ok([interop(&[])?, vec![Step::new("Reticulum at 5 kbit/s", radio)]].concat())
 }
 
@@ -65,30 +67,15 @@ fn release() -> Result<Vec<Step>, String> {
     steps.extend(package(&[])?);
     steps.push(step("installation", &format!("packaging/try.sh {}", package_dir().display())));
 
-    // Selecting their package would change features, and so build most crates again.
-    let names = suite_names().join(" --test ");
-    let suites = CommandLine::new(&format!(
-        "cargo test --workspace --no-fail-fast --test {names} -- --skip old_program"
-    ))
-    .env("PATH", path_with_peers())
-    .env("JURAT_BIN", target_dir().join("release/jurat").display().to_string());
+    let suites = CommandLine::new("cargo test --workspace --test suites -- --skip old_program")
+        .env("PATH", path_with_peers())
+        .env("JURAT_BIN", target_dir().join(DIST).join("jurat").display().to_string());
     steps.push(Step::new("suites on the release", suites));
     Ok(steps)
 }
 
-/// Returns the names of the process suites.
-fn suite_names() -> Vec<&'static str> {
-    let tables = include_str!("../../tests/Cargo.toml").split("[[test]]").skip(1);
-    tables.filter_map(|table| table.split_once("name = \"")?.1.split('"').next()).collect()
-}
-
 fn fuzz() -> Result<Vec<Step>, String> {
     Ok([install(&[CXX, CARGO_FUZZ]), vec![SHORT_FUZZING.build()?], fuzz_runs(None, &SHORT_FUZZING)?].concat())
-}
-
-fn histories() -> Vec<Step> {
-    let long = LONG_SIMULATIONS.join(" ");
-    vec![step("histories", &format!("cargo test --workspace --test histories -- {long}"))]
 }
 
 #[cfg(test)]
@@ -103,10 +90,9 @@ mod tests {
     }
 
     #[test]
-    fn every_suite_runs_on_the_release() {
-        for entry in std::fs::read_dir(crate::root().join("tests/suites")).unwrap() {
-            let path = entry.unwrap().path();
-            assert!(suite_names().contains(&path.file_stem().unwrap().to_str().unwrap()), "{path:?}");
-        }
+    fn each_run_has_a_fresh_seed() {
+        let line = || full(&["properties".into()]).unwrap()[0].line.to_string();
+        assert!(line().contains("PROPTEST_RNG_SEED="));
+        assert_ne!(line(), line());
     }
 }

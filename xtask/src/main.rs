@@ -8,12 +8,15 @@
 mod checks;
 mod command;
 mod full;
+mod fuzzing;
 mod leash;
 mod platforms;
 mod profiled;
 mod releases;
+mod skips;
 mod steps;
 mod tasks;
+mod test_groups;
 mod test_programs;
 mod tidy;
 mod tools;
@@ -44,16 +47,17 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let passed = match task.run {
-        Run::Steps(make) => match make(&arguments) {
-            Ok(made) => steps::run(&made),
-            Err(error) => {
-                eprintln!("{error}\nusage: cargo xtask {} {}", task.name, task.arguments);
-                return ExitCode::from(2);
-            }
-        },
-        Run::Here(run) => run(),
+        Run::Steps(make) => make(&arguments).map(|made| steps::run(&made)),
+        Run::Here(run) => run(&arguments),
     };
-    if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    match passed {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error}\nusage: cargo xtask {} {}", task.name, task.arguments);
+            ExitCode::from(2)
+        }
+    }
 }
 
 fn help() -> String {

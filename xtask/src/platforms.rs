@@ -101,7 +101,7 @@ fn ring_library() -> Result<String, String> {
 
 /// Runs councils, commands and TLS in an emulator.
 fn emulated(processor: &str, emulator: &str, program: &str) -> Step {
-    let suite = CommandLine::new("cargo test --workspace --test https -- --test-threads 1")
+    let suite = CommandLine::new("cargo test --workspace --test suites https:: -- --test-threads 1")
         .env("JURAT_BIN", root().join("tests/emulated.sh").display().to_string())
         .env("EMULATOR", emulator)
         .env("EMULATED", target_dir().join(program).display().to_string());

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::{
     command::CommandLine,
     steps::Step,
+    tasks::DIST,
     tools::{host, llvm_profdata},
 };
 
@@ -18,12 +19,13 @@ pub(crate) fn build_profiled(target: &Path, training: CommandLine) -> Result<(Ve
     // Steps go on after a failure, so the program with counters must never be where the final one is expected.
     let [counting, profiled] = ["counting", "profiled"].map(|name| format!("{target}/{name}"));
     let (counts, profile) = (format!("{counting}/counts"), format!("{counting}/jurat.profdata"));
-    let program = |folder: &str| format!("{folder}/{host}/release/jurat");
+    let program = |folder: &str| format!("{folder}/{host}/{DIST}/jurat");
     // With `--target`, the flags don't apply to build scripts and macros.
     let build = |name: &str, folder: &str, flags: String| {
-        let line = format!("cargo build --release --package jurat --target {host} --target-dir {folder}");
+        let line =
+            format!("cargo build --profile {DIST} --package jurat --target {host} --target-dir {folder}");
         // Both builds need the same settings, because function names in the profile depend on them.
-        let line = CommandLine::new(&line).env("CARGO_PROFILE_RELEASE_LTO", "fat");
+        let line = CommandLine::new(&line).env("CARGO_PROFILE_DIST_LTO", "fat");
         Step::new(name, line.env("RUSTFLAGS", flags))
     };
     let (mut steps, profdata) = llvm_profdata()?;

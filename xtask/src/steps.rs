@@ -1,6 +1,7 @@
 //! Steps of a task. Each is a command line with a name. All are run and then summarized.
 
 use std::{
+    collections::BTreeSet,
     fmt,
     num::NonZero,
     panic::resume_unwind,
@@ -12,11 +13,11 @@ use std::{
 use crate::{
     command::CommandLine,
     leash::{self, Ended},
-    root,
+    root, skips,
 };
 
 /// Time limit for a step. Even on a slow machine, a step that takes longer hangs.
-const LIMIT: Duration = Duration::from_mins(30);
+const LIMIT: Duration = Duration::from_hours(1);
 /// Time limit for a [long](Step::long) step.
 const LONG_LIMIT: Duration = Duration::from_hours(3);
 
@@ -55,9 +56,10 @@ impl Step {
         Self { turn: Turn::OneCore, ..self }
     }
 
-    /// Marks a step that later ones don't wait for, except those [on one core](Self::on_one_core).
+    /// Marks a step that later ones don't wait for, except those [on one core](Self::on_one_core). It gets only
+    /// the processor time that they leave.
     pub(crate) fn in_background(self) -> Self {
-        Self { turn: Turn::Background, ..self }
+        Self { turn: Turn::Background, line: self.line.niced(), ..self }
     }
 
     /// Makes the step's tests fail, instead of skipping, if a tool is missing.
@@ -65,10 +67,16 @@ impl Step {
         Self { line: self.line.env("JURAT_NO_SKIPPING", "1"), ..self }
     }
 
+    /// Gives the step's property tests another seed than the fixed one in `.cargo/config.toml`.
+    pub(crate) fn with_seed(self, seed: u64) -> Self {
+        Self { line: self.line.env("PROPTEST_RNG_SEED", seed.to_string()), ..self }
+    }
+
     fn run(&self) -> Outcome<'_> {
         eprintln!("\n> {}", self.line);
         let start = Instant::now();
-        let verdict = verdict(leash::run(&self.line, root(), self.limit));
+        let line = self.line.clone().env(skips::VARIABLE, skips::file().display().to_string());
+        let verdict = verdict(leash::run(&line, root(), self.limit));
         Outcome { step: self, verdict, took: start.elapsed() }
     }
 }
@@ -84,13 +92,18 @@ enum Verdict {
 pub(crate) fn run(steps: &[Step]) -> bool {
     let start = Instant::now();
     let outcomes = in_turns(steps, Step::run);
-    eprint!("\n{}", Summary { outcomes: &outcomes, took: start.elapsed() });
+    eprint!("\n{}", Summary { outcomes: &outcomes, skipped: skips::take(), took: start.elapsed() });
     outcomes.iter().all(Outcome::passed)
+}
+
+/// Returns the number of cores.
+pub(crate) fn cores() -> usize {
+    thread::available_parallelism().map_or(1, NonZero::get)
 }
 
 /// Applies `act` to each step when it is that step's turn. Returns the results in the order of the steps.
 fn in_turns<'a, R: Send>(steps: &'a [Step], act: impl Fn(&'a Step) -> R + Sync) -> Vec<R> {
-    let (cores, act) = (thread::available_parallelism().map_or(1, NonZero::get), &act);
+    let (cores, act) = (cores(), &act);
     thread::scope(|scope| {
         let (mut done, mut running) = (Vec::new(), Vec::new());
         let join = |done: &mut Vec<R>, running: &mut Vec<(usize, ScopedJoinHandle<'_, R>)>| {
@@ -160,6 +173,8 @@ impl Outcome<'_> {
 /// The table of times and results, and the lines that repeat the failed steps.
 struct Summary<'a> {
     outcomes: &'a [Outcome<'a>],
+    /// Tests that did not run, each with the reason.
+    skipped: BTreeSet<String>,
     /// Wall time of the whole run.
     took: Duration,
 }
@@ -180,6 +195,10 @@ impl fmt::Display for Summary<'_> {
         let failed: Vec<_> = self.outcomes.iter().filter(|outcome| !outcome.passed()).collect();
         let total = if failed.is_empty() { "all passed".into() } else { format!("{} failed", failed.len()) };
         row(f, "total", self.took, &total)?;
+        if !self.skipped.is_empty() {
+            writeln!(f, "\nskipped tests: {}", self.skipped.len())?;
+        }
+        self.skipped.iter().try_for_each(|test| writeln!(f, "  {test}"))?;
         if !failed.is_empty() {
             writeln!(f, "\nto repeat what failed:")?;
         }
@@ -227,10 +246,14 @@ format      1.5 s  ok
 lints       1.5 s  failed with exit code 101
 total       3.0 s  1 failed
 
+skipped tests: 1
+  proxy: nginx is not installed
+
 to repeat what failed:
   cargo clippy
 ";
-        let summary = Summary { outcomes: &outcomes, took: Duration::from_secs(3) };
+        let skipped = ["proxy: nginx is not installed".into()].into();
+        let summary = Summary { outcomes: &outcomes, skipped, took: Duration::from_secs(3) };
         assert_eq!(summary.to_string(), expected);
     }
 

@@ -1,21 +1,24 @@
 //! The tasks, with their names, descriptions and steps.
 
-use std::{fs, path::PathBuf};
+use std::path::PathBuf;
 
 use crate::{
     checks::{check, ci, test},
     command::CommandLine,
     full::full,
+    fuzzing::fuzz,
     profiled::build_profiled,
     releases::{self, LAST_RELEASE},
     root,
     steps::Step,
     test_programs, tidy,
     tools::{
-        CARGO_FUZZ, CHROMIUM, CXX, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool, host,
-        path_with_peers, seaweedfs,
+        CHROMIUM, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool, path_with_peers, seaweedfs,
     },
 };
+
+/// Cargo's profile for the program in the packages.
+pub(crate) const DIST: &str = "dist";
 
 /// A task of `cargo xtask`.
 pub(crate) struct Task {
@@ -30,7 +33,7 @@ pub(crate) enum Run {
     /// Steps, created from the task's arguments.
     Steps(fn(&[String]) -> Result<Vec<Step>, String>),
     /// A check that runs in this process, and returns true if it passes.
-    Here(fn() -> bool),
+    Here(fn(&[String]) -> Result<bool, String>),
 }
 
 pub(crate) const TASKS: &[Task] = &[
@@ -43,19 +46,19 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "test",
         arguments: "",
-        about: "what a change must pass, with nothing but the Rust toolchain",
+        about: "unit, property and documentation tests, the kept seeds, and one council of real processes; needs only cargo",
         run: Run::Steps(test),
     },
     Task {
         name: "ci",
         arguments: "",
-        about: "the short checks that need tools, installed if missing: dependency policy, peers, packages, pages, chaos",
+        about: "the short checks that need tools, installed if missing: dependency policy, all suites with their peers, packages, pages, chaos, single crates, fuzzing",
         run: Run::Steps(ci),
     },
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, interop, release, platforms, fuzz, histories, sim, chaos",
+        about: "the long checks: documentation, items, upgrade, crates, properties, interop, release, platforms, fuzz, histories, sim, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -72,14 +75,14 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "test-programs",
-        arguments: "",
-        about: "only the unit tests and suites, several programs at a time",
+        arguments: "GROUP [NAME]",
+        about: "one group of tests (quick, integration, overlays, upgrade, histories), or those in it that begin with NAME",
         run: Run::Here(test_programs::run),
     },
     Task {
         name: "integration",
         arguments: "[SUITE]",
-        about: "the suites in tests/suites, with real processes: one by name, or all",
+        about: "the suites with real processes: all, or the tests whose names begin with SUITE",
         run: Run::Steps(integration),
     },
     Task {
@@ -134,7 +137,7 @@ pub(crate) const TASKS: &[Task] = &[
         name: "tidy",
         arguments: "",
         about: "the house rules that no linter knows",
-        run: Run::Here(|| tidy::run(root())),
+        run: Run::Here(|arguments| none(arguments).map(|()| tidy::run(root()))),
     },
     Task {
         name: "bench",
@@ -144,61 +147,44 @@ pub(crate) const TASKS: &[Task] = &[
     },
 ];
 
-/// The settings of the fuzzer.
-pub(crate) struct Fuzzing {
-    /// Time for each target.
-    seconds: u32,
-    /// Level of optimisation.
-    level: &'static str,
+/// Returns the step that builds the program and all tests. Built together, they share every crate.
+pub(crate) fn build_tests() -> Step {
+    step("build", "cargo test --workspace --no-run")
 }
 
-/// In so short a time, full optimisation would cost more than it gains.
-pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1" };
-const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3" };
+/// Creates a line that runs a [group](crate::test_groups) of tests, optionally narrowed by a name.
+pub(crate) fn tests_of(selection: &str) -> CommandLine {
+    with_binary(&format!("cargo xtask test-programs {selection}"))
+}
 
-impl Fuzzing {
-    /// Returns the step that builds the fuzzer.
-    pub(crate) fn build(&self) -> Result<Step, String> {
-        // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
-        let line = CommandLine::new(&format!(
-            "cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
-             --target-dir tests/fuzz/target --target {}",
-            host()?
-        ));
-        Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
-    }
+/// Like [`tests_of`], as a step that needs the programs that [`peers`] installs.
+pub(crate) fn tests_with_peers(selection: &str) -> Step {
+    Step::new(selection, tests_of(selection).env("PATH", path_with_peers())).without_skipping()
 }
 
 fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let suite = match arguments {
-        [] => "--tests".into(),
-        [suite] if suite == "sim" => "--test histories".into(),
-        [suite] => format!("--test {suite}"),
+    let line = match arguments {
+        [suite] if suite == "sim" => CommandLine::new("cargo test --workspace --test histories"),
+        [] | [_] => tests_of("integration").args(arguments),
         _ => return Err("one suite at a time".into()),
     };
-    Ok(vec![
-        step("build", "cargo build --package jurat --package jurat-tests --package jurat-sim --all-targets"),
-        Step::new(
-            "integration",
-            with_binary(&format!(
-                "cargo test --package jurat-tests --package jurat-sim {suite} --no-fail-fast"
-            )),
-        ),
-    ])
+    Ok(vec![build_tests(), Step::new("integration", line)])
 }
 
 pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments).map(|()| [install(&[TOR]), interop_with("")].concat())
+    none(arguments)?;
+    let all = with_binary("cargo test --workspace --test suites interop::").env("PATH", path_with_peers());
+    Ok([install(&[TOR]), peers(), vec![Step::new("programs of others", all).without_skipping()]].concat())
 }
 
-/// Returns the steps that install the programs of others, and run the tests that `filter` selects.
-pub(crate) fn interop_with(filter: &str) -> Vec<Step> {
+/// Returns the steps that install the programs of others, and check envelopes with them.
+pub(crate) fn peers() -> Vec<Step> {
     // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
-    let mut steps = install(&[NGINX, OPENSSH, STRACE]);
+    let mut steps = install(&[IPROUTE, NGINX, OPENSSH, STRACE]);
     steps.extend(seaweedfs());
     steps.extend([
-        step("build", "cargo build --workspace --all-targets"),
+        build_tests(),
         step("python", "python3 -m venv target/interop"),
         step(
             "libraries",
@@ -207,22 +193,17 @@ pub(crate) fn interop_with(filter: &str) -> Vec<Step> {
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),
-        Step::new(
-            "programs of others",
-            with_binary(&format!("cargo test --workspace --test interop -- {filter}")).env("PATH", path_with_peers()),
-        )
-        .without_skipping(),
     ]);
     steps
 }
 
 pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
-    let mut steps = vec![step("build", "cargo build --workspace --all-targets")];
+    let mut steps = vec![build_tests()];
     // Only the oldest program leaves its view when it times out alone.
-    for (commit, filter) in [(LAST_RELEASE.to_owned(), "under_load"), (releases::first_commit()?, "")] {
+    for (commit, filter) in [(LAST_RELEASE.to_owned(), "upgrade::members"), (releases::first_commit()?, "")] {
         let (build, program) = releases::build_for_tests(&commit);
-        let suite = with_binary(&format!("cargo test --workspace --test upgrade {filter}"));
+        let suite = tests_of(&format!("upgrade {filter}"));
         steps.extend(build);
         steps.push(Step::new(format!("upgrade from {commit:.7}"), suite.env("JURAT_FIRST_BUILD", program)));
     }
@@ -239,7 +220,7 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
     let mut steps = install(&[NODE_JS, CHROMIUM]);
     steps.extend([
-        step("build", "cargo build --workspace --all-targets"),
+        build_tests(),
         step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
         step("pages as built", "node packages/page/build.js --check"),
         step("JavaScript lints", "npm --prefix packages run lint"),
@@ -268,11 +249,9 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
 /// Builds the packages that people install, and checks the monitoring files.
 pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     let ((build, program), compression) = match arguments {
-        [] => (build_release(false)?, "6"),
+        [] => (build_with_profile(DIST), "6"),
         [word] if word == "--profiled" => (build_release(true)?, "6"),
-        [word] if word == "--debug" => {
-            ((vec![step("build", "cargo build --workspace --all-targets")], binary()), "0")
-        }
+        [word] if word == "--debug" => ((vec![build_tests()], binary()), "0"),
         _ => return Err("there is only --debug or --profiled".into()),
     };
     let pack = format!("packaging/pack.sh {} {}", program.display(), package_dir().display());
@@ -303,70 +282,13 @@ fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
     Ok(vec![Step::new("AVX-512", line.env("RUSTFLAGS", "-Ctarget-feature=+avx512f,+avx512bw,+avx512dq"))])
 }
 
-fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let (mut target, mut fuzzing) = (None, FUZZING);
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        if argument == "--seconds" {
-            let number = arguments.next().and_then(|number| number.parse().ok());
-            fuzzing.seconds = number.ok_or("--seconds takes a number")?;
-        } else if target.replace(argument.as_str()).is_some() {
-            return Err("one target at a time".into());
-        }
-    }
-    let build = fuzzing.build()?;
-    Ok([install(&[CXX, CARGO_FUZZ]), vec![build], fuzz_runs(target, &fuzzing)?].concat())
-}
-
-/// A run of each target. New inputs found by the fuzzer go to a directory that is not committed.
-pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, String> {
-    let mut targets = fuzz_targets()?;
-    if let Some(target) = target {
-        targets.retain(|known| known == target);
-        if targets.is_empty() {
-            let known = fuzz_targets()?.join(", ");
-            return Err(format!("there is no fuzz target {target:?}; there are {known}"));
-        }
-    }
-    // `cargo fuzz run` would spend seconds on finding that the build is fresh.
-    let program = format!("tests/fuzz/target/{}/release/fuzz", host()?);
-    let (mut steps, seconds) = (Vec::new(), fuzzing.seconds);
-    for target in targets {
-        let found = format!("tests/fuzz/target/found/{target}");
-        for folder in [&found, "tests/fuzz/artifacts"] {
-            fs::create_dir_all(root().join(folder))
-                .map_err(|error| format!("can't make {folder}: {error}"))?;
-        }
-        let line = CommandLine::new(&format!(
-            "{program} {found} tests/fuzz/corpus/{target} -artifact_prefix=tests/fuzz/artifacts/{target}- \
-             -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
-        ));
-        let line = line.env("JURAT_FUZZ_TARGET", &target);
-        steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());
-    }
-    Ok(steps)
-}
-
-fn fuzz_targets() -> Result<Vec<String>, String> {
-    let folder = root().join("tests/fuzz/corpus");
-    let entries =
-        fs::read_dir(&folder).map_err(|error| format!("can't list {}: {error}", folder.display()))?;
-    let paths = entries.filter_map(Result::ok).map(|entry| entry.path());
-    let mut names: Vec<String> = paths
-        .filter(|path| path.is_dir())
-        .filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned()))
-        .collect();
-    names.sort_unstable();
-    Ok(names)
-}
-
 /// Runs nodes as they are shipped, since it also measures. Building them together with the tests would give them the
 /// tests' features. The short run has no meaningful measurements, and uses the build of the tests.
 pub(crate) fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     let is_smoke = arguments.iter().any(|argument| argument == "--smoke");
     let (build, node) = if is_smoke { (Vec::new(), binary()) } else { build_release(false)? };
     let mut steps = install(&[IPROUTE]);
-    steps.push(step("chaos build", "cargo build --workspace --all-targets"));
+    steps.push(build_tests());
     steps.extend(build);
 
     let program = target_dir().join("debug/chaos");
@@ -422,7 +344,13 @@ fn build_release(is_profiled: bool) -> Result<(Vec<Step>, PathBuf), String> {
         let training = benchmarks("tests/bench").args(&["--quick".into(), "attest".into()]);
         return build_profiled(&target_dir(), training);
     }
-    Ok((vec![step("build", "cargo build --release --package jurat")], target_dir().join("release/jurat")))
+    Ok(build_with_profile("release"))
+}
+
+/// Returns the steps that build the program with one of cargo's profiles, and its path.
+pub(crate) fn build_with_profile(profile: &str) -> (Vec<Step>, PathBuf) {
+    let build = step("build", &format!("cargo build --profile {profile} --package jurat"));
+    (vec![build], target_dir().join(profile).join("jurat"))
 }
 
 pub(crate) fn step(name: &str, line: &str) -> Step {
@@ -460,6 +388,7 @@ fn binary() -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tools::host;
 
     fn words(text: &str) -> Vec<String> {
         text.split_whitespace().map(Into::into).collect()
@@ -490,7 +419,7 @@ mod tests {
         let [.., counting, training, _, build, run] = lines.as_slice() else { panic!("{lines:?}") };
         assert!(counting.contains("-Cprofile-generate=") && build.contains("-Cprofile-use="), "{lines:?}");
         assert!([counting, build].iter().all(|line| line.contains("_LTO=fat")), "{lines:?}");
-        let program = |folder: &str| format!("/{folder}/{}/release/jurat", host().unwrap());
+        let program = |folder: &str| format!("/{folder}/{}/dist/jurat", host().unwrap());
         assert!(training.contains(&program("counting")) && run.contains(&program("profiled")), "{lines:?}");
         assert!(run.ends_with(" -- --quick scale"), "{run}");
     }

@@ -1,45 +1,54 @@
-//! Runs the test programs side by side. `cargo test` runs one after the other, and the suites with real nodes
-//! spend half of their time waiting.
+//! Runs a group of tests. Programs with real sockets and clocks run one after the other, under one limit on
+//! concurrent councils. The others only compute, and use the processor time that is left.
 
 use std::{
+    env,
+    num::NonZero,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     thread,
 };
 
-use crate::{root, steps::on_threads};
+use crate::{
+    root, skips,
+    steps::{cores, on_threads},
+    test_groups::{Group, stale_row},
+};
 
-/// Number of programs of each kind that run at a time. Each runs as many tests at a time as there are cores.
+/// Number of computing programs that run at a time, so that the last test of one doesn't leave cores idle.
 const AT_ONCE: usize = 2;
-
-/// Parts of the names of the simulator's longest tests, which `cargo xtask full` runs. The kept seeds run for each change.
-pub(crate) const LONG_SIMULATIONS: [&str; 3] = ["some_hundred", "every_planted_bug", "the_same_seed"];
-
-/// Arguments that leave out the tests over Tor and Reticulum, which wait minutes for their networks. `cargo xtask interop`
-/// and `full` run them.
-pub(crate) const WITHOUT_OVERLAYS: &str = "--skip tor:: --skip reticulum::";
 
 /// A program with tests.
 #[derive(PartialEq, Eq, Debug)]
 struct Program {
+    /// The name of its target in cargo.
+    name: String,
     executable: PathBuf,
     /// The folder of its package, in which it runs.
     package: PathBuf,
-    source: PathBuf,
+    /// The names of the tests to run.
+    tests: Vec<String>,
 }
 
 impl Program {
     /// Returns the program that a message of cargo reports, if it has tests.
     fn of_message(message: &str) -> Option<Self> {
         let after = |name: &str| Some(message.split_once(&format!("\"{name}\":"))?.1);
-        let path = |name| Some(Path::new(after(name)?.strip_prefix('"')?.split_once('"')?.0));
+        let text = |name| Some(after(name)?.strip_prefix('"')?.split_once('"')?.0);
         let is_test = after("profile")?.split_once('}')?.0.contains("\"test\":true");
-        let (executable, package) = (path("executable")?.into(), path("manifest_path")?.parent()?.into());
-        is_test.then_some(Self { executable, package, source: path("src_path")?.into() })
+        is_test.then_some(Self {
+            name: text("name")?.into(),
+            executable: text("executable")?.into(),
+            package: Path::new(text("manifest_path")?).parent()?.into(),
+            tests: Vec::new(),
+        })
     }
 
-    fn is_simulator(&self) -> bool {
-        self.package.ends_with("tests/sim")
+    /// Asks the program for the names of its tests.
+    fn with_all_tests(self) -> Result<Self, String> {
+        let list = output_of(Command::new(&self.executable).arg("--list"))?;
+        let tests = list.lines().filter_map(|line| line.strip_suffix(": test")).map(Into::into).collect();
+        Ok(Self { tests, ..self })
     }
 
     /// Returns true if its tests use real sockets and clocks, so that they must not be starved.
@@ -48,74 +57,136 @@ impl Program {
         packages.iter().any(|package| self.package.ends_with(package))
     }
 
-    /// Runs the tests, and prints their output in one piece. Returns true if they passed.
-    fn run(&self) -> bool {
+    /// Runs the tests on so many threads. Returns true if they passed.
+    fn run(&self, threads: usize) -> bool {
         let mut command = Command::new("nice");
         command.args(["-n", if self.has_deadlines() { "0" } else { "10" }]).arg(&self.executable);
-        if self.is_simulator() {
-            command.args(LONG_SIMULATIONS.iter().flat_map(|name| ["--skip", name]));
+        command.args(["--test-threads", &threads.to_string(), "--exact"]).args(&self.tests);
+        command.current_dir(&self.package).env("CARGO_MANIFEST_DIR", &self.package);
+
+        // Only one of these runs at a time, so it can show its progress.
+        if self.has_deadlines() {
+            println!("{}", self.name);
+            return command.status().is_ok_and(|status| status.success());
         }
-        if self.source.ends_with("interop/main.rs") {
-            command.args(WITHOUT_OVERLAYS.split(' '));
-        }
-        let output = command.current_dir(&self.package).env("CARGO_MANIFEST_DIR", &self.package).output();
-        let (passed, text) = match output {
+        let (passed, text) = match command.output() {
             Ok(output) => (output.status.success(), [output.stdout, output.stderr].concat()),
             Err(error) => (false, error.to_string().into_bytes()),
         };
-        println!("{}{}", self.source.display(), String::from_utf8_lossy(&text));
+        println!("{}{}", self.name, String::from_utf8_lossy(&text));
         passed
     }
 }
 
-/// Runs all tests except those in the documentation. Returns true if they passed.
-pub(crate) fn run() -> bool {
-    let mut cargo = Command::new("cargo");
-    cargo.args(["build", "--workspace", "--all-targets", "--message-format", "json-render-diagnostics"]);
-    let built = cargo.current_dir(root()).stderr(Stdio::inherit()).output();
-    let Some(built) = built.ok().filter(|built| built.status.success()) else { return false };
-    let mut programs: Vec<_> =
-        String::from_utf8_lossy(&built.stdout).lines().filter_map(Program::of_message).collect();
-    // The longest one begins first.
-    programs.sort_by_key(|program| (!program.is_simulator(), program.source.clone()));
+fn output_of(command: &mut Command) -> Result<String, String> {
+    let output = command.current_dir(root()).stderr(Stdio::inherit()).output();
+    let output = output.ok().filter(|output| output.status.success());
+    let output = output.ok_or_else(|| format!("{} failed", command.get_program().display()))?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Returns the maximum number of tests with real nodes at one time. Such a test waits for about half of its time.
+fn councils() -> Result<usize, String> {
+    match env::var("JURAT_COUNCILS") {
+        Ok(text) => text.parse().map(NonZero::get).map_err(|_| "JURAT_COUNCILS takes a number from 1".into()),
+        Err(_) => Ok(cores() + 1),
+    }
+}
+
+/// Builds all programs, and lists their tests.
+fn all_programs() -> Result<Vec<Program>, String> {
+    let build = "test --workspace --no-run --message-format json-render-diagnostics";
+    let messages = output_of(Command::new("cargo").args(build.split(' ')))?;
+    let programs = messages.lines().filter_map(Program::of_message).map(Program::with_all_tests);
+    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+
+    let tests: Vec<_> = programs
+        .iter()
+        .flat_map(|program| program.tests.iter().map(|test| (program.name.as_str(), test.as_str())))
+        .collect();
+    match stale_row(&tests) {
+        Some(row) => Err(format!("the row {row} in xtask/src/test_groups.rs matches no test")),
+        None => Ok(programs),
+    }
+}
+
+/// Returns the programs with the tests of a group whose names begin with `start`, and reports those left out.
+fn select(group: Group, start: &str) -> Result<Vec<Program>, String> {
+    let mut programs = all_programs()?;
+    for Program { name, tests, .. } in &mut programs {
+        tests.retain(|test| test.starts_with(start));
+        for test in &*tests {
+            if let Some(task) = Group::of(name, test).left_out_by(group) {
+                let reason = format!("`cargo xtask {task}` runs it");
+                skips::report(test, &reason)
+                    .map_err(|error| format!("can't list a skipped test: {error}"))?;
+            }
+        }
+        tests.retain(|test| Group::of(name, test) == group);
+    }
+
+    programs.retain(|program| !program.tests.is_empty());
+    if programs.is_empty() {
+        return Err(format!("no test of this group has a name that begins with {start:?}"));
+    }
+    // The simulator takes longest, so it begins first.
+    programs.sort_by_key(|program| (!program.package.ends_with("tests/sim"), program.name.clone()));
+    Ok(programs)
+}
+
+/// Runs the tests that the arguments select. Returns true if they passed.
+pub(crate) fn run(arguments: &[String]) -> Result<bool, String> {
+    let (group, start) = match arguments {
+        [group] => (group, ""),
+        [group, start] => (group, start.as_str()),
+        _ => return Err("name one group".into()),
+    };
+    let group = Group::named(group).ok_or_else(|| format!("there is no group {group:?}"))?;
+    let (councils, programs) = (councils()?, select(group, start)?);
+
     let (waiting, computing): (Vec<_>, Vec<_>) = programs.iter().partition(|program| program.has_deadlines());
-    let run_all = |programs: &[&Program]| on_threads(AT_ONCE, programs, |program| program.run());
     let passed = thread::scope(|scope| {
-        let computed = scope.spawn(|| run_all(&computing));
-        [run_all(&waiting), computed.join().unwrap_or_default()].concat()
+        let computed = scope.spawn(|| on_threads(AT_ONCE, &computing, |program| program.run(cores())));
+        let waited: Vec<_> = waiting.iter().map(|program| program.run(councils)).collect();
+        [waited, computed.join().unwrap_or_default()].concat()
     });
+
     for (program, _) in waiting.iter().chain(&computing).zip(&passed).filter(|(_, passed)| !**passed) {
-        eprintln!(
-            "error: tests in {} failed; to repeat them, run {}",
-            program.source.display(),
-            program.executable.display()
-        );
+        eprintln!("error: tests of {} in {} failed", program.name, program.package.display());
     }
     let count = passed.iter().filter(|passed| **passed).count();
     eprintln!("{count} of {} test programs passed", programs.len());
-    count == programs.len() && count > 0
+    Ok(count == programs.len())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn program(executable: &str, package: &Path) -> Program {
+        Program {
+            name: "b".into(),
+            executable: executable.into(),
+            package: package.into(),
+            tests: Vec::new(),
+        }
+    }
+
     #[test]
     fn only_programs_with_tests_are_run() {
-        let message = r#"{"manifest_path":"/a/tests/Cargo.toml","target":{"src_path":"/a/b.rs","test":true},
+        let message = r#"{"manifest_path":"/a/tests/Cargo.toml","target":{"name":"b","test":true},
             "profile":{"test":true},"executable":"/a/b"}"#;
-        let expected =
-            Program { executable: "/a/b".into(), package: "/a/tests".into(), source: "/a/b.rs".into() };
-        assert_eq!(Program::of_message(message), Some(expected));
+        assert_eq!(Program::of_message(message), Some(program("/a/b", "/a/tests".as_ref())));
         assert_eq!(Program::of_message(&message.replace(r#"{"test":true}"#, r#"{"test":false}"#)), None);
         assert_eq!(Program::of_message(&message.replace(r#""/a/b"}"#, "null}")), None);
     }
 
     #[test]
     fn a_program_that_fails_or_is_missing_does_not_pass() {
-        let passes = |name: &str| {
-            Program { executable: name.into(), package: root().into(), source: name.into() }.run()
-        };
-        assert_eq!(["true", "false", "./missing"].map(passes), [true, false, false]);
+        for package in ["crates/log", "tests"] {
+            let passes = |name| program(name, &root().join(package)).run(1);
+            assert_eq!(["true", "false", "./missing"].map(passes), [true, false, false]);
+        }
+        assert!(program("false", root()).with_all_tests().is_err());
     }
 }

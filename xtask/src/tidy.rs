@@ -42,6 +42,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     crates::dependencies_point_up,
     crates::protocol_crates_do_no_io,
     crates::crates_introduce_themselves,
+    crates::all_tests_are_built,
     fuzzing::targets_are_complete,
     fuzzing::decoders_are_fuzzed,
 ];

@@ -50,7 +50,7 @@ fn all_members_are_killed_at_once_under_load() {
 #[expect(clippy::print_stdout, reason = "how to repeat a failure")]
 fn members_are_killed_and_restarted_at_random() {
     const ROUNDS: usize = 12;
-    const SEED: &str = "FAULTS_SEED";
+    const SEED: &str = "PROPTEST_RNG_SEED";
     let seed = env::var(SEED).map_or_else(|_| rand::random(), |seed| seed.parse().unwrap());
     println!("{SEED}={seed} repeats the order");
     let mut rng = StdRng::seed_from_u64(seed);

@@ -13,7 +13,7 @@ mod terminal;
 mod tor;
 
 use std::{
-    env, fs,
+    fs,
     path::Path,
     process::{Command, Stdio},
 };
@@ -43,12 +43,9 @@ fn reader(log: &str, policy: &Path) -> Option<Finished> {
     Some(finish(command))
 }
 
-/// Reports a missing program. Only `cargo xtask interop` requires them all: `cargo xtask test` must pass with the Rust
-/// toolchain alone, in CI too.
-#[expect(clippy::print_stderr, reason = "a test that did nothing must say so")]
+/// Reports that a test lacks a program.
 fn skipped(program: &str) {
-    assert!(env::var_os("JURAT_NO_SKIPPING").is_none(), "{program} is not installed");
-    eprintln!("SKIPPED: there is no {program}, so nothing was checked by it");
+    jurat_tests::skip(&format!("{program} is not installed"));
 }
 
 fn attest(council: &Council, member: usize, attestor: &Attestor, files: usize) {

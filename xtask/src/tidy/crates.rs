@@ -120,9 +120,39 @@ pub(super) fn crates_introduce_themselves(repository: &Repository) -> Vec<Findin
     findings
 }
 
+/// Where a folder of tests is one program, a file or folder that is not among its modules would never run.
+pub(super) fn all_tests_are_built(repository: &Repository) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let folders = repository.folders("crates").into_iter().map(|name| format!("crates/{name}/tests/"));
+    for folder in folders.chain(["tests/suites/".into()]) {
+        let Some(main) = repository.text(&format!("{folder}main.rs")) else { continue };
+        for (path, _) in repository.files() {
+            let module =
+                path.strip_prefix(&folder).and_then(|rest| rest.strip_suffix(".rs")?.split('/').next());
+            if let Some(module) =
+                module.filter(|name| *name != "main" && !main.contains(&format!("mod {name};")))
+            {
+                findings.push(Finding::new(path, 0, format!("add `mod {module};` to {folder}main.rs")));
+            }
+        }
+    }
+    findings
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_suite_that_is_not_a_module_is_found() {
+        let repository = Repository::of([
+            ("tests/suites/main.rs", "mod a;\n"),
+            ("tests/suites/a/inner.rs", ""),
+            ("tests/suites/b.rs", ""),
+        ]);
+        let found = all_tests_are_built(&repository);
+        assert_eq!(found.iter().map(|finding| &finding.path).collect::<Vec<_>>(), ["tests/suites/b.rs"]);
+    }
 
     #[test]
     fn a_version_outside_the_table_is_found() {

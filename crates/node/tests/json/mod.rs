@@ -46,7 +46,7 @@ fn keep_current(path: &str, renew: impl FnOnce(&str) -> String) {
     if new != old {
         assert!(
             std::env::var_os("JURAT_WRITE_DOCS").is_some(),
-            "{path} is stale: run `JURAT_WRITE_DOCS=1 cargo test --test json`"
+            "{path} is stale: run `JURAT_WRITE_DOCS=1 cargo test --test node json::`"
         );
         fs::write(file, new).unwrap();
     }

@@ -1,6 +1,6 @@
 //! A small world for trying out operations: federations with one admin key and three teams of one key.
 
-#![allow(dead_code, reason = "each suite uses a part")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
 use jurat_trust::{

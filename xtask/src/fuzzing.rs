@@ -1,0 +1,97 @@
+//! Building the fuzzer, and running it on its targets.
+
+use std::fs;
+
+use crate::{
+    command::CommandLine,
+    root,
+    steps::Step,
+    tasks::install,
+    tools::{CARGO_FUZZ, CXX, host},
+};
+
+/// The settings of the fuzzer.
+pub(crate) struct Fuzzing {
+    /// Time for each target.
+    seconds: u32,
+    /// Level of optimisation.
+    level: &'static str,
+    /// Seed of the mutations. With 0, the fuzzer draws one.
+    seed: u32,
+}
+
+/// The run for each change, which is much shorter than even an unoptimised build.
+pub(crate) const BRIEF_FUZZING: Fuzzing = Fuzzing { seconds: 2, level: "0", seed: 1 };
+/// In so short a time, full optimisation would cost more than it gains.
+pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1", seed: 0 };
+const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3", seed: 0 };
+
+impl Fuzzing {
+    /// Returns the step that builds the fuzzer.
+    pub(crate) fn build(&self) -> Result<Step, String> {
+        // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
+        let line = CommandLine::new(&format!(
+            "cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
+             --target-dir tests/fuzz/target --target {}",
+            host()?
+        ));
+        Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
+    }
+}
+
+pub(crate) fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
+    let (mut target, mut fuzzing) = (None, FUZZING);
+    let mut arguments = arguments.iter();
+    while let Some(argument) = arguments.next() {
+        if argument == "--seconds" {
+            let number = arguments.next().and_then(|number| number.parse().ok());
+            fuzzing.seconds = number.ok_or("--seconds takes a number")?;
+        } else if target.replace(argument.as_str()).is_some() {
+            return Err("one target at a time".into());
+        }
+    }
+    let build = fuzzing.build()?;
+    Ok([install(&[CXX, CARGO_FUZZ]), vec![build], fuzz_runs(target, &fuzzing)?].concat())
+}
+
+/// A run of each target. New inputs found by the fuzzer go to a directory that is not committed.
+pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, String> {
+    let mut targets = fuzz_targets()?;
+    if let Some(target) = target {
+        targets.retain(|known| known == target);
+        if targets.is_empty() {
+            let known = fuzz_targets()?.join(", ");
+            return Err(format!("there is no fuzz target {target:?}; there are {known}"));
+        }
+    }
+    // `cargo fuzz run` would spend seconds on finding that the build is fresh.
+    let program = format!("tests/fuzz/target/{}/release/fuzz", host()?);
+    let (mut steps, Fuzzing { seconds, seed, .. }) = (Vec::new(), fuzzing);
+    for target in targets {
+        let found = format!("tests/fuzz/target/found/{target}");
+        for folder in [&found, "tests/fuzz/artifacts"] {
+            fs::create_dir_all(root().join(folder))
+                .map_err(|error| format!("can't make {folder}: {error}"))?;
+        }
+        let line = CommandLine::new(&format!(
+            "{program} {found} tests/fuzz/corpus/{target} -artifact_prefix=tests/fuzz/artifacts/{target}- \
+             -max_total_time={seconds} -seed={seed} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
+        ));
+        let line = line.env("JURAT_FUZZ_TARGET", &target);
+        steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());
+    }
+    Ok(steps)
+}
+
+fn fuzz_targets() -> Result<Vec<String>, String> {
+    let folder = root().join("tests/fuzz/corpus");
+    let entries =
+        fs::read_dir(&folder).map_err(|error| format!("can't list {}: {error}", folder.display()))?;
+    let paths = entries.filter_map(Result::ok).map(|entry| entry.path());
+    let mut names: Vec<String> = paths
+        .filter(|path| path.is_dir())
+        .filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned()))
+        .collect();
+    names.sort_unstable();
+    Ok(names)
+}

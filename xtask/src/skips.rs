@@ -1,0 +1,37 @@
+//! Tests that did not run. Steps append them to one file, and the task's summary names them.
+
+use std::{
+    collections::BTreeSet,
+    env,
+    fs::{self, File},
+    io::{self, Write},
+    path::PathBuf,
+    process,
+};
+
+use crate::tasks::target_dir;
+
+/// The variable that names the file. `jurat_tests::skip` reads it too.
+pub(crate) const VARIABLE: &str = "JURAT_SKIPPED_TESTS";
+
+/// Returns the file to which the steps of this process append.
+pub(crate) fn file() -> PathBuf {
+    target_dir().join(format!("skipped-{}.txt", process::id()))
+}
+
+/// Reports a test that this step leaves out.
+pub(crate) fn report(test: &str, reason: &str) -> io::Result<()> {
+    let line = format!("{test}: {reason}\n");
+    match env::var_os(VARIABLE) {
+        Some(path) => File::options().create(true).append(true).open(path)?.write_all(line.as_bytes()),
+        None => write!(io::stderr(), "SKIPPED {line}"),
+    }
+}
+
+/// Returns the tests that the steps have reported, each with its reason, and removes the file.
+pub(crate) fn take() -> BTreeSet<String> {
+    // There is no file if nothing was skipped.
+    let text = fs::read_to_string(file()).unwrap_or_default();
+    let _ = fs::remove_file(file());
+    text.lines().map(Into::into).collect()
+}

@@ -1,0 +1,92 @@
+//! The group of each test, which decides the task that runs it. Every test is in exactly one group.
+
+/// Tests that run together.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Group {
+    /// Unit and property tests, the kept seeds, and one council of real processes.
+    Quick,
+    /// Suites with real processes.
+    Integration,
+    /// Tests that wait minutes for Tor or Reticulum.
+    Overlays,
+    /// Tests that need the program of an earlier release.
+    Upgrade,
+    /// The simulator's longest tests.
+    Histories,
+}
+
+/// Test programs, beginnings of test names, and their groups. The first row that matches applies, and a test
+/// without a row is quick.
+const ROWS: &[(&str, &str, Group)] = &[
+    ("histories", "some_hundred", Group::Histories),
+    ("histories", "every_planted_bug", Group::Histories),
+    ("histories", "the_same_seed", Group::Histories),
+    ("suites", "council::files_attested_through_any_node_verify", Group::Quick),
+    ("suites", "fuzz_corpus::", Group::Quick),
+    ("suites", "interop::tor::", Group::Overlays),
+    ("suites", "interop::reticulum::", Group::Overlays),
+    ("suites", "upgrade::members_of_the_old_program", Group::Upgrade),
+    ("suites", "upgrade::a_member_that_the_old_program", Group::Upgrade),
+    ("suites", "", Group::Integration),
+    ("examples", "", Group::Integration),
+    ("faulty_member", "", Group::Integration),
+    ("node", "", Group::Integration),
+];
+
+impl Group {
+    /// Returns the group that a word on the command line names.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        match name {
+            "quick" => Some(Self::Quick),
+            "integration" => Some(Self::Integration),
+            "overlays" => Some(Self::Overlays),
+            "upgrade" => Some(Self::Upgrade),
+            "histories" => Some(Self::Histories),
+            _ => None,
+        }
+    }
+
+    /// Returns the group of a test in a program.
+    pub(crate) fn of(program: &str, test: &str) -> Self {
+        let row = ROWS.iter().find(|(name, start, _)| *name == program && test.starts_with(start));
+        row.map_or(Self::Quick, |(_, _, group)| *group)
+    }
+
+    /// Returns the task that runs this group, if a run of `other` should name these tests as skipped.
+    pub(crate) fn left_out_by(self, other: Self) -> Option<&'static str> {
+        match (self, other) {
+            (Self::Histories, Self::Quick) => Some("full histories"),
+            (Self::Overlays, Self::Integration) => Some("interop"),
+            (Self::Upgrade, Self::Integration) => Some("upgrade"),
+            _ => None,
+        }
+    }
+}
+
+/// Returns a row that matches none of these tests. Without this check, renaming a test could move it unnoticed.
+pub(crate) fn stale_row(tests: &[(&str, &str)]) -> Option<String> {
+    let is_used =
+        |name, start| tests.iter().any(|(program, test)| *program == name && test.starts_with(start));
+    let (name, start, _) = ROWS.iter().find(|(name, start, _)| !is_used(*name, *start))?;
+    Some(format!("({name:?}, {start:?})"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_row_is_hidden_by_an_earlier_one() {
+        for (program, start, group) in ROWS {
+            assert_eq!(Group::of(program, &format!("{start}x")), *group, "{program} {start}");
+        }
+        assert_eq!(Group::of("jurat_log", "interop::tor::x"), Group::Quick);
+    }
+
+    #[test]
+    fn a_row_without_tests_is_found() {
+        let tests: Vec<_> = ROWS.iter().map(|(program, start, _)| (*program, *start)).collect();
+        assert_eq!(stale_row(&tests), None);
+        assert!(stale_row(&tests[1..]).unwrap().contains(ROWS[0].1));
+    }
+}
