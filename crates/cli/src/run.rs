@@ -249,7 +249,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return Ok(());
     }
     until_stopped(&member_runtime()?, arguments.stop_with_stdin, |stopped| {
-        jurat_server::run(config.clone(), files, stopped, |_| {})
+        jurat_server::internal::run_with(config.clone(), later, files, stopped, |_| {})
     })
     .map_err(|failure| match denied_access(&config) {
         Some(denied) => failure.map(|message| format!("{message}; {denied}")),

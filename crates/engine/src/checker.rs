@@ -14,7 +14,6 @@
 //! - The faster parsers for compact envelopes accept a subset, and leave all else to the general ones.
 
 mod batcher;
-mod client_queue;
 mod member_queues;
 
 use std::{
@@ -31,7 +30,7 @@ use std::{
 use jurat_member::{CheckedEntry, EntryBytes, Event};
 use jurat_pbft::ReplicaId;
 use tokio::{
-    sync::{OwnedSemaphorePermit, mpsc, oneshot},
+    sync::{mpsc, oneshot},
     task::JoinSet,
 };
 use tracing::debug;
@@ -39,9 +38,9 @@ use tracing::debug;
 use crate::{
     admission::{Admission, Refusals},
     histograms::Histograms,
+    lobby::Reservation,
 };
 pub use batcher::{Batcher, Demand};
-pub(crate) use client_queue::ClientQueue;
 use member_queues::MemberQueues;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
@@ -55,7 +54,7 @@ pub(crate) struct Job {
 
 /// The source of a job's entries.
 pub(crate) enum Asker {
-    Client(oneshot::Sender<Refusals>, OwnedSemaphorePermit),
+    Client(oneshot::Sender<Refusals>, Reservation),
     Member(ReplicaId),
 }
 
@@ -68,6 +67,8 @@ pub(crate) struct Checked {
     pub(crate) admitted: Vec<CheckedEntry>,
     /// Answers to clients. The driver sends them, so that a client's request for a sync can't overtake its entries.
     pub(crate) replies: Vec<(oneshot::Sender<Refusals>, Refusals)>,
+    /// The room of the admitted entries.
+    pub(crate) reservations: Vec<Reservation>,
 }
 
 /// Counters of checked entries.
@@ -261,7 +262,8 @@ fn check(admission: &Admission, jobs: Vec<Job>) -> Checked {
     for (asker, count) in askers {
         let verdicts = verdicts.by_ref().take(count);
         match asker {
-            Asker::Client(reply, _room) => {
+            Asker::Client(reply, reservation) => {
+                checked.reservations.push(reservation);
                 checked.replies.push((reply, admission.admit(verdicts, &mut checked.admitted)));
             }
             Asker::Member(from) => {

@@ -27,6 +27,7 @@ use crate::{
     journal_writer::Job,
     ledger::StoredLedger,
     link::Room,
+    lobby::Reservation,
     status::Detail,
     time_shares::TimeShares,
 };
@@ -40,6 +41,8 @@ const STATUS_INTERVAL: u64 = 20;
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
+    /// Submit entries that have passed the lobby.
+    Enter(Vec<jurat_member::CheckedEntry>, Reservation),
     /// Tell whether the core [keeps](Core::keeps) all these entries, which were submitted before.
     Confirm(Vec<jurat_member::EntryBytes>, oneshot::Sender<bool>),
     /// Date the log's tree once more.
@@ -238,13 +241,17 @@ impl Driver {
 
     /// Passes on checked entries in one step, so that they share a frame and a proposal.
     fn feed_entries(&mut self, now: Now, checked: Checked, requests: Vec<Request>) {
-        let Checked { mut events, mut admitted, replies } = checked;
+        let Checked { mut events, mut admitted, replies, mut reservations } = checked;
         let mut confirmations = Vec::new();
         for request in requests {
             match request {
                 Request::Submit(entries, ack) => {
                     admitted.extend(entries);
                     self.state.acks.extend(ack);
+                }
+                Request::Enter(entries, reservation) => {
+                    admitted.extend(entries);
+                    reservations.push(reservation);
                 }
                 Request::Confirm(entries, client) => confirmations.push((entries, client)),
                 Request::Date(DateRequest { size, root, now, date, durable }) => {
@@ -261,6 +268,10 @@ impl Driver {
         if !events.is_empty() {
             self.core.step_all(now, events);
         }
+        // The window must count the entries before their reservations end.
+        self.shared.lobby.set_room(self.core.room());
+        drop(reservations);
+
         for (entries, client) in confirmations {
             let _ = client.send(entries.iter().all(|entry| self.core.keeps(entry)));
         }
@@ -301,7 +312,9 @@ impl Driver {
         self.shared.registry.catch_up();
 
         let uptime = self.started.elapsed().as_secs();
-        let detail = Arc::new(Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime));
+        let mut detail = Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime);
+        detail.accepts_entries &= !self.shared.lobby.is_overloaded();
+        let detail = Arc::new(detail);
         let before = self.detail.send_replace(detail.clone());
         if detail.status.view != before.status.view {
             info!(view = detail.status.view, primary = detail.status.primary, "the view changes");
@@ -366,6 +379,7 @@ impl Driver {
 
     fn apply_effects(&mut self) -> Result<(), Stopped> {
         self.shared.entrance.update(&mut self.core);
+        self.shared.lobby.set_room(self.core.room());
         let mut effects = self.core.take_effects();
         self.state.stages.observe(&effects, &self.shared.histograms);
 

@@ -15,13 +15,14 @@ use tracing::{error, info};
 use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
-    checker::{Checker, ClientQueue},
+    checker::Checker,
     disk_threads::{start_journal, start_store},
     driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
     entrance::Entrance,
     evidence::EvidenceKeeper,
     link::{Addresses, Links},
+    lobby::Lobby,
     turns::Turns,
 };
 
@@ -104,7 +105,8 @@ impl Engine {
             entrance: Entrance::new(&core, dir),
             requests,
             back,
-            checks: ClientQueue::new(checks),
+            lobby: Lobby::new(),
+            checks,
             admission: Arc::new(admission),
             turns: Turns::new(),
             histograms: Arc::default(),

@@ -15,10 +15,11 @@ use crate::{
     CheckerStats, Clock, Commitments, Detail, EvidenceStats, JournalStats, LinkCounters, Peers, Receipts,
     RegistryView,
     admission::Admission,
-    checker::ClientQueue,
+    checker::Job,
     driver::{DateRequest, DiskReport, Request},
     entrance::Entrance,
     histograms::Histograms,
+    lobby::Lobby,
     turns::Turns,
     waiters::Waiters,
 };
@@ -55,7 +56,8 @@ pub struct Handle {
     pub entrance: Entrance,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
-    pub(crate) checks: ClientQueue,
+    pub(crate) lobby: Arc<Lobby>,
+    pub(crate) checks: mpsc::Sender<Job>,
     pub(crate) admission: Arc<Admission>,
     /// Limits the number of threads that admit operations.
     pub(crate) turns: Turns,

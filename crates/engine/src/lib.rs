@@ -19,6 +19,7 @@ mod histograms;
 mod journal_writer;
 mod ledger;
 mod link;
+mod lobby;
 mod proven_entry;
 mod receipts;
 mod recovery;
@@ -63,5 +64,6 @@ pub mod internal {
         disk_space::DiskSpace,
         entrance::Entrance,
         histograms::{register_histograms, seconds_histogram},
+        recovery::recover_with,
     };
 }

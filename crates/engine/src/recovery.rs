@@ -24,9 +24,22 @@ pub fn recover(
     records: Vec<Record>,
     clock: &Clock,
 ) -> Result<Core<StoredLedger>, RecoverError> {
+    recover_with(genesis, Limits::default(), seed, ledger, state, records, clock)
+}
+
+/// Like [`recover`], with other limits than the default ones.
+pub fn recover_with(
+    genesis: Genesis,
+    limits: Limits,
+    seed: Seed,
+    ledger: StoredLedger,
+    state: Option<State>,
+    records: Vec<Record>,
+    clock: &Clock,
+) -> Result<Core<StoredLedger>, RecoverError> {
     let replayed = records.len();
     let start = Start { now: clock.now(), entropy: Some(Digest::from_bytes(rand::random())) };
-    let core = Core::recover_with(genesis, Limits::default(), &Keys { seed }, ledger, state, records, start)?;
+    let core = Core::recover_with(genesis, limits, &Keys { seed }, ledger, state, records, start)?;
     info!(
         log_size = core.view().head.0.value(),
         replayed,

@@ -34,7 +34,7 @@ pub struct Detail {
     pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
     pub clock: Option<ClockTrouble>,
-    /// True if there is room for more waiting entries.
+    /// True if this node is a member, and small requests find room in time.
     pub accepts_entries: bool,
     /// Size of the entries that wait to be ordered, in bytes.
     pub waiting_bytes: usize,
@@ -42,7 +42,7 @@ pub struct Detail {
     pub is_complaining: bool,
     /// Number of views about whose primary this node has complained.
     pub complaints: u64,
-    /// Number of views that were recently ended for each member's entries.
+    /// Zero for each member; stays for existing programs.
     pub charged_views: Vec<(String, u64)>,
     /// The core's counters.
     pub counters: Counters,
@@ -145,11 +145,11 @@ impl Detail {
             standing,
             absence: core.absence(),
             clock,
-            accepts_entries: view.accepts_entries,
+            accepts_entries: standing == Standing::Member,
             waiting_bytes,
             is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
-            charged_views: ids.iter().map(|id| (name(*id), replica.charges(*id) as u64)).collect(),
+            charged_views: ids.iter().map(|id| (name(*id), 0)).collect(),
             counters: *core.counters(),
             refused: replica.refused().iter().map(|(refusal, count)| (*refusal, *count)).collect(),
         }

@@ -15,6 +15,7 @@ use tokio::{
 use crate::{
     Handle, NoReceipt, ProvenEntry, Stopping,
     admission::Refusals,
+    checker::{Asker, Job},
     driver::Request,
     screening::{Passage, paid_by},
 };
@@ -54,8 +55,8 @@ pub enum SubmitError {
     /// The node is not a member of the council yet, or not any more.
     #[error("{0}")]
     NotAMember(String),
-    /// There is no room for more waiting entries.
-    #[error("too many entries wait to be ordered; nothing of this request was taken")]
+    /// The entries found no room in time. The first ones of a large submission may still be ordered.
+    #[error("too many entries wait to be ordered; submit the request again")]
     Overloaded,
     /// The member is stopping.
     #[error(transparent)]
@@ -214,7 +215,9 @@ impl Handle {
         delay: fn(Instant),
     ) -> Result<bool, SubmitError> {
         self.await_quick_rejoin().await;
-        self.require_room()?;
+        if let Some(reason) = self.detail().no_member() {
+            return Err(SubmitError::NotAMember(reason));
+        }
         let Passage { entries, denials, under_way: _under_way, turn } = self.screen(entries, paid).await?;
         if let Some(turn) = turn {
             delay(turn);
@@ -264,24 +267,27 @@ impl Handle {
         }
     }
 
-    /// Checks that this node takes new entries.
-    fn require_room(&self) -> Result<(), SubmitError> {
-        let detail = self.detail();
-        if let Some(reason) = detail.no_member() {
-            return Err(SubmitError::NotAMember(reason));
+    /// Checks new entries as they find room, and passes the admitted ones to the core.
+    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
+        if entries.iter().any(is_operation) {
+            return self.pass_on_operations(entries).await;
         }
-        if detail.accepts_entries { Ok(()) } else { Err(SubmitError::Overloaded) }
-    }
 
-    /// Checks new entries, and passes the admitted ones to the core.
-    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, Stopping> {
-        if entries.is_empty() {
-            Ok(Refusals::new())
-        } else if entries.iter().any(is_operation) {
-            self.pass_on_operations(entries).await
-        } else {
-            self.checks.check(entries).await
+        let mut visit = self.lobby.visit(entries, |entry| entry.0.len());
+        let mut refusals = Refusals::new();
+        let mut entered = 0;
+        while let Some((entries, reservation)) = visit.next_piece().await? {
+            let count = entries.len();
+            let (reply, checked) = oneshot::channel();
+            let job = Job { entries, asker: Asker::Client(reply, reservation) };
+            self.checks.send(job).await.map_err(|_| Stopping)?;
+
+            // Waiting for each piece keeps the entries in their order.
+            let refused = checked.await.map_err(|_| Stopping)?;
+            refusals.extend(refused.into_iter().map(|(position, refusal)| (entered + position, refusal)));
+            entered += count;
         }
+        Ok(refusals)
     }
 
     /// Fails if the core has dropped one of these entries, given by position. It has limits of its own for private
@@ -307,7 +313,7 @@ impl Handle {
     }
 
     /// Checks operations outside any batch, which they would hold up while they wait for the registry's readers.
-    async fn pass_on_operations(&self, entries: Vec<EntryBytes>) -> Result<Refusals, Stopping> {
+    async fn pass_on_operations(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
         let turn = self.turns.take(&entries).await;
         let admission = self.admission.clone();
         self.checker_stats.count_batch(entries.len());
@@ -319,7 +325,10 @@ impl Handle {
         });
 
         let (admitted, refusals) = decided.await.map_err(|_| Stopping)?;
-        self.requests.send(Request::Submit(admitted, None)).await.map_err(|_| Stopping)?;
+        let mut visit = self.lobby.visit(admitted, |entry| entry.bytes().0.len());
+        while let Some((entries, reservation)) = visit.next_piece().await? {
+            self.requests.send(Request::Enter(entries, reservation)).await.map_err(|_| Stopping)?;
+        }
         Ok(refusals)
     }
 

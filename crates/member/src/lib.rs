@@ -30,6 +30,7 @@ mod recovery;
 mod refusal;
 mod round_trips;
 mod validation;
+mod window;
 
 pub use accusation::judge_evidence;
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
@@ -79,8 +80,9 @@ pub mod internal {
     pub use crate::{
         council_change::rejoin::{MAX_REJOINS, Rejoin},
         incarnation::Incarnation,
-        member::{appeals::LateLane, rejoin::Absence, roll_call::RollCall},
+        member::{rejoin::Absence, roll_call::RollCall},
         recovery::Start,
         round_trips::{Echo, RoundTrips},
+        window::Load,
     };
 }

@@ -15,15 +15,23 @@ pub struct Limits {
     pub cosign_grace: u64,
     /// Interval at which members compare their clocks, and send overdue messages again.
     pub housekeeping: u64,
-    /// Time for which an entry may wait before it is sent to the primary again.
+    /// Minimum time between two repeats of entries, or of a request for one.
     pub overdue: u64,
-    /// Time for which an entry named by a proposal may be in transit before it is requested.
+    /// Time for which an entry may be in transit before it is requested, or sent again to a council that stands still.
     pub fetch_delay: u64,
     /// Maximum difference between this machine's clock and those of other members.
     pub max_clock_offset: u64,
 }
 
 impl Limits {
+    /// Sets the [timeout](Config::view_change_timeout) in milliseconds, and the intervals that follow from it.
+    #[must_use]
+    pub fn with_timeout(self, timeout: u64) -> Self {
+        let timeout = timeout.min(self.consensus.max_view_change_timeout);
+        let consensus = Config { view_change_timeout: timeout, ..self.consensus };
+        Self { consensus, overdue: timeout, fetch_delay: timeout / 2, ..self }
+    }
+
     /// Maximum time by which this node's clock may be behind the last batch in its log, in milliseconds. A
     /// batch may be dated ahead of one honest clock, which may itself be ahead of another, each by up to
     /// `max_clock_offset`.
@@ -44,8 +52,8 @@ impl Default for Limits {
             max_waiting_bytes: 128 << 20,
             cosign_grace: 10,
             housekeeping: 500,
-            overdue: 400,
-            fetch_delay: 30,
+            overdue: consensus.view_change_timeout,
+            fetch_delay: consensus.view_change_timeout / 2,
             max_clock_offset: consensus.max_clock_skew,
         }
     }

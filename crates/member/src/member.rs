@@ -1,7 +1,6 @@
 //! The state machine of one member, composed of consensus, log and registry.
 
 mod admitting;
-pub(crate) mod appeals;
 mod arrival;
 mod certifying;
 mod changing;
@@ -18,7 +17,6 @@ mod refresh;
 pub(crate) mod rejoin;
 mod relay;
 pub(crate) mod roll_call;
-mod supply;
 mod tombstones;
 mod waiting_changes;
 
@@ -43,6 +41,7 @@ use super::{
     internal::Extension as _,
     pool::{Account, Pool},
     recovery::{Executed, Position, StateToStore},
+    window::Window,
 };
 pub(super) use changing::Ending;
 pub use changing::Standing;
@@ -138,6 +137,7 @@ pub struct Core<L> {
     pub(super) ledger: L,
     pub(super) registry: Registry,
     pub(super) pool: Pool,
+    window: Window,
     meter: metering::Meter,
     admitting: admitting::Admitting,
     /// Keys of the attestors of entries that are copied or recovered.
@@ -153,14 +153,9 @@ pub struct Core<L> {
     pub(super) stored: Sequence,
     /// Entries to request: time of the request, member to ask, and leaf hashes.
     fetches: Vec<(u64, ReplicaId, Vec<Digest>)>,
-    /// Number of entries that are being checked, if the runtime has dropped none.
-    checking: usize,
     checks: Checks,
-    /// Entries of decided batches that were requested together with many others, with the time to ask again and the
-    /// member that was asked.
+    /// Requested entries, with the time to ask again and the member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
-    /// For each backup, the accounts whose entries it gets with proposals, and until when.
-    supplied: BTreeMap<ReplicaId, BTreeMap<Account, supply::Supply>>,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -175,7 +170,8 @@ pub struct Core<L> {
     /// Protocol versions of links, as far as the runtime has reported them.
     versions: BTreeMap<ReplicaId, ProtocolVersion>,
     next_housekeeping: u64,
-    next_forwarding: u64,
+    /// Earliest time of the next search for entries to repeat.
+    next_repeat: u64,
     refresh: refresh::Refresh,
     pub(super) rejoin: rejoin::Return,
     pub(super) roll: roll_call::Roll,
@@ -208,6 +204,7 @@ impl<L: Ledger> Core<L> {
             ledger,
             registry,
             pool: Pool::new(keys.pool_seed()),
+            window: Window::default(),
             attestors: KeyCache::new(),
             cosigning: Cosigning::new(&keys.seed),
             stamp: None,
@@ -215,9 +212,7 @@ impl<L: Ledger> Core<L> {
             unstored: BTreeMap::new(),
             stored: Sequence(0),
             fetches: Vec::new(),
-            checking: 0,
             requested: BTreeMap::new(),
-            supplied: BTreeMap::new(),
             slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
@@ -227,7 +222,7 @@ impl<L: Ledger> Core<L> {
             heard: BTreeMap::new(),
             versions: BTreeMap::new(),
             next_housekeeping: 0,
-            next_forwarding: 0,
+            next_repeat: 0,
             refresh: refresh::Refresh::default(),
             rejoin: rejoin::Return::new(&keys.seed),
             roll: roll_call::Roll::default(),
@@ -247,6 +242,7 @@ impl<L: Ledger> Core<L> {
     /// that a primary proposes them in one batch.
     pub fn step_all(&mut self, now: Now, events: impl IntoIterator<Item = Event>) {
         self.now = now;
+        self.window.expire(now.elapsed);
         let mut held = Held::default();
         for event in events {
             if !matches!(event, Event::Submitted(_) | Event::Checked { .. }) {
@@ -260,7 +256,7 @@ impl<L: Ledger> Core<L> {
         self.reconsider();
         self.send_fetches();
         self.offer_changes();
-        self.forward_overdue();
+        self.repeat_overdue();
         self.keep_house();
         self.certify();
     }
@@ -272,7 +268,6 @@ impl<L: Ledger> Core<L> {
             Event::Frame(from, frame) => self.on_frame(from, frame),
             Event::Speaks(member, version) => {
                 self.versions.insert(member, version);
-                self.replica.set_knows_appeals(member, version >= ProtocolVersion::EXTENSIONS);
             }
             Event::Up(member) => self.on_up(member),
             Event::Down(member) => self.on_down(member),
@@ -289,7 +284,6 @@ impl<L: Ledger> Core<L> {
     /// next copies of them are ignored for some seconds.
     pub fn drop_checks(&mut self, member: ReplicaId) {
         self.checks.forget(member);
-        self.checking = 0;
     }
 
     /// Lets entries wait this long for more before they are proposed, from the next step on: see
@@ -299,8 +293,7 @@ impl<L: Ledger> Core<L> {
             .defer_proposals(now, u64::try_from(delay.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX));
     }
 
-    /// Names the members whose links can't keep up. An overdue entry is sent to them only once, because it is probably
-    /// still under way after that.
+    /// Names the members whose links can't keep up. No entry is repeated to them, because it is probably still under way.
     pub fn set_slow_links(&mut self, members: impl IntoIterator<Item = ReplicaId>) {
         self.slow_links = members.into_iter().collect();
     }
@@ -316,10 +309,9 @@ impl<L: Ledger> Core<L> {
         if !self.decisions.is_empty() && self.ledger.has_room() {
             return self.now.elapsed;
         }
-        let next_fetch = self.fetches.iter().map(|(due, ..)| due + self.fetch_grace()).min();
+        let next_fetch = self.fetches.iter().map(|(due, ..)| *due).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
-        let next_forwarding = (self.replica.waiting_requests() > 0).then_some(self.next_forwarding);
-        [self.next_certification, next_fetch, next_forwarding].into_iter().flatten().fold(deadline, u64::min)
+        [self.next_certification, next_fetch].into_iter().flatten().fold(deadline, u64::min)
     }
 
     fn halt(&mut self, halt: impl Into<Halt>) {
@@ -353,7 +345,6 @@ impl<L: Ledger> Core<L> {
             self.on_entries(Account::Relay(from), entries);
         }
         self.on_erased(from, message);
-        self.on_appeal(from, message);
         if let Some(call) = roll_call::RollCall::unwrap_from(message) {
             self.on_roll_call(from, call);
         }
@@ -378,8 +369,7 @@ impl<L: Ledger> Core<L> {
         // Only members order waiting entries. A member that reconnects often receives them from the primary
         // instead.
         if self.history.council().contains(member) && self.allowance(member).may_be_greeted(now) {
-            let waiting = self.pool.iter().map(|(leaf, entry)| (*leaf, entry.clone())).collect();
-            self.pass_on(member, waiting);
+            self.pass_on(member, self.pool.with_changes(self.own_account()));
         }
         self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
             Input::ConnectedWithComplaints(member)
@@ -405,7 +395,7 @@ impl<L: Ledger> Core<L> {
             waiting_entries: self.pool.len(),
             waiting_bytes: self.pool.bytes(),
             has_quorum: self.replica.has_quorum(),
-            accepts_entries: self.has_room_for(self.replica.id()),
+            accepts_entries: !self.room().is_empty(),
         }
     }
 

@@ -9,7 +9,7 @@ use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, internal::Source};
 
-use super::{CheckedEntry, EntryBytes, Limits};
+use super::{CheckedEntry, EntryBytes, Limits, window::Load};
 
 /// The account that a waiting entry is charged to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -45,28 +45,20 @@ impl Account {
 /// The free room that a member may use beyond its reserved share.
 #[derive(Clone, Copy)]
 pub(super) enum Extra {
-    Nothing,
     /// As much as it leaves free.
     Half,
     All,
 }
 
-/// A number of entries, and their total size.
-#[derive(Clone, Copy, Debug, Default)]
-struct Usage {
-    entries: usize,
-    bytes: usize,
-}
-
 /// The room that entries take, by account.
 #[derive(Debug, Default)]
 struct Accounts {
-    shares: BTreeMap<Account, Usage>,
-    lent: Usage,
+    shares: BTreeMap<Account, Load>,
+    lent: Load,
 }
 
 impl Accounts {
-    fn of(&mut self, account: Account) -> &mut Usage {
+    fn of(&mut self, account: Account) -> &mut Load {
         match account {
             Account::Share(_) | Account::Relay(_) => self.shares.entry(account).or_default(),
             Account::Loan(_) => &mut self.lent,
@@ -94,7 +86,7 @@ pub(super) struct Pool {
     hasher: FixedState,
     bytes: usize,
     /// Number and size of the private commitments among the entries.
-    private: Usage,
+    private: Load,
     accounts: Accounts,
 }
 
@@ -102,9 +94,8 @@ pub(super) struct Pool {
 struct Waiting {
     entry: CheckedEntry,
     account: Account,
+    /// Time at which the entry arrived, or was last repeated.
     since: u64,
-    /// Members to which the entry was sent because it was overdue.
-    sent_to: Vec<ReplicaId>,
 }
 
 impl Waiting {
@@ -121,7 +112,7 @@ impl Pool {
             entries: HashTable::new(),
             hasher: FixedState::with_seed(seed),
             bytes: 0,
-            private: Usage::default(),
+            private: Load::default(),
             accounts: Accounts::default(),
         }
     }
@@ -141,7 +132,7 @@ impl Pool {
             self.private.bytes += entry.bytes().0.len();
         }
         self.accounts.charge(account, &entry);
-        vacant.insert(Waiting { entry, account, since: now, sent_to: Vec::new() });
+        vacant.insert(Waiting { entry, account, since: now });
         true
     }
 
@@ -156,15 +147,18 @@ impl Pool {
         let fits = |share: usize, all: usize, limit: usize| {
             share < account.reserved(limit, members)
                 || match extra {
-                    Extra::Nothing => false,
                     Extra::Half => all + share < limit,
                     Extra::All => all < limit,
                 }
         };
-        let share = self.accounts.shares.get(&account).copied().unwrap_or_default();
+        let share = self.load_of(account);
         let lent = self.accounts.lent;
         fits(share.entries, self.len() - lent.entries, limits.max_waiting_entries)
             && fits(share.bytes, self.bytes - lent.bytes, limits.max_waiting_bytes)
+    }
+
+    pub(super) fn load_of(&self, account: Account) -> Load {
+        self.accounts.shares.get(&account).copied().unwrap_or_default()
     }
 
     pub(super) fn account_of(&self, leaf: &Digest) -> Option<Account> {
@@ -240,53 +234,37 @@ impl Pool {
         entries.into_iter()
     }
 
-    /// Returns up to `limit` entries and `bytes` bytes that have been waiting since before `before`, and restarts
-    /// their waiting time at `now`. The oldest are chosen, because the primary is judged by them.
+    /// Returns the entries of an account and all changes of the council, the oldest first.
+    pub(super) fn with_changes(&self, account: Account) -> Vec<(Digest, EntryBytes)> {
+        let is_chosen = |waiting: &&Waiting| waiting.account == account || waiting.entry.is_council_change();
+        let mut chosen: Vec<_> = self.entries.iter().filter(is_chosen).collect();
+        chosen.sort_unstable_by_key(|waiting| (waiting.since, waiting.entry.leaf()));
+        chosen.into_iter().map(|waiting| (*waiting.entry.leaf(), waiting.entry.bytes().clone())).collect()
+    }
+
+    /// Returns entries that have waited for `age`, until they exceed `bytes`, and restarts their wait. Those of the
+    /// account `first` have precedence, and then the oldest.
     pub(super) fn overdue(
         &mut self,
-        before: u64,
+        age: u64,
         now: u64,
-        limit: usize,
-        mut bytes: usize,
-        may_be_sent: impl Fn(&Digest, Account) -> bool,
+        bytes: usize,
+        first: Account,
     ) -> Vec<(Digest, EntryBytes)> {
-        let mut overdue: Vec<_> = self
-            .entries
-            .iter_mut()
-            .filter(|waiting| waiting.since < before && may_be_sent(waiting.entry.leaf(), waiting.account))
-            .collect();
-        overdue.sort_unstable_by_key(|waiting| (waiting.since, *waiting.entry.leaf()));
+        let mut overdue: Vec<_> =
+            self.entries.iter_mut().filter(|waiting| now.saturating_sub(waiting.since) >= age).collect();
+        overdue
+            .sort_unstable_by_key(|waiting| (waiting.account != first, waiting.since, *waiting.entry.leaf()));
+
+        let mut left = Some(bytes);
         overdue
             .into_iter()
-            .take(limit)
             .map_while(|waiting| {
-                bytes = bytes.checked_sub(waiting.entry.bytes().0.len())?;
+                left = left?.checked_sub(waiting.entry.bytes().0.len());
                 waiting.since = now;
                 Some((*waiting.entry.leaf(), waiting.entry.bytes().clone()))
             })
             .collect()
-    }
-
-    /// Returns an entry that is about to be forwarded, and restarts its waiting time.
-    pub(super) fn restart(&mut self, leaf: Digest, now: u64) -> Option<(Digest, EntryBytes)> {
-        let waiting = self.entries.find_mut(self.hash(&leaf), |waiting| waiting.is(&leaf))?;
-        waiting.since = now;
-        Some((leaf, waiting.entry.bytes().clone()))
-    }
-
-    /// Records that an overdue entry is sent to a member. Returns true if it has not crossed their link yet. The entries
-    /// of this node's clients, whose sender is `own`, went to all members at once.
-    pub(super) fn note_sent(&mut self, leaf: &Digest, to: ReplicaId, own: ReplicaId) -> bool {
-        let Some(Waiting { account, sent_to, .. }) =
-            self.entries.find_mut(self.hash(leaf), |waiting| waiting.is(leaf))
-        else {
-            return false;
-        };
-        let is_first = *account != Account::Share(own) && account.member() != to && !sent_to.contains(&to);
-        if is_first {
-            sent_to.push(to);
-        }
-        is_first
     }
 }
 
@@ -322,18 +300,19 @@ mod tests {
     }
 
     #[test]
-    fn overdue_entries_take_turns_within_both_limits() {
+    fn overdue_entries_take_turns_after_those_of_clients() {
         let entries = [0, 1, 2, 3].map(|number| {
             let commitment = Digest::of(&[number]);
             CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
         });
         let mut pool = Pool::new(7);
         for (now, entry) in (0..).zip(&entries) {
-            pool.insert(entry.clone(), Account::Share(ReplicaId(0)), now);
+            pool.insert(entry.clone(), Account::Share(ReplicaId((now == 3).into())), now);
         }
         let bytes = entries.map(|entry| (*entry.leaf(), entry.bytes().clone()));
-        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].1.0.len() - 1, |_, _| true), bytes[..2]);
-        assert_eq!(pool.overdue(10, 10, 1, usize::MAX, |_, _| true), bytes[2..3]);
-        assert_eq!(pool.overdue(10, 10, 9, usize::MAX, |_, _| true), bytes[3..]);
+        let (size, own) = (bytes[0].1.0.len(), Account::Share(ReplicaId(1)));
+        assert_eq!(pool.overdue(5, 10, 0, own), bytes[3..]);
+        assert_eq!(pool.overdue(5, 10, size, own), bytes[..2]);
+        assert_eq!(pool.overdue(5, 10, usize::MAX, own), bytes[2..3]);
     }
 }

@@ -30,8 +30,9 @@ pub struct Config {
     /// because it may have been in transit that long.
     pub max_clock_skew: u64,
     /// Time for which a request may wait without progress before the view changes, in milliseconds. It
-    /// doubles with every fth view change. When a batch is executed, it returns to the shortest of these timeouts
-    /// that is at least twice the time since the batch's proposal.
+    /// doubles with every fth view that ends this way. When a batch is executed, it returns to the shortest of these
+    /// timeouts that is at least twice the time since the batch's proposal. While other requests are executed, a
+    /// request may wait for four times this value, or for two doubled timeouts if that is longer.
     pub view_change_timeout: u64,
     /// Maximum of the doubled timeout, in milliseconds.
     pub max_view_change_timeout: u64,

@@ -41,5 +41,5 @@ pub use view_change::{NewView, ViewChange, ViewChangeError};
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::{replica::Appeal, requests::Source};
+    pub use crate::requests::Source;
 }

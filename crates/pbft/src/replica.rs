@@ -1,29 +1,23 @@
 //! The state machine of one council member, with its inputs and outputs.
 
 mod allowance;
-mod appeals;
 mod catching_up;
-mod charges;
 mod checkpointing;
 mod complaints;
-mod congestion;
-mod deadlines;
 mod epochs;
-mod fairness;
 mod fetching;
 mod holdings;
+mod lanes;
 mod observing;
 mod ordering;
-mod overload;
 mod peers;
 mod progress;
 mod proven;
 mod recovery;
 mod rejoin;
+mod term;
 mod transferring;
-mod turns;
 mod view_changing;
-mod watch;
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -39,16 +33,14 @@ use crate::{
     RequestDigest, Sequence, Signed, StateDigest, View, requests::Requests, slot::Slot, statement::Voter,
 };
 
-pub use appeals::Appeal;
-use appeals::Appeals;
 use catching_up::Lag;
-use charges::Charges;
 use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
 use peers::Peers;
 use progress::Progress;
 pub use proven::ProvenBatch;
 pub use recovery::Executed;
+use term::Term;
 pub use transferring::Transfer;
 use view_changing::Call;
 
@@ -246,7 +238,7 @@ const NOBODY: ReplicaId = ReplicaId(u16::MAX);
 pub enum ViewChangeReason {
     /// Requests were waiting, but none was executed within the timeout.
     NoProgress,
-    /// Other requests were executed, but the primary left one out or was too slow for all that were waiting.
+    /// Other requests were executed, but one has waited for a whole term; or it was not this primary's turn.
     Starvation,
     /// f + 1 members had called for it or complained.
     Joined,
@@ -283,8 +275,7 @@ pub struct Replica {
     /// True if the primary's proposals must keep to this replica's limits.
     limits_proposals: bool,
     progress: Progress,
-    appeals: Appeals,
-    charges: Charges,
+    term: Term,
 
     /// Last sequence passed to the application, and the time at which it counts as ordered.
     delivered: Sequence,
@@ -360,8 +351,7 @@ impl Replica {
             deferred_until: 0,
             limits_proposals: false,
             progress: Progress::default(),
-            appeals: Appeals::default(),
-            charges: Charges::new(),
+            term: Term::default(),
             delivered: council.base(),
             delivered_time: BatchTime(0),
             executed: council.base(),
@@ -416,7 +406,6 @@ impl Replica {
         self.deliver();
         if !self.is_held {
             self.watch_progress();
-            self.pursue_appeals();
             self.follow_complaints();
             self.pass_over();
         }
@@ -436,8 +425,7 @@ impl Replica {
     #[must_use]
     pub fn next_deadline(&self) -> u64 {
         let timers = [self.batch_deadline(), self.progress_deadline().filter(|_| !self.is_held)];
-        let lanes = self.open_deadlines().map(|(_, deadline)| deadline);
-        timers.into_iter().flatten().chain(lanes).fold(self.next_status, u64::min)
+        timers.into_iter().flatten().fold(self.next_status, u64::min)
     }
 
     /// Verifying signatures is most of a replica's work, so a member that has sent too many invalid ones is

@@ -3,7 +3,7 @@
 mod lane;
 mod queue;
 
-use alloc::{collections::BTreeMap, vec, vec::Vec};
+use alloc::{collections::BTreeMap, vec::Vec};
 
 pub(crate) use self::lane::{Amount, Lane};
 use crate::{ReplicaId, RequestDigest};
@@ -48,26 +48,19 @@ impl Requests {
     }
 
     /// Adds a request like [`Lane::insert`], unless any lane has it.
-    pub(crate) fn insert(
-        &mut self,
-        source: Source,
-        digest: RequestDigest,
-        size: usize,
-        now: u64,
-        slack: usize,
-    ) -> bool {
+    pub(crate) fn insert(&mut self, source: Source, digest: RequestDigest, size: usize, now: u64) -> bool {
         if self.contains(&digest) {
             return false;
         }
         self.arrivals += 1;
-        self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed)).insert(digest, size, now, slack)
+        self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed)).insert(digest, size, now)
     }
 
     /// Gives a waiting request a place in a further lane, unless that lane holds `max_len` requests.
     pub(crate) fn claim(&mut self, source: Source, digest: RequestDigest, max_len: usize, now: u64) {
         let Some((size, is_proposed)) = self.busy().find_map(|lane| lane.state_of(&digest)) else { return };
         let lane = self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed));
-        if lane.len() < max_len && lane.insert(digest, size, now, 0) {
+        if lane.len() < max_len && lane.insert(digest, size, now) {
             self.copies += 1;
             if is_proposed {
                 lane.mark_proposed(&digest);
@@ -105,11 +98,6 @@ impl Requests {
         self.busy().next().is_none()
     }
 
-    /// Returns true if the primary answers for any waiting request.
-    pub(crate) fn any_forwarded(&self) -> bool {
-        self.busy().any(|lane| lane.oldest_forwarded().is_some())
-    }
-
     pub(crate) fn unproposed(&self) -> usize {
         self.busy().map(Lane::unproposed).sum()
     }
@@ -119,14 +107,9 @@ impl Requests {
     }
 
     /// Returns the requests of the next batch, and marks them as proposed. All members get equal shares of both
-    /// limits, except that a `backlog` gets half. All relays together get about a quarter of a share, since a single
+    /// limits. All relays together get about a quarter of a share, since a single
     /// flooder can keep each of them busy.
-    pub(crate) fn take(
-        &mut self,
-        max_requests: usize,
-        max_bytes: usize,
-        backlog: Option<Source>,
-    ) -> Vec<RequestDigest> {
+    pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
         let members = self.next_turn(false);
         let relays = self.next_turn(true);
         let shares = 4 * members.len() + 1;
@@ -134,17 +117,7 @@ impl Requests {
 
         let mut batch = Vec::new();
         let mut bytes = self.fill(&mut batch, relays.clone(), for_relays, max_bytes / shares);
-
-        let mut others = members.clone();
-        if let Some(source) = backlog.filter(|_| members.len() > 2) {
-            let before = batch.len();
-            let room = max_bytes.saturating_sub(bytes) / 2;
-            bytes += self.fill(&mut batch, vec![source], before.midpoint(max_requests), room);
-            // A lane whose share is too small for a request takes turns with the others.
-            others.retain(|other| *other != source || batch.len() == before);
-        }
-
-        for lanes in [others, members, relays] {
+        for lanes in [members, relays] {
             bytes += self.fill(&mut batch, lanes, max_requests, max_bytes.saturating_sub(bytes));
         }
         batch
@@ -191,31 +164,25 @@ impl Requests {
         added
     }
 
-    /// Removes executed requests, and returns the amount that has left each lane. If their batch `was_copied`, they
-    /// don't count as having overtaken others.
-    pub(crate) fn remove(&mut self, requests: &[RequestDigest], was_copied: bool) -> Vec<(Source, Amount)> {
-        let busy = self.lanes.iter_mut().filter(|(_, lane)| !lane.is_empty());
-        let mut lanes: Vec<_> = busy.map(|(source, lane)| (*source, lane, Amount::default())).collect();
-        let mut last = 0;
+    /// Removes executed requests. Returns true if any of them was waiting here.
+    pub(crate) fn remove(&mut self, requests: &[RequestDigest]) -> bool {
+        let mut lanes: Vec<_> = self.lanes.values_mut().filter(|lane| !lane.is_empty()).collect();
+        let mut last = None;
         for request in requests {
             let mut is_copy = false;
-            let places = (last..lanes.len()).chain(0..last);
-            for at in places {
-                let (_, lane, removed) = &mut lanes[at];
-                let Some(bytes) = lane.remove(request) else { continue };
-                *removed += Amount { requests: 1, bytes };
-                last = at;
+            let first = last.unwrap_or(0);
+            for at in (first..lanes.len()).chain(0..first) {
+                if lanes[at].remove(request).is_none() {
+                    continue;
+                }
+                last = Some(at);
                 self.copies -= usize::from(core::mem::replace(&mut is_copy, true));
                 if self.copies == 0 {
                     break;
                 }
             }
         }
-
-        for (_, lane, removed) in &mut lanes {
-            lane.credit(*removed, was_copied);
-        }
-        lanes.into_iter().map(|(source, _, removed)| (source, removed)).collect()
+        last.is_some()
     }
 
     /// Marks a request as part of an accepted proposal.
@@ -223,9 +190,9 @@ impl Requests {
         self.lanes.values_mut().for_each(|lane| lane.mark_proposed(digest));
     }
 
-    /// Forgets what the last primary was sent and has proposed.
-    pub(crate) fn begin_view(&mut self, now: u64) {
-        self.lanes.values_mut().for_each(|lane| lane.begin_view(now));
+    /// Forgets what the last primary has proposed.
+    pub(crate) fn begin_view(&mut self) {
+        self.lanes.values_mut().for_each(Lane::begin_view);
     }
 
     /// Removes all requests, because it is unknown which of them still wait.
@@ -273,16 +240,16 @@ mod tests {
     fn requests_leave_in_the_order_they_came_within_both_limits() {
         let mut requests = Requests::new(0);
         for i in 0..10 {
-            assert!(requests.insert(Source::Unknown, digest(i), 10, i, 0));
-            assert!(!requests.insert(Source::Unknown, digest(i), 10, i, 0));
+            assert!(requests.insert(Source::Unknown, digest(i), 10, i));
+            assert!(!requests.insert(Source::Unknown, digest(i), 10, i));
         }
-        assert_eq!(requests.take(3, 1000, None), (0..3).map(digest).collect::<Vec<_>>());
-        assert_eq!(requests.take(9, 25, None), (3..5).map(digest).collect::<Vec<_>>());
-        assert_eq!(requests.take(9, 1, None), vec![digest(5)], "one that is too large goes alone");
+        assert_eq!(requests.take(3, 1000), (0..3).map(digest).collect::<Vec<_>>());
+        assert_eq!(requests.take(9, 25), (3..5).map(digest).collect::<Vec<_>>());
+        assert_eq!(requests.take(9, 1), vec![digest(5)], "one that is too large goes alone");
         assert_eq!((requests.unproposed(), requests.unproposed_bytes()), (4, 40));
         requests.withdraw(&digest(0));
-        requests.begin_view(99);
-        assert_eq!(requests.take(100, 1000, None), (1..10).map(digest).collect::<Vec<_>>());
+        requests.begin_view();
+        assert_eq!(requests.take(100, 1000), (1..10).map(digest).collect::<Vec<_>>());
     }
 
     #[test]
@@ -291,9 +258,9 @@ mod tests {
             let mut requests = Requests::new(0);
             for i in 0..105 {
                 let (source, size) = if i < 100 { (0, size) } else { (1, 1) };
-                requests.insert(Source::Member(ReplicaId(source)), digest(i), size, 0, 0);
+                requests.insert(Source::Member(ReplicaId(source)), digest(i), size, 0);
             }
-            let batch = requests.take(20, 400, None);
+            let batch = requests.take(20, 400);
             assert!((100..105).chain(0..flooded).all(|i| batch.contains(&digest(i))));
             assert_eq!(batch.len() as u64, 5 + flooded);
         }
@@ -304,25 +271,11 @@ mod tests {
         let mut requests = Requests::new(0);
         for i in 0..90 {
             let source = if i < 18 { Source::Member(ReplicaId(0)) } else { Source::Relay(ReplicaId(i % 3)) };
-            requests.insert(source, digest(i.into()), 1, 0, 0);
+            requests.insert(source, digest(i.into()), 1, 0);
         }
         for own in [16, 2, 0] {
-            let batch = requests.take(20, 400, None);
+            let batch = requests.take(20, 400);
             assert_eq!((batch.len(), (0..18).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
-        }
-    }
-
-    #[test]
-    fn a_backlog_keeps_its_share_among_up_to_six_members() {
-        let backlog = Some(Source::Member(ReplicaId(0)));
-        for (lanes, (max_requests, max_bytes)) in (3..=6).flat_map(|n| [(n, (30, 999)), (n, (999, 30))]) {
-            let mut requests = Requests::new(0);
-            for i in 0..lanes * 50 {
-                requests.insert(Source::Member(ReplicaId(i / 50)), digest(i.into()), 1, 0, 0);
-            }
-            assert_eq!(requests.take(max_requests, max_bytes, backlog).len(), 30);
-            let taken: Vec<_> = requests.busy().map(|lane| 50 - lane.unproposed()).collect();
-            assert!(taken[0] == 15 && !taken.contains(&0), "{taken:?}");
         }
     }
 
@@ -337,14 +290,14 @@ mod tests {
                 let request = digest(name);
                 match step {
                     0 | 1 => {
-                        requests.insert(Source::Member(ReplicaId(member)), request, 1, 0, 0);
+                        requests.insert(Source::Member(ReplicaId(member)), request, 1, 0);
                         is_proposed.entry(request).or_insert(false);
                     }
                     2 => requests.claim(Source::Member(ReplicaId(member)), request, 5, 0),
                     3 | 4 => requests.claim(Source::Relay(ReplicaId(member)), request, 5, 0),
                     5 => {
                         let open = is_proposed.values().filter(|is| !**is).count();
-                        let batch = requests.take(3, 99, None);
+                        let batch = requests.take(3, 99);
                         prop_assert_eq!(batch.len(), open.min(3));
                         for request in batch {
                             prop_assert_eq!(is_proposed.insert(request, true), Some(false));
@@ -356,7 +309,7 @@ mod tests {
                     }
                     _ => {
                         let batch = [request, digest(name + 1)];
-                        requests.remove(&batch, false);
+                        requests.remove(&batch);
                         is_proposed.retain(|request, _| !batch.contains(request));
                     }
                 }
@@ -370,23 +323,10 @@ mod tests {
     fn lanes_take_turns_if_a_batch_has_room_for_one() {
         let mut requests = Requests::new(0);
         for i in 0..6 {
-            requests.insert(Source::Member(ReplicaId(i / 2)), digest(i.into()), 1, 0, 0);
+            requests.insert(Source::Member(ReplicaId(i / 2)), digest(i.into()), 1, 0);
         }
         for i in [0, 2, 4, 1, 3, 5] {
-            assert_eq!(requests.take(1, 9, None), [digest(i)]);
+            assert_eq!(requests.take(1, 9), [digest(i)]);
         }
-    }
-
-    #[test]
-    fn a_request_is_starved_once_too_many_overtook_it() {
-        let mut requests = Lane::new(0);
-        requests.insert(digest(0), 1, 7, 2);
-        for i in 1..=3 {
-            assert_eq!(requests.starved_since(), None);
-            requests.insert(digest(i), 1, 7, 2);
-            requests.remove(&digest(i));
-            requests.credit(Amount { requests: 1, bytes: 1 }, false);
-        }
-        assert_eq!(requests.starved_since(), Some(7));
     }
 }

@@ -15,6 +15,7 @@ use tracing::info;
 use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing},
+    config::later::LaterSettings,
     http::{self, LogView, Shared},
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
@@ -28,6 +29,17 @@ use crate::{
 /// Runs a node until `stop` changes. Calls `ready` once it listens.
 pub async fn run(
     config: Config,
+    files: NodeFiles,
+    stop: watch::Receiver<bool>,
+    ready: impl FnOnce(Listening),
+) -> Result<(), RunError> {
+    Box::pin(run_with(config, LaterSettings::default(), files, stop, ready)).await
+}
+
+/// Like [`run`], with the settings that [`Config`] has no fields for.
+pub async fn run_with(
+    config: Config,
+    later: LaterSettings,
     files: NodeFiles,
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
@@ -51,7 +63,7 @@ pub async fn run(
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
     let owner_access = OwnerAccess::bind(&config)?;
     tell_conversion(&config.data);
-    let (core, journal) = recover(&dir, &config, &files, &clock)?;
+    let (core, journal) = recover(&dir, &config, &files, later.limits(), &clock)?;
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);

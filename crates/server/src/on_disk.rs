@@ -7,8 +7,8 @@ use std::{
 };
 
 use jurat_client::outgoing::Outgoing;
-use jurat_engine::{Clock, StoredLedger, tell_torn_tail};
-use jurat_member::{Core, CouncilHistory, Record, RecoverError, State};
+use jurat_engine::{Clock, StoredLedger, internal::recover_with, tell_torn_tail};
+use jurat_member::{Core, CouncilHistory, Limits, Record, RecoverError, State};
 use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
 
@@ -95,6 +95,7 @@ pub(crate) fn recover(
     dir: &DataDir,
     config: &Config,
     files: &NodeFiles,
+    limits: Limits,
     clock: &Clock,
 ) -> Result<(Core<StoredLedger>, Journal), RunError> {
     let published = old_data::published_size(config, files);
@@ -112,7 +113,7 @@ pub(crate) fn recover(
         warn!(reason, "others can't verify the council's history that this node serves");
     }
     let core =
-        jurat_engine::recover(files.genesis.clone(), files.seed.clone(), ledger, state, records, clock)?;
+        recover_with(files.genesis.clone(), limits, files.seed.clone(), ledger, state, records, clock)?;
     old_data::check_recovered(config, &core, published)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
@@ -194,6 +195,6 @@ fn check_on(
     }
     let dir = open_data(vfs, config, files)?;
     before_recovery();
-    let (core, _) = recover(&dir, config, files, &clock)?;
+    let (core, _) = recover(&dir, config, files, Limits::default(), &clock)?;
     Ok(Some(core.history().clone()))
 }

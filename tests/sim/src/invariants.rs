@@ -205,7 +205,7 @@ impl Invariants {
             Box::new(admission::Admission::default()),
             Box::new(room::Room),
             Box::new(tenure::Tenure::default()),
-            Box::new(welcome::Welcome::default()),
+            Box::new(welcome::Welcome),
             Box::new(lag::Lag::default()),
             Box::new(dates::Dates::default()),
             Box::new(portable::Portable),

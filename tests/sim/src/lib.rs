@@ -16,6 +16,7 @@ mod erasures;
 mod invariants;
 mod letters;
 mod links;
+pub mod load;
 mod losses;
 mod mail;
 mod operations;

@@ -12,9 +12,10 @@ use std::{
     time::Instant,
 };
 
-use jurat_sim::{Outcome, Plan, Scenario, Seen, play, shrink};
+use jurat_sim::{Outcome, Plan, Scenario, Seen, load, play, shrink};
 
-const USAGE: &str = "usage: sim [--seed N] [--seeds N] [--scenario S] [--trace] [--survey]";
+const USAGE: &str =
+    "usage: sim [--seed N] [--seeds N] [--scenario S] [--trace] [--survey] | --load 'NAME=N ...'";
 
 /// Default number of seeds to play.
 const SEEDS: u64 = 2_000;
@@ -25,10 +26,12 @@ struct Options {
     scenario: Option<Scenario>,
     trace: bool,
     survey: bool,
+    load: Option<load::Setting>,
 }
 
 fn options() -> Result<Options, String> {
-    let mut options = Options { first: 0, count: SEEDS, scenario: None, trace: false, survey: false };
+    let mut options =
+        Options { first: 0, count: SEEDS, scenario: None, trace: false, survey: false, load: None };
     let mut arguments = std::env::args().skip(1);
     let mut seeds = None;
     while let Some(argument) = arguments.next() {
@@ -47,6 +50,7 @@ fn options() -> Result<Options, String> {
                 options.scenario =
                     Some(scenario.ok_or(format!("there is no scenario {name:?}; there are {known}"))?);
             }
+            "--load" => options.load = Some(value()?.parse()?),
             "--trace" => options.trace = true,
             "--survey" => options.survey = true,
             _ => return Err(USAGE.into()),
@@ -69,6 +73,9 @@ fn main() -> ExitCode {
 
 /// Plays the seeds. Returns true if no rule was broken.
 fn run(options: &Options) -> io::Result<bool> {
+    if let Some(setting) = &options.load {
+        return writeln!(io::stdout(), "{}", load::play(setting)).map(|()| true);
+    }
     let plan_of = |seed: u64| Plan::draw(seed, options.scenario.unwrap_or(Scenario::of_seed(seed)));
     if options.survey {
         return survey(options.first..options.first + options.count, plan_of);

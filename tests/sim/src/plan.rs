@@ -262,11 +262,8 @@ impl Plan {
     /// Maximum time that a request may wait while nothing disturbs a quorum, in milliseconds. Each faulty
     /// primary can cost the timeout twice over. After trouble, that may have doubled up to its ceiling.
     pub(super) fn bound(&self) -> u64 {
-        if self.is_crowd() {
-            // A lane that waits longer is late, which would excuse a hostile primary.
-            return 2 * self.consensus.view_change_timeout;
-        }
-        if matches!(self.scenario, Scenario::Censors | Scenario::Usurpers) {
+        let is_besieged = self.plots.iter().any(|plot| matches!(plot, Plot::Besiege));
+        if matches!(self.scenario, Scenario::Censors | Scenario::Usurpers) || is_besieged {
             return fairness::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;
         }
         if self.scenario == Scenario::Tricks {

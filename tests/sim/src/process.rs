@@ -42,7 +42,8 @@ impl Setting {
     }
 
     fn limits(&self) -> Limits {
-        let usual = Limits { consensus: self.plan.consensus, ..Limits::default() };
+        let usual = Limits { consensus: self.plan.consensus, ..Limits::default() }
+            .with_timeout(self.plan.consensus.view_change_timeout);
         self.plan.pool.map_or(usual, |(max_waiting_entries, max_waiting_bytes)| Limits {
             max_waiting_entries,
             max_waiting_bytes,

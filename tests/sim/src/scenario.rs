@@ -48,7 +48,7 @@ pub enum Scenario {
     LateDates,
     /// Conspirators that do any of this, with any faults.
     Conspiracies,
-    /// Primaries that throttle clients and invent entries, with small limits and half the load that they allow.
+    /// Primaries that throttle clients and invent entries, with small limits and a light load.
     Censors,
     /// Backups that invent entries and complain, to depose an honest primary.
     Usurpers,

@@ -88,34 +88,11 @@ fn wait_for_receipts(http: &Http, body: &str) -> (Duration, Duration) {
     }
 }
 
-/// Returns the entries a second that busy clients get from three members.
-fn full_rate() -> usize {
-    const ENTRIES: usize = 12_000;
-    let load = attestations(1 + ENTRIES);
-    let bodies: Vec<_> = load[1..].chunks(250).map(body_of).collect();
-    let council = three_of_four();
-    // The first entry waits for the absent primary to be replaced.
-    wait_for_receipts(&council.http(1), &body_of(&load[..1]));
-
-    let began = Instant::now();
-    thread::scope(|scope| {
-        for (client, bodies) in bodies.chunks(8).enumerate() {
-            let http = council.http(1 + client % 3);
-            scope.spawn(move || bodies.iter().map(|body| wait_for_receipts(&http, body)).max());
-        }
-    });
-    ENTRIES * 1_000 / usize::try_from(began.elapsed().as_millis()).unwrap()
-}
-
-/// Prints the longest wait. `JURAT_RATE` sets the clients' entries a second, and `half` takes half of the full rate.
+/// Prints the longest wait. `JURAT_RATE` sets the clients' entries a second.
 #[test]
 #[expect(clippy::print_stdout, reason = "the wait is measured, not asserted")]
 fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
-    let rate = match std::env::var("JURAT_RATE").as_deref() {
-        Ok("half") => full_rate() / 2,
-        Ok(rate) => rate.parse().unwrap(),
-        Err(_) => 100,
-    };
+    let rate = std::env::var("JURAT_RATE").map_or(100, |rate| rate.parse().unwrap());
     let waits = waits_under_a_censor(rate);
     let longest = waits.iter().map(|(waited, _)| waited).max().unwrap();
     let with_retries = waits.iter().map(|(waited, refused)| *waited + *refused).max().unwrap();

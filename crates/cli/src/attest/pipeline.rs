@@ -32,8 +32,7 @@ use crate::{
     withdrawal::Status,
 };
 
-/// Maximum number of attestations sent in one request. Larger requests would keep a slow council busy for so long that
-/// its members send entries again.
+/// Maximum number of attestations sent in one request. The open requests together fill a node's window.
 const LINES_AT_ONCE: usize = 512;
 /// Maximum size of the attestations sent in one request, in bytes.
 const BYTES_AT_ONCE: usize = 4 << 20;
@@ -60,7 +59,7 @@ pub(super) fn submit_all(
     let (bar, mut last_time) = (output.progress(all as u64, "attesting"), None);
     let (mut kept, failed) = (0, OnceLock::new());
     let mut repeated = Vec::new();
-    let patience = if all > LINES_AT_ONCE { IMPORT_PATIENCE } else { Duration::ZERO };
+    let patience = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
     let fail = |failure| drop(failed.set(failure));
     // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {

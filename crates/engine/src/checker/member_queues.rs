@@ -32,7 +32,7 @@ struct Queue {
     bytes: usize,
 }
 
-pub(super) fn bytes_of(entries: &[EntryBytes]) -> usize {
+fn bytes_of(entries: &[EntryBytes]) -> usize {
     entries.iter().map(|entry| entry.0.len() + ENTRY_BYTES).sum()
 }
 

@@ -395,6 +395,7 @@ impl Links {
                 && !matches!(&frame, Frame::Entries(entries) if !entries.iter().any(crate::checker::is_public))
             {
                 self.counters.received_bytes.add_all(size);
+                inflow.received_bytes.add_all(size);
             }
             let frame = match frame {
                 Frame::Bulletins(message) if message.route() == Route::Exchange => {

@@ -13,6 +13,8 @@ use tokio::{
     time::sleep,
 };
 
+use super::counters::Count;
+
 /// Maximum number of bytes per second, and at once.
 const BYTES_PER_SECOND: u64 = 128 << 20;
 const BYTES_AT_ONCE: u64 = 256 << 20;
@@ -34,6 +36,8 @@ const QUICK_BYTES: usize = 256 << 10;
 /// The limits on frames from one member.
 #[derive(Debug)]
 pub(crate) struct Inflow {
+    /// The member's part of [`LinkCounters::received_bytes`](super::LinkCounters::received_bytes).
+    pub(super) received_bytes: Count,
     start: Instant,
     budget: Mutex<Budget>,
     room: Arc<Semaphore>,
@@ -50,6 +54,7 @@ impl std::panic::RefUnwindSafe for Inflow {}
 impl Default for Inflow {
     fn default() -> Self {
         Self {
+            received_bytes: Count::default(),
             start: Instant::now(),
             budget: Mutex::new(Budget::new(BYTES_PER_SECOND, BYTES_AT_ONCE, 0)),
             room: Arc::new(Semaphore::new(WAITING_BYTES)),

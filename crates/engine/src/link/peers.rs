@@ -43,6 +43,12 @@ impl Peer {
         self.outbox.dropped()
     }
 
+    /// Returns the bytes of the node's frames, without those for bulletins, messages and gates.
+    #[doc(hidden)]
+    pub fn received_bytes(&self) -> u64 {
+        self.inflow.received_bytes.value()
+    }
+
     /// Returns the present link's round trip, once it is measured.
     #[doc(hidden)]
     pub fn round_trip_millis(&self) -> Option<u64> {

@@ -20,9 +20,6 @@ const FETCH_BUNDLES: usize = 16;
 /// Maximum size of the entries sent in answer to one frame, in bytes.
 pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 
-/// Minimum number of entries in a large request. Its answer may still be on the way when the replica asks again.
-const MANY: usize = 256;
-
 /// Divides entries into the contents of frames.
 pub(super) fn in_frames(entries: Vec<EntryBytes>) -> impl Iterator<Item = Vec<EntryBytes>> {
     let mut entries = entries.into_iter();
@@ -105,7 +102,6 @@ impl<L: Ledger> Core<L> {
             }
         }
         if !unknown.is_empty() {
-            self.checking = self.checking.saturating_add(unknown.len());
             self.effects.check.push((from, unknown));
         }
         let held = self.hold_decided(decided);
@@ -129,7 +125,6 @@ impl<L: Ledger> Core<L> {
         // Logged entries are read in the order of their bundles, so that each file is read once.
         let mut by_bundle: BTreeMap<Option<u64>, Vec<&Digest>> = BTreeMap::new();
         for leaf in leaves.iter().take(FETCH_LIMIT) {
-            self.note_lack(from, leaf);
             match self.ledger.index_of(leaf) {
                 Ok(index) => by_bundle
                     .entry(index.map(|index| index.value() / TILE_WIDTH as u64))
@@ -187,19 +182,9 @@ impl<L: Ledger> Core<L> {
         self.fetches.push((self.now.elapsed + delay, want.ask, missing));
     }
 
-    /// Returns the additional delay of requests for entries. Those that are being checked may be the missing ones.
-    pub(super) fn fetch_grace(&self) -> u64 {
-        if self.checking == 0 || self.is_catching_up() { 0 } else { 3 * self.limits.fetch_delay }
-    }
-
     pub(super) fn send_fetches(&mut self) {
-        if self.fetches.is_empty() {
-            return;
-        }
-        let (now, grace, primary) = (self.now.elapsed, self.fetch_grace(), self.replica.primary());
-        let (due, later): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.fetches).into_iter().partition(|(due, ..)| due + grace <= now);
-        self.fetches = later;
+        let (now, primary) = (self.now.elapsed, self.replica.primary());
+        let due: Vec<_> = self.fetches.extract_if(.., |(due, ..)| *due <= now).collect();
         for (_, ask, mut missing) in due {
             missing.retain(|leaf| {
                 // A primary that makes its copy wait only delays its own proposal, which it can do anyway.
@@ -212,30 +197,23 @@ impl<L: Ledger> Core<L> {
                 }
             });
             missing.retain(|leaf| self.requested.get(leaf).is_none_or(|(until, _)| *until <= now));
-            let ask = if missing.len() >= MANY { self.note_large_request(&missing, ask) } else { ask };
-            if !missing.is_empty() {
-                // The checks take too long, or were dropped.
-                self.checking = 0;
-            }
+            let ask = self.note_request(&missing, ask);
             for leaves in missing.chunks(FETCH_LIMIT) {
                 self.effects.frames.push((Recipient::One(ask), Frame::FetchEntries(leaves.to_vec())));
             }
         }
     }
 
-    /// Records a large request, and returns the member to ask. A repeated one goes to the next member in turn: most of
+    /// Records a request, and returns the member to ask. A repeated one goes to the next member in turn: most of
     /// the replica's suggestions are skipped, and the remaining ones could all name the same silent member.
-    fn note_large_request(&mut self, missing: &[Digest], suggested: ReplicaId) -> ReplicaId {
-        let decided =
-            missing.iter().filter(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(**leaf)));
-        let ask = decided.clone().find_map(|leaf| self.requested.get(leaf)).and_then(|(_, last)| {
+    fn note_request(&mut self, missing: &[Digest], suggested: ReplicaId) -> ReplicaId {
+        let ask = missing.iter().find_map(|leaf| self.requested.get(leaf)).and_then(|(_, last)| {
             let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
             connected.min_by_key(|id| (id <= last, *id))
         });
-        // One lost answer must not make this member give up on the primary.
-        let until = self.now.elapsed + self.limits.consensus.view_change_timeout / 2;
+        let until = self.now.elapsed.saturating_add(self.limits.overdue);
         let ask = ask.unwrap_or(suggested);
-        self.requested.extend(decided.map(|leaf| (*leaf, (until, ask))));
+        self.requested.extend(missing.iter().map(|leaf| (*leaf, (until, ask))));
         ask
     }
 

@@ -10,6 +10,7 @@ use crate::{
     CheckedEntry, EntryBytes, EntryRefusal, Ledger, LedgerError,
     pool::{Account, Extra},
     recovery::{entry_records, foreign_records},
+    window::Load,
 };
 
 /// The origin of checked entries.
@@ -47,7 +48,7 @@ impl Held {
 
 impl<L: Ledger> Core<L> {
     pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) -> Held {
-        let entries = self.within_budget(Account::Share(self.replica.id()), entries);
+        let entries = self.within_budget(self.own_account(), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
         let mut held = self.hold_new(Origin::Client, entries);
         self.spread(Recipient::All, std::mem::take(&mut held.new));
@@ -61,7 +62,6 @@ impl<L: Ledger> Core<L> {
         refused: usize,
     ) -> Held {
         self.counters.bad_entries += refused as u64;
-        self.checking = self.checking.saturating_sub(entries.len() + refused);
         let relay = Account::Relay(from);
         let relayed: Vec<_> =
             entries.extract_if(.., |entry| self.checks.end(from, entry.leaf()) == Some(relay)).collect();
@@ -235,7 +235,7 @@ impl<L: Ledger> Core<L> {
     fn account_for(&self, origin: Origin, entry: &CheckedEntry, wants_bodies: bool) -> Option<Account> {
         let loan = Account::Loan(self.replica.primary());
         match origin {
-            Origin::Client => Some(Account::Share(self.replica.id())),
+            Origin::Client => Some(self.own_account()),
             Origin::Decision => Some(loan),
             // Changes have their own limit.
             Origin::Member(account) if entry.is_council_change() => Some(account),
@@ -283,7 +283,7 @@ impl<L: Ledger> Core<L> {
 
         let mut dropped = Vec::new();
         for (leaf, primary) in loans {
-            // A proposal's commitments are in nobody's allowance, so the next primary would refuse them and be blamed.
+            // A proposal's commitments are in nobody's allowance, so the next primary would refuse them.
             let is_commitment = self.pool.find(&leaf).is_some_and(CheckedEntry::is_commitment);
             if (self.has_room_for(primary) && !is_commitment) || self.changes.contains_key(&leaf) {
                 self.pool.transfer(&leaf, primary);
@@ -296,6 +296,19 @@ impl<L: Ledger> Core<L> {
         self.replica.withdraw_all(&dropped);
     }
 
+    /// Returns the account of this node's clients.
+    pub(super) const fn own_account(&self) -> Account {
+        Account::Share(self.replica.id())
+    }
+
+    /// Returns the room that this node's window has for entries of its clients.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn room(&self) -> Load {
+        let own = self.own_account();
+        if self.has_room_in(own) { self.window.size().minus(self.pool.load_of(own)) } else { Load::default() }
+    }
+
     /// Returns true if an unrequested entry from this member, or from a client of this node, can be accepted.
     pub(super) fn has_room_for(&self, from: ReplicaId) -> bool {
         self.has_room_in(Account::Share(from))
@@ -303,16 +316,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if an account has room for another entry.
     pub(super) fn has_room_in(&self, account: Account) -> bool {
-        let extra = if account.member() != self.replica.id() {
-            Extra::Half
-        } else if self.replica.is_overloaded() {
-            return false;
-        } else if self.replica.is_backed_up() {
-            // Further entries would only wait longer, and their clients can still go to another member.
-            Extra::Nothing
-        } else {
-            Extra::All
-        };
+        let extra = if account.member() == self.replica.id() { Extra::All } else { Extra::Half };
         let members = self.replica.council().size();
         self.standing() == Standing::Member && self.pool.has_room_for(account, extra, members, &self.limits)
     }

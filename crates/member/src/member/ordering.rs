@@ -38,15 +38,9 @@ impl<L: Ledger> Core<L> {
             return self.halt(halt);
         }
         self.effects.records.extend(records.into_iter().map(Record::Consensus));
-        self.send_appeals();
         let frame = |Outbound { to, message }| (to, Frame::Consensus(message));
         let messages: Vec<_> = messages.into_iter().map(|out| self.with_entries(frame(out))).collect();
         self.effects.frames.extend(messages);
-        for out in &sealed {
-            if let Outbound { to: Recipient::All, message: Message::PrePrepare(_, batch) } = out {
-                self.supply(batch);
-            }
-        }
         self.effects.sealed.extend(sealed.into_iter().map(frame).map(|(to, frame)| Sealed::Send(to, frame)));
         if let Err(halt) = self.on_links(links) {
             return self.halt(halt);
@@ -136,7 +130,12 @@ impl<L: Ledger> Core<L> {
     /// change of the council if there is one.
     pub(super) fn execute(&mut self, decision: Decision) -> Result<(StateDigest, Option<Change>), Halt> {
         let Decision { sequence, time, batch, proof } = decision;
+        let waiting = self.pool.load_of(self.own_account());
         let entries = self.take_bodies(&batch)?;
+        let own = waiting.minus(self.pool.load_of(self.own_account()));
+        self.window
+            .widen(own.bytes, self.now.elapsed.saturating_add(self.limits.consensus.view_change_timeout));
+
         self.charge(&batch, time, &entries);
         let bodies = NewEntries::of(&entries, &self.ledger);
         let Folded { logged, refused, operations } =

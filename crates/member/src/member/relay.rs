@@ -1,7 +1,11 @@
-//! Waiting entries that a member passes on for others.
+//! Waiting entries that are sent again, or passed on for others.
 //!
-//! They travel apart from those of its own clients. Otherwise a member that flooded a backup would fill that backup's
-//! lane and share of the pool at the primary.
+//! A node sends its clients' entries once on each connection, and links lose nothing. A late entry is therefore nearly
+//! always in some queue, where copies would make further entries late. But a receiver may have dropped it at a limit, or
+//! its sender may have died halfway, so a trickle of repeats remains. It does not grow with the load.
+//!
+//! Entries of others travel apart from those of a node's own clients. Otherwise a member that flooded a backup would
+//! fill that backup's lane and share of the pool at the primary.
 
 use jurat_crypto::Digest;
 use jurat_log::internal::Redaction;
@@ -9,7 +13,12 @@ use jurat_pbft::{Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, entries::in_frames};
-use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension, pool::Account};
+use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
+
+/// Approximate size of the entries that are repeated in one timeout, in bytes.
+const REPEATED_BYTES: usize = 64 << 10;
+/// Minimum time between two searches of the pool, in milliseconds.
+const SEARCH_INTERVAL: u64 = 100;
 
 /// Entries that the sender has received from other members.
 #[derive(Serialize, Deserialize)]
@@ -30,10 +39,40 @@ pub fn entries_in(frame: &Frame) -> Option<Vec<EntryBytes>> {
 }
 
 impl<L: Ledger> Core<L> {
+    /// Repeats some entries that have waited for a term, or a single one if the council seems to have nothing to order.
+    ///
+    /// They go to the primary. The others get only the first, which is enough to make them join a complaint.
+    pub(super) fn repeat_overdue(&mut self) {
+        let now = self.now.elapsed;
+        if now < self.next_repeat || self.replica.is_following() {
+            return;
+        }
+
+        let in_transit = self.limits.fetch_delay;
+        let mut overdue =
+            self.pool.overdue(self.replica.term_length(), now, REPEATED_BYTES, self.own_account());
+        // Otherwise an entry that only this member holds would end views for lack of progress, and double the timeout.
+        if overdue.is_empty() && self.replica.stalled_for() >= in_transit {
+            overdue = self.pool.overdue(in_transit, now, 0, self.own_account());
+        }
+        if overdue.is_empty() {
+            self.next_repeat = now + SEARCH_INTERVAL;
+            return;
+        }
+
+        self.next_repeat = now.saturating_add(self.limits.overdue);
+        let knows_primary = !self.replica.is_retired() && !self.replica.is_left_out();
+        let keeps_up = |id: &ReplicaId| self.replica.is_connected(*id) && !self.slow_links.contains(id);
+        for member in self.history.council().members().filter(keeps_up).collect::<Vec<_>>() {
+            let may_lead = !knows_primary || member == self.replica.primary();
+            self.pass_on(member, if may_lead { overdue.clone() } else { overdue[..1].to_vec() });
+        }
+    }
+
     /// Sends entries of the pool to a member, those of this node's clients first.
     pub(super) fn pass_on(&mut self, to: ReplicaId, entries: Vec<(Digest, EntryBytes)>) {
         let knows_relays = self.has_lanes(to);
-        let own = Some(Account::Share(self.replica.id()));
+        let own = Some(self.own_account());
         let mut plain = Vec::new();
         let mut relayed = Vec::new();
         for (leaf, entry) in entries {
@@ -62,13 +101,5 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn has_lanes(&self, member: ReplicaId) -> bool {
         self.version_of(member) >= ProtocolVersion::EXTENSIONS
-    }
-
-    /// Returns true if the primary runs an older program, which orders entries as they arrive. A hostile one may only
-    /// pretend to, so this counts only while more than f members say the same.
-    pub(super) fn primary_lacks_lanes(&self) -> bool {
-        let council = self.replica.council();
-        !self.has_lanes(self.replica.primary())
-            && council.members().filter(|id| !self.has_lanes(*id)).count() > council.max_faulty()
     }
 }

@@ -192,8 +192,8 @@ impl<L: Ledger> Core<L> {
         council.successor(&made, Sequence(council.base().0.saturating_add(1))).ok()
     }
 
-    /// Returns true if a member must wait with its next rejoin. Each one restarts all timers in view 0, so a series of
-    /// them would keep a faulty primary in place.
+    /// Returns true if a member must wait with its next rejoin. Each one voids the batches in flight and returns to
+    /// view 0, so a series of them would stall the council.
     fn has_just_rejoined(&self, member: ReplicaId) -> bool {
         let timeouts = REJOIN_PAUSE * self.history.council().max_faulty() as u64;
         let pause = self.limits.consensus.view_change_timeout.saturating_mul(timeouts);

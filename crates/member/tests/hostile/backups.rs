@@ -1,4 +1,4 @@
-//! A hostile backup tries to end an honest primary's view without an appeal, and so without a charge.
+//! A hostile backup tries to end an honest primary's view before its term is over.
 
 use jurat_crypto::Digest;
 use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits};
@@ -11,10 +11,10 @@ use crate::hostile::{
     support,
 };
 
-/// The other backup has to ask for the entry, so it takes six messages instead of four.
+/// The backup passes the entry on before its timeout.
 #[test]
-fn an_entry_for_one_backup_ends_no_view_on_long_links() {
-    let mut net = Net::new(3, 240);
+fn an_entry_for_one_backup_ends_no_view() {
+    let mut net = Net::new(3, 100);
     for number in 0..4 {
         let backup = (net.view() as u16 % 4 + 1) % 3;
         complain(&mut net);

@@ -1,15 +1,13 @@
-//! A hostile primary finds no entry that nobody times: not after restarts, changes of the council or charges.
+//! A hostile primary finds no entry that nobody times: not after restarts, late views or changes of the council.
 
-use jurat_crypto::Digest;
 use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
 use jurat_pbft::{Epoch, Message, ReplicaId, View};
 use jurat_trust::RulesVersion;
 
 use crate::hostile::{
-    evasive::council_after_an_overload,
     net::{Net, check, commitment},
     ordering::small_limits,
-    overload::{complain, entries},
+    overload::entries,
     support,
 };
 
@@ -53,27 +51,26 @@ fn censor(net: &mut Net, first: u64, served: &[CheckedEntry]) -> u64 {
     net.now - began
 }
 
-/// Repeats an action until a view of the played member is due, begins it, and returns its first free sequence.
-fn take_the_lead(net: &mut Net, view: u64, mut action: impl FnMut(&mut Net)) -> u64 {
-    while net.view() < view {
-        action(net);
-        net.run(100);
-        assert!(net.now < 40_000, "{}", net.describe());
+/// Creates a council of five that has called for view 1, whose primary is played.
+fn council_in_view_1() -> Net {
+    let mut net = Net::with_genesis(&support::genesis(5), 1, 50, limits());
+    for member in [4, 1] {
+        net.played = member;
+        net.say(&[0, 2, 3], &Frame::Consensus(Message::Complaint(Epoch(0), View(0))));
     }
-    net.run(100);
-    assert_eq!(net.view(), view);
-    net.follow_epoch();
-    net.begin_view()
+    net.run(200);
+    assert_eq!(net.view(), 1);
+    net
 }
 
 #[test]
-fn a_restarted_member_appeals_for_the_entries_that_it_accepted() {
+fn a_restarted_member_times_the_entries_that_it_accepted() {
     let mut net = council(4);
     let victims = entries(0..20);
     assert!(victims.iter().all(|entry| net.submit(1, entry)));
     net.restart(limits());
     let turn = censor(&mut net, 1, &victims);
-    assert!(turn <= 4_000, "{turn} ms");
+    assert!(turn <= 4_500, "{turn} ms");
 }
 
 #[test]
@@ -85,7 +82,7 @@ fn a_primary_cannot_bury_its_removal_under_a_copy_with_other_signatures() {
         assert!(net.submit(2, &removal(&net, 0, 4)[0]));
         let turn = censor(&mut net, 1, &[]);
         net.run(1_000);
-        assert!(turn <= 4_000 && net.cores[&1].history().epoch().0 == 1, "{turn} ms");
+        assert!(turn <= 4_500 && net.cores[&1].history().epoch().0 == 1, "{turn} ms");
     }
 }
 
@@ -109,51 +106,15 @@ fn a_primary_that_stays_through_a_change_of_the_council_gets_no_second_turn() {
     assert!(net.now - began <= 4_500, "{} ms", net.now - began);
 }
 
-/// Member 2 pays for one overload and for one hostile turn. Floods then bring that primary round again.
 #[test]
-fn a_primary_that_floods_its_way_back_answers_for_a_lane_without_credit() {
-    let (mut net, first) = council_after_an_overload();
-    assert!(net.submit(2, &commitment(0)));
-    censor(&mut net, first, &[]);
-    net.run(1_000);
-    assert_eq!((net.charged_views(), net.view()), (2, 3));
-
-    let first = take_the_lead(&mut net, 5, |net| {
-        for member in honest(net) {
-            let first = 2_000_000 + net.now + 20 * u64::from(member);
-            net.hand_in(&[member], &entries(first..first + 12));
-        }
-        complain(net);
-    });
-    assert!(net.submit(2, &commitment(1)));
-    let turn = censor(&mut net, first, &[]);
-    assert!(turn <= 4_000, "{turn} ms");
-}
-
-/// Member 0 leaves a backlog, and rejoins to cut short the turn of member 1. Its accomplice leads next.
-#[test]
-fn a_turn_that_a_rejoin_cut_short_excuses_no_primary() {
-    let mut net = council(7);
-    net.cores.remove(&2);
-    let mut victims = entries(0..160);
-    assert!(victims.iter().all(|entry| net.submit(3, entry)));
-    censor(&mut net, 1, &[]);
-
-    let history = net.cores[&1].history();
-    let seat = history.seat(ReplicaId(0)).unwrap();
-    let rejoin = CouncilChange::to_rejoin(history, seat, &support::seed(1), Digest::of(&[0]), false);
-    net.hand_in(&honest(&net), &entry_of(&rejoin));
-    let first = take_the_lead(&mut net, 2, |net| {
-        for member in [0, 2] {
-            net.played = member;
-            complain(net);
-        }
-    });
-
-    net.run(250);
-    victims.retain(|entry| !net.is_logged(entry));
-    let turn = censor(&mut net, first, &victims);
-    assert!(turn <= 4_000, "{turn} ms");
+fn a_late_new_view_counts_towards_its_primarys_term() {
+    for delay in [0, 750] {
+        let mut net = council_in_view_1();
+        assert!(net.submit(3, &commitment(0)));
+        net.run(delay);
+        let first = net.begin_view();
+        assert_eq!(delay + censor(&mut net, first, &[]), 4_250);
+    }
 }
 
 #[test]
@@ -173,12 +134,8 @@ fn a_change_of_membership_keeps_the_primary_or_leads_to_its_successor() {
 #[test]
 fn a_slow_primary_gains_no_time_on_the_way_back_to_its_view() {
     for beats in [1, 6] {
-        let mut net = Net::with_genesis(&support::genesis(5), 1, 50, limits());
-        for member in [4, 1] {
-            net.played = member;
-            net.say(&[0, 2, 3], &Frame::Consensus(Message::Complaint(Epoch(0), View(0))));
-        }
-        take_the_lead(&mut net, 1, |_| {});
+        let mut net = council_in_view_1();
+        net.begin_view();
         net.run(100);
 
         let victims = entries(0..20);

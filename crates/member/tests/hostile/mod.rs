@@ -10,19 +10,16 @@
 
 mod adaptive;
 mod admission;
-mod appeals;
 mod backups;
-mod campaign;
-mod congestion;
 mod copying;
 mod cosignatures;
 mod evasive;
-mod imports;
 mod ledger;
 mod loopholes;
 mod net;
 mod ordering;
 mod overload;
+mod repeats;
 mod replay;
 mod storm;
 use crate::support;

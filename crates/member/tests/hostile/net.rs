@@ -219,13 +219,6 @@ impl Net {
         self.cores.values().map(|core| core.replica().view().0).max().unwrap()
     }
 
-    /// Returns the number of views that member 2 has had ended, on which all honest members must agree.
-    pub(crate) fn charged_views(&self) -> usize {
-        let charges: Vec<_> = self.cores.values().map(|core| core.replica().charges(ReplicaId(2))).collect();
-        assert!(charges.iter().all(|of| *of == charges[0]), "{charges:?}");
-        charges[0]
-    }
-
     pub(crate) fn describe(&self) -> String {
         let line = |(id, core): (&u16, &Core<MemoryLedger>)| {
             let (view, replica) = (core.view(), core.replica());

@@ -56,6 +56,7 @@ impl Replica {
         self.peers.connected.insert(peer);
         // A new link may replace one whose end was not noticed, to a member that has restarted.
         self.peers.complainers.remove(&peer);
+        self.peers.next_repeat.remove(&peer);
         if knows_complaints {
             self.peers.without_complaints.remove(&peer);
         } else {
@@ -88,10 +89,9 @@ impl Replica {
         }
         let status = Message::Status(self.status());
         self.send(Recipient::All, status);
-        self.repeat_appeals();
         self.repeat_complaint();
         self.ask_again();
-        if self.delivered == self.lag.delivered_at_status || self.is_kept_behind() {
+        if self.delivered == self.lag.delivered_at_status {
             self.fetch_decisions();
         }
         self.watch_stall();
@@ -113,6 +113,10 @@ impl Replica {
         let earlier = self.peers.statuses.get(&from).copied();
         self.peers.statuses.insert(from, status);
         self.catch_up_with(&status);
+        let stands_still = earlier.is_some_and(|e| (e.view, e.executed) == (status.view, status.executed));
+        if !stands_still && let Some(next) = self.peers.next_repeat.get_mut(&from) {
+            *next = self.now.elapsed.saturating_add(self.config.view_change_timeout / 2);
+        }
         // A member that has just entered this epoch missed the earlier messages. It receives them once.
         let arrives = status.epoch == epoch && self.peers.welcomed.insert(from);
         if self.was_just_helped(from) && !arrives {
@@ -142,13 +146,24 @@ impl Replica {
         {
             self.answer(from, Message::Stable(certificate));
         }
-        let stands_still = earlier.is_some_and(|e| (e.view, e.executed) == (status.view, status.executed));
         if stands_still {
             self.resend_checkpoints(from, status.stable);
         }
-        self.help_with_view(from, &status);
+
+        // A large message is probably still under way, and a copy would delay the next one. So it is repeated only on a
+        // new link or to a member that has stood still for half a timeout, and then once a timeout.
+        let may_repeat = self.peers.next_repeat.get(&from).is_none_or(|next| *next <= self.now.elapsed);
+        let sent = self.ready.sealed.len();
+        if may_repeat {
+            self.help_with_view(from, &status);
+        }
         if (stands_still || arrives) && self.is_active() && status.view == self.view && !status.changing {
-            self.resend_votes(from, status.executed);
+            self.resend_votes(from, status.executed, may_repeat);
+        }
+        if may_repeat && self.ready.sealed.len() > sent {
+            self.peers
+                .next_repeat
+                .insert(from, self.now.elapsed.saturating_add(self.config.view_change_timeout));
         }
     }
 
@@ -216,10 +231,11 @@ impl Replica {
     }
 
     /// Sends this replica's votes in the current view for the slots after `executed` again.
-    fn resend_votes(&mut self, to: ReplicaId, executed: Sequence) {
+    fn resend_votes(&mut self, to: ReplicaId, executed: Sequence, with_proposals: bool) {
         let mut messages = Vec::new();
         for slot in self.slots.range(executed.next()..).map(|(_, slot)| slot).take(RESENT_SLOTS) {
-            if let Some(proposal) = &slot.proposal
+            if with_proposals
+                && let Some(proposal) = &slot.proposal
                 && proposal.vote.signer == self.voter.id
                 && proposal.state == ProposalState::Accepted
                 && let Some(batch) = slot.accepted_batch()

@@ -74,11 +74,11 @@ impl Replica {
             // The removed member does not belong to the next council, so nobody else would inform it.
             self.send_sealed(Recipient::One(removed), Message::Epoch(link.clone()));
         }
-        self.end_turns(link.change.renews().map(|(member, _)| member), &next);
+        self.carry_term_over(link.change.renews().map(|(member, _)| member), &next);
         self.slots.clear();
         self.enter_epoch(link, next);
         if self.mode != Mode::Retired {
-            self.requests.begin_view(self.now.elapsed);
+            self.requests.begin_view();
             self.next_proposal = self.delivered.next();
         }
         // The others may be waiting for this replica's status.
@@ -95,7 +95,6 @@ impl Replica {
         self.early.clear();
         self.peers.welcomed.clear();
         self.peers.complainers.clear();
-        self.appeals.heard.clear();
         self.progress.stop();
         if let Some(fetching) = &mut self.lag.fetching {
             fetching.begin_epoch();
@@ -132,7 +131,6 @@ impl Replica {
         self.peers.accused.retain(|member| self.council.contains(*member));
         self.epoch.began_with = Some(link);
         self.view = View(0);
-        self.note_new_view();
         self.new_view = None;
         self.stable = None;
         self.epoch.ending = None;

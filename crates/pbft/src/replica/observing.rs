@@ -3,7 +3,7 @@
 use alloc::collections::BTreeMap;
 
 use super::{Mode, Refusal, Replica, ViewChangeReason};
-use crate::{Council, ReplicaId, RequestDigest, Sequence, Status, View};
+use crate::{Council, ReplicaId, RequestDigest, Sequence, Status, View, requests::Source};
 
 impl Replica {
     /// Returns true if a proposal or decision waits for the body of a request.
@@ -56,8 +56,10 @@ impl Replica {
     /// application should then send them to all members, who join the complaint only if they wait too.
     #[must_use]
     pub fn is_complaining(&self) -> bool {
-        let is_overdue = || self.execution_deadline().is_some_and(|deadline| deadline <= self.now.elapsed);
-        (self.own_complaint().is_some() && is_overdue()) || self.is_appealing()
+        // Another member's flood must not make this one look unable to serve its clients.
+        let own = [Source::Unknown, Source::Member(self.voter.id)];
+        let terms = own.iter().filter_map(|source| self.term_deadline_of(self.requests.lanes.get(source)?));
+        self.own_complaint().is_some() && terms.chain(self.idle_deadline()).any(|due| due <= self.now.elapsed)
     }
 
     /// Number of views about whose primary this replica has complained since it started.

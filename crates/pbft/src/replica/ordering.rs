@@ -12,9 +12,8 @@ use crate::{
 
 impl Replica {
     pub(super) fn on_requests(&mut self, requests: &[(RequestDigest, usize)]) {
-        let slack = 4 * self.config.max_batch_requests;
         for (digest, size) in requests {
-            self.requests.insert(Source::Unknown, *digest, *size, self.now.elapsed, slack);
+            self.requests.insert(Source::Unknown, *digest, *size, self.term_clock());
         }
         self.on_held(requests);
     }
@@ -86,9 +85,7 @@ impl Replica {
             let sequence = self.next_proposal;
             let Some(earlier) = self.time_before(sequence) else { return };
             let time = BatchTime(self.now.wall.0.max(earlier.0 + 1));
-            let backlog = self.backlog();
-            let requests =
-                self.requests.take(self.config.max_batch_requests, self.config.max_batch_bytes, backlog);
+            let requests = self.requests.take(self.config.max_batch_requests, self.config.max_batch_bytes);
             let batch = Batch { time, requests };
             let vote = Vote { phase: Phase::PrePrepare, view: self.view, sequence, batch: batch.digest() };
             let vote = self.voter.sign(&self.council, vote);
@@ -234,12 +231,12 @@ impl Replica {
         let vote = proposal.vote.clone();
         self.ready.records.push(Record::Accepted(vote.clone(), batch.clone()));
         if vote.signer == self.voter.id {
-            // Only the primary needs to know, and it has marked the requests that it chose itself.
             if proposal.inherited {
+                // The NewView names the batch, and the few members that lack it ask for it.
                 batch.requests.iter().for_each(|request| self.requests.mark_proposed(request));
+            } else {
+                self.send_sealed(Recipient::All, Message::PrePrepare(vote, batch));
             }
-            // In a new view, the NewView identifies the batches, and most members already have them.
-            self.send_sealed(Recipient::All, Message::PrePrepare(vote, batch));
         } else {
             let prepare = Vote { phase: Phase::Prepare, ..vote.statement };
             self.cast(prepare);
@@ -357,7 +354,6 @@ impl Replica {
         let Some(slot) = self.slots.get(&sequence) else { return false };
         let Some((batch, proof)) = slot.deliverable() else { return false };
         let (batch, proof) = (batch.clone(), proof.clone());
-        let was_copied = self.is_copying();
         // The decision was learned only from a proof, so no later view change needs this slot.
         if slot.proposal.is_none() && slot.prepared.is_none() {
             self.slots.remove(&sequence);
@@ -365,7 +361,7 @@ impl Replica {
         self.delivered_time = batch.time_after(self.delivered_time);
         self.delivered = sequence;
         self.next_proposal = self.next_proposal.max(sequence.next());
-        self.note_delivery(&batch.requests, was_copied);
+        self.note_delivery(&batch.requests);
         self.ready.records.push(Record::Decided(batch.clone(), proof.clone()));
         self.ready.decisions.push(Decision { sequence, time: self.delivered_time, batch, proof });
         true
@@ -443,6 +439,7 @@ impl Replica {
         for (sequence, batch, requests) in wants {
             if batch.is_none() && requests.is_empty() {
                 self.try_accept_from(sequence);
+                self.look_ahead(sequence);
                 continue;
             }
             let chosen = (turn + sequence.0) % (connected.len() as u64).max(1);
@@ -457,6 +454,19 @@ impl Replica {
             }
         }
         self.ask_again_for_called_batches();
+    }
+
+    /// Requests the bodies of a proposal that waits for an earlier one. Otherwise the waits for bodies would add up, if
+    /// a member gave its requests to the primary alone.
+    fn look_ahead(&mut self, sequence: Sequence) {
+        let proposal = self.slots.get(&sequence).and_then(|slot| slot.proposal.as_ref());
+        let Some(waiting) = proposal.filter(|proposal| proposal.state == ProposalState::Waiting) else {
+            return;
+        };
+        if self.is_active() && self.last_open().is_some_and(|last| sequence <= last) {
+            self.lacks_bodies(sequence, waiting.vote.statement.batch);
+            self.refuse_oversized(sequence);
+        }
     }
 
     pub(super) fn on_fetch_batch(&mut self, from: ReplicaId, sequence: Sequence, digest: BatchDigest) {

@@ -30,6 +30,8 @@ pub(super) struct Peers {
     /// Time at which each member was last helped. Helping costs more than asking, so not every request is
     /// answered.
     pub(super) helped: BTreeMap<ReplicaId, u64>,
+    /// Earliest time at which each member is sent proposals, ViewChanges and NewViews again on its present link.
+    pub(super) next_repeat: BTreeMap<ReplicaId, u64>,
     /// Members that were already helped when they entered this epoch.
     pub(super) welcomed: BTreeSet<ReplicaId>,
     /// Members against which evidence was published; this happens only once.
@@ -53,6 +55,7 @@ impl Peers {
             complainers: BTreeSet::new(),
             statuses: BTreeMap::new(),
             helped: BTreeMap::new(),
+            next_repeat: BTreeMap::new(),
             welcomed: BTreeSet::new(),
             accused: BTreeSet::new(),
             answers: Allowance::new(ANSWERS_PER_MS, ANSWERS_AT_ONCE),
@@ -67,6 +70,7 @@ impl Peers {
         let is_member = |member| council.contains(member);
         self.statuses.retain(|member, _| is_member(*member));
         self.helped.retain(|member, _| is_member(*member));
+        self.next_repeat.clear();
         for allowance in [&mut self.answers, &mut self.served, &mut self.mistakes, &mut self.calls] {
             allowance.retain(is_member);
         }

@@ -1,29 +1,13 @@
-//! Supervision of the primary: the progress that it must make to remain primary (section 4.4 of the TOCS
-//! paper, with additions).
+//! The timer for progress, and the length of the timeout (section 4.4 of the TOCS paper).
 //!
-//! Only requests that are waiting here and were [forwarded](super::fairness) count, so a primary gains nothing by
-//! ordering old requests again. It must execute one of them within [about a timeout](Replica::max_idle), and from every lane
+//! While requests wait here, the primary must execute one of them within [about a timeout](Replica::max_idle), so it
+//! gains nothing by ordering old requests again. Its [term](super::term) limits the wait of each single request.
 //!
-//! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
-//!   batch,
-//! - the oldest one within eight timeouts of its becoming the oldest,
-//! - each one within [a maximum wait](super::deadlines) if the lane is a member's, or before too many later ones if its
-//!   source is unknown.
-//!
-//! A member's lane that falls short leads to an [appeal](super::appeals), and anything else to a complaint.
-//!
-//! These clocks stand still while this replica copies batches that were decided without it. Only the maximum wait
-//! runs on, and is judged once the replica is up to date: a primary could otherwise stop the backups' clocks in turn.
+//! The timer stands still while this replica copies batches that were decided without it. The term runs on, and is
+//! judged afterwards: a primary could otherwise stop the backups' clocks in turn.
 
-use alloc::collections::{BTreeMap, VecDeque};
-
-use super::{
-    Mode, Replica, ViewChangeReason, congestion::Trial, overload::Lateness, turns::Turns, watch::Watch,
-};
-use crate::{
-    Epoch, RequestDigest, Sequence, View,
-    requests::{Amount, Lane, Source},
-};
+use super::{Mode, Replica, ViewChangeReason};
+use crate::{Epoch, RequestDigest, Sequence, View};
 
 /// Number of timeouts after which a doubled timeout is halved, however long batches take.
 const DECAY_TIMEOUTS: u64 = 32;
@@ -34,20 +18,10 @@ const MAX_FAILED_DECAYS: u32 = 6;
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Progress {
     /// Start of the current wait: time since which requests are waiting and none of them was executed.
-    pub(super) idle_since: Option<u64>,
-    pub(super) watches: BTreeMap<Source, Watch>,
-    pub(super) lateness: Option<Lateness>,
-    pub(super) turns: Turns,
-    pub(super) trials: BTreeMap<Source, Trial>,
-    /// Times and lengths of the latest batches.
-    pub(super) recent: VecDeque<(u64, usize)>,
-    /// True if this replica's own lane has to share full batches with others.
-    pub(super) is_crowded: bool,
-    /// True if the primary orders requests as they arrive, so that one lane may wait for another.
-    pub(super) primary_lacks_lanes: bool,
+    idle_since: Option<u64>,
     /// Time at which the application received the decision that it is executing. The primary is not
     /// responsible for the duration of the execution.
-    pub(super) delivered_at: u64,
+    delivered_at: u64,
     /// Number of times that the timeout is doubled. It increases with view changes, and decreases
     /// as far as the execution times of batches allow.
     doublings: u32,
@@ -71,7 +45,6 @@ impl Progress {
     /// Resets the expectations when a view or epoch ends. The timeout is kept.
     pub(super) fn stop(&mut self) {
         self.idle_since = None;
-        self.watches.clear();
     }
 
     /// Resets the expectations and the timeout.
@@ -81,17 +54,9 @@ impl Progress {
         self.tries = 0;
     }
 
-    /// Extends the deadlines by the time since `from`, and the maximum waits by the time since `waits_from`.
-    fn grant(&mut self, from: u64, waits_from: u64, now: u64) {
-        postpone(self.watches.values_mut().flat_map(Watch::starts).chain(&mut self.idle_since), from, now);
-        postpone(self.watches.values_mut().flat_map(Watch::starts_of_waits), waits_from, now);
-    }
-}
-
-/// Takes the time from `from` to `now` off running timers.
-fn postpone<'a>(starts: impl Iterator<Item = &'a mut u64>, from: u64, now: u64) {
-    if from < now {
-        for since in starts {
+    /// Takes the time from `from` to `now` off the timer.
+    fn grant(&mut self, from: u64, now: u64) {
+        if let Some(since) = &mut self.idle_since {
             *since += now.saturating_sub(from.max(*since));
         }
     }
@@ -108,7 +73,18 @@ impl Replica {
         doubled.clamp(self.config.view_change_timeout, self.config.max_view_change_timeout)
     }
 
-    /// Doubles the timeout with every fth view change, so that faulty primaries in a row cost the same time each.
+    /// Returns true if the view ends for lack of progress. No other end suggests that the timeout is too short.
+    pub(super) fn ends_without_progress(&self, reason: ViewChangeReason) -> bool {
+        match reason {
+            ViewChangeReason::NoProgress | ViewChangeReason::NewViewTimeout => true,
+            ViewChangeReason::Starvation => false,
+            ViewChangeReason::Joined => {
+                self.now.elapsed - self.progress.delivered_at >= self.timeout() && !self.is_passed_over()
+            }
+        }
+    }
+
+    /// Doubles the timeout with every fth call, so that faulty primaries in a row cost the same time each.
     pub(super) fn lengthen_timeout(&mut self) {
         if core::mem::take(&mut self.progress.has_decayed) {
             self.progress.failed_decays = MAX_FAILED_DECAYS.min(self.progress.failed_decays + 1);
@@ -157,41 +133,18 @@ impl Replica {
         }
     }
 
-    /// Removes the requests of a decision that is passed to the application, and credits them to their lanes.
-    pub(super) fn note_delivery(&mut self, requests: &[RequestDigest], was_copied: bool) {
-        let removed = self.requests.remove(requests, was_copied);
-        let mut total = Amount::default();
-        for (_, amount) in &removed {
-            total += *amount;
-        }
-        for (source, amount) in removed {
-            if let Some(trial) = self.progress.trials.get_mut(&source) {
-                trial.credit(amount);
-            }
-            if source == self.own_lane() {
-                // A request that waited in several lanes takes only one place in the batch.
-                let places = total.requests.min(requests.len());
-                self.note_crowding(amount, total.scaled(places as u64, total.requests as u64));
-            }
-            if let Some(watch) = self.progress.watches.get_mut(&source) {
-                watch.executed += if self.progress.primary_lacks_lanes { total } else { amount };
-            }
-        }
-
+    /// Removes the requests of a decision that is passed to the application.
+    pub(super) fn note_delivery(&mut self, requests: &[RequestDigest]) {
         self.progress.delivered_at = self.now.elapsed;
-        self.progress.turns.yielded = 0;
-        if self.limits_proposals {
-            self.note_rate(requests.len());
-        }
-        if total.requests > 0 || !self.requests.any_forwarded() {
-            self.progress.idle_since = None;
+        if self.requests.remove(requests) || self.requests.is_empty() {
+            self.progress.stop();
         }
     }
 
     pub(super) fn note_execution(&mut self, sequence: Sequence) {
         self.shorten_timeout(sequence);
         self.decay_timeout();
-        self.progress.grant(self.progress.delivered_at, self.progress.delivered_at, self.now.elapsed);
+        self.progress.grant(self.progress.delivered_at, self.now.elapsed);
     }
 
     /// Returns true if an honest member has executed the next batch, and this replica has not voted for it.
@@ -199,17 +152,9 @@ impl Replica {
     /// Waiting requests may then be executed everywhere else, in a view that works. A faulty primary gains
     /// little by leaving members out: the f + 1 honest members that voted for its latest batch hold all earlier
     /// ones, so their clocks run.
-    pub(super) fn is_copying(&self) -> bool {
+    fn is_copying(&self) -> bool {
         self.slots.get(&self.delivered.next()).is_none_or(|slot| slot.accepted_batch().is_none())
             && self.members_ahead().count() > self.council.max_faulty()
-    }
-
-    /// Returns true unless f + 1 members have executed a batch that this replica has yet to vote for. Every decision
-    /// takes f + 1 honest members that are up to date.
-    pub(super) fn is_up_to_date(&self) -> bool {
-        let is_unseen =
-            |sequence| self.slots.get(&sequence).is_none_or(|slot| slot.accepted_batch().is_none());
-        self.members_ahead().filter(|(_, executed)| is_unseen(*executed)).count() <= self.council.max_faulty()
     }
 
     fn is_waiting_for_progress(&self) -> bool {
@@ -217,7 +162,7 @@ impl Replica {
         if self.epoch.ending.is_some() {
             return false;
         }
-        self.requests.any_forwarded()
+        !self.requests.is_empty()
             || self.slots.range(self.delivered.next()..).any(|(_, slot)| slot.proposal.is_some())
     }
 
@@ -229,40 +174,39 @@ impl Replica {
         }
         match self.mode {
             Mode::Following | Mode::Retired => None,
-            Mode::Changing { deadline } => deadline,
+            Mode::Changing { deadline } => Some(deadline?.min(self.term_deadline().unwrap_or(u64::MAX))),
             Mode::Active if self.epoch.ending.is_some() || self.delivered != self.executed => None,
             Mode::Active if self.is_copying() => None,
-            Mode::Active => self.execution_deadline(),
+            Mode::Active => self.idle_deadline().into_iter().chain(self.term_deadline()).min(),
         }
     }
 
-    /// Returns the time at which the primary will have executed too little.
-    pub(super) fn execution_deadline(&self) -> Option<u64> {
-        let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.max_idle()));
-        [stuck, self.starvation_deadline()].into_iter().flatten().min()
+    /// Returns the time for which requests have been waiting in this view while none was executed, in milliseconds.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stalled_for(&self) -> u64 {
+        self.progress.idle_since.map_or(0, |since| self.now.elapsed.saturating_sub(since))
     }
 
-    /// Returns the time within which some request must be executed. The timeout covers four messages, but a member that
-    /// hides its request makes backups ask for the body, which takes two more. Lanes limit what a primary gains by that.
+    /// Returns the time at which the primary will have executed nothing for too long.
+    pub(super) fn idle_deadline(&self) -> Option<u64> {
+        self.progress.idle_since.map(|since| since.saturating_add(self.max_idle()))
+    }
+
+    /// Returns the time within which some request must be executed. A proposed batch gets half a timeout more, because
+    /// backups wait that long before they ask for a missing body.
     fn max_idle(&self) -> u64 {
         let is_proposed = self.slots.get(&self.delivered.next()).is_some_and(|slot| slot.proposal.is_some());
-        let round_trip = if self.limits_proposals && is_proposed { self.timeout() / 2 } else { 0 };
-        self.timeout().saturating_add(round_trip)
-    }
-
-    /// Returns the time at which the primary will have left out a request of unknown source, or all but a few, for too long.
-    fn starvation_deadline(&self) -> Option<u64> {
-        let timeout = self.timeout();
-        let overtaken = self.requests.lanes.get(&Source::Unknown).and_then(Lane::starved_since);
-        let overtaken = overtaken.map(|since| since.saturating_add(timeout.saturating_mul(2)));
-        self.lane_deadline(Source::Unknown).into_iter().chain(overtaken).min()
+        let for_bodies = if self.limits_proposals && is_proposed { self.timeout() / 2 } else { 0 };
+        self.timeout().saturating_add(for_bodies)
     }
 
     /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
     /// time. This delay is not the primary's fault.
     pub(super) fn forgive_lateness(&mut self, now: u64) {
         let due = self.next_deadline();
-        self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, due, now);
+        self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, now);
+        self.stop_term_clock(due, now);
         if let Some(fetching) = &mut self.lag.fetching {
             fetching.grant(now.saturating_sub(due));
         }
@@ -273,24 +217,20 @@ impl Replica {
 
     pub(super) fn watch_progress(&mut self) {
         let now = self.now.elapsed;
-        self.skip_needless_forwarding();
         if !self.is_waiting_for_progress() || !self.has_quorum() {
             self.progress.stop();
         } else if self.progress.idle_since.is_none() {
             self.progress.idle_since = Some(now);
             self.next_status = self.next_status.min(now + self.config.status_interval);
         }
-        self.measure_lateness();
-        self.watch_lanes();
         if self.progress_deadline().is_some_and(|deadline| deadline <= now) {
-            let is_starved = self.starvation_deadline().is_some_and(|deadline| deadline <= now);
+            let is_due = |deadline: Option<u64>| deadline.is_some_and(|deadline| deadline <= now);
             let reason = match self.mode {
-                Mode::Changing { .. } => ViewChangeReason::NewViewTimeout,
-                Mode::Active if is_starved => ViewChangeReason::Starvation,
-                Mode::Active | Mode::Following | Mode::Retired => ViewChangeReason::NoProgress,
+                Mode::Changing { deadline } if is_due(deadline) => ViewChangeReason::NewViewTimeout,
+                Mode::Active if is_due(self.idle_deadline()) => ViewChangeReason::NoProgress,
+                _ => ViewChangeReason::Starvation,
             };
             self.give_up_on_primary(reason);
         }
-        self.watch_congestion();
     }
 }

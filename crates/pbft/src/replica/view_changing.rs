@@ -49,7 +49,7 @@ impl Call {
 impl Replica {
     /// Leaves the current view and calls for `view`.
     pub(super) fn call_for(&mut self, view: View, reason: ViewChangeReason) {
-        if self.end_turn() {
+        if self.ends_without_progress(reason) {
             self.lengthen_timeout();
         }
         self.move_to(view);
@@ -79,7 +79,7 @@ impl Replica {
         if view != self.view {
             self.peers.complainers.clear();
             self.view = view;
-            self.note_new_view();
+            self.begin_term();
         }
     }
 
@@ -141,6 +141,7 @@ impl Replica {
         }
         if deadline.is_none() {
             self.mode = Mode::Changing { deadline: Some(self.now.elapsed.saturating_add(self.timeout())) };
+            self.begin_term();
         }
         if self.primary() == self.voter.id {
             self.check_certificates();
@@ -261,7 +262,6 @@ impl Replica {
     /// Begins a view with a verified NewView.
     fn begin(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         self.ready.records.push(Record::NewView(new_view.clone()));
-        self.begin_turn(new_view.statement.view);
         self.enter(new_view, start);
         let sequences: Vec<Sequence> = self.slots.keys().copied().collect();
         for sequence in sequences {
@@ -278,6 +278,10 @@ impl Replica {
     pub(super) fn enter(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         let view = new_view.statement.view;
         self.move_to(view);
+        // The NewView may be the first sign that a quorum has called.
+        if self.mode == (Mode::Changing { deadline: None }) {
+            self.begin_term();
+        }
         self.mode = Mode::Active;
         self.drop_early();
         self.progress.stop();
@@ -290,7 +294,7 @@ impl Replica {
         if self.ready.halt.is_some() || self.council.epoch() != epoch {
             return;
         }
-        self.requests.begin_view(self.now.elapsed);
+        self.requests.begin_view();
         // A replica that is behind the view's first checkpoint has nothing to propose before it.
         self.next_proposal = self.delivered.max(self.low()).max(start.low).next();
         let mut proposals = BTreeMap::new();

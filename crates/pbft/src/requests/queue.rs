@@ -42,10 +42,6 @@ impl<T> Queue<T> {
         self.positions.len()
     }
 
-    pub(super) const fn next_arrival(&self) -> u64 {
-        self.next_arrival
-    }
-
     /// Appends an item; returns false if the digest has one already.
     pub(super) fn push(&mut self, digest: RequestDigest, item: T) -> bool {
         let is_new = self.push_place(Place { digest, arrival: self.next_arrival, item: Some(item) });
@@ -67,7 +63,7 @@ impl<T> Queue<T> {
     }
 
     /// Returns the number of items and gaps before an item.
-    pub(super) fn find(&self, digest: &RequestDigest) -> Option<usize> {
+    fn find(&self, digest: &RequestDigest) -> Option<usize> {
         let is_it = |position: &usize| self.places[position.wrapping_sub(self.front)].digest == *digest;
         Some(self.positions.find(self.hasher.hash_one(digest.0.halves()), is_it)?.wrapping_sub(self.front))
     }
@@ -154,7 +150,7 @@ mod tests {
             let mut queue = Queue { front: usize::MAX - 2, ..Queue::new(seed) };
             let mut list: Vec<(u64, RequestDigest)> = Vec::new();
             for (is_push, name) in steps {
-                let (digest, arrival) = (RequestDigest(Digest::of(&[name])), queue.next_arrival());
+                let (digest, arrival) = (RequestDigest(Digest::of(&[name])), queue.next_arrival);
                 let known = list.iter().position(|(_, other)| *other == digest);
                 prop_assert_eq!(queue.get(&digest).is_some(), known.is_some());
                 if is_push || name == 0 {

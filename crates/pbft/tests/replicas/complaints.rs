@@ -2,7 +2,7 @@
 
 use jurat_pbft::{
     Config, Epoch, Input, Message, NewView, Phase, Recipient, Replica, Status, View, ViewChange,
-    ViewChangeReason, internal::Source,
+    ViewChangeReason,
 };
 
 use crate::forge::{at, batch, council, id, key, request, sign, vote};
@@ -62,22 +62,6 @@ impl Backup {
 
     fn position(&self) -> (u64, bool) {
         (self.replica.view().0, self.replica.is_changing_view())
-    }
-}
-
-#[test]
-fn a_member_accepts_no_longer_backlog_than_its_share_clears_in_time() {
-    for (size, longest) in [(4, 1_500), (7, 1_000), (9, 750), (10, 1_000)] {
-        for (count, bytes) in [(2_049, 1), (5, 1 << 20)] {
-            let mut backup = Backup::of(size);
-            let own: Vec<_> = (0..count).map(|i| (Source::Member(id(2)), request(i), bytes)).collect();
-            backup.replica.submit(at(0), &own);
-
-            backup.wait(longest - 1);
-            assert!(!backup.replica.is_overloaded(), "{size} members, {count} requests");
-            backup.wait(1);
-            assert!(backup.replica.is_overloaded(), "{size} members, {count} requests");
-        }
     }
 }
 

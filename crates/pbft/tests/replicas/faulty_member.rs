@@ -236,7 +236,8 @@ fn executing_a_request_again_is_no_progress() {
 
 #[test]
 fn a_primary_that_trickles_loses_its_place() {
-    assert!(reign(3_000, |sequence| sequence - 1) < 5_000);
+    // The requests arrive after 0.9 s, and their term ends in the sixth round.
+    assert!(reign(3_000, |sequence| sequence - 1) < 5_500);
 }
 
 /// The primary orders all requests but one fast enough.

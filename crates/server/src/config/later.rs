@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use jurat_client::internal::{check_private, check_private_url, keep_private};
+use jurat_member::Limits;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
@@ -10,8 +11,13 @@ use super::{Config, ConfigError};
 use crate::RunError;
 
 /// The section and the name of each field of [`LaterSettings`].
-const KEYS: &[(&str, &str)] =
-    &[("mail", "file_mib"), ("outgoing", "private_only"), ("mail", "guest"), ("mail", "without_log")];
+const KEYS: &[(&str, &str)] = &[
+    ("mail", "file_mib"),
+    ("outgoing", "private_only"),
+    ("mail", "guest"),
+    ("mail", "without_log"),
+    ("peer", "timeout"),
+];
 
 /// The settings beside those of [`Config`].
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -25,9 +31,17 @@ pub struct LaterSettings {
     pub guest: bool,
     /// True if a guest does not copy the log, and so has no gates.
     pub without_log: bool,
+    /// Time within which the primary must order some waiting entry, in seconds.
+    pub timeout: Option<u64>,
 }
 
 impl LaterSettings {
+    /// Returns the limits and intervals of a member.
+    pub(crate) fn limits(&self) -> Limits {
+        let usual = Limits::default();
+        self.timeout.map_or(usual, |seconds| usual.with_timeout(seconds.saturating_mul(1_000)))
+    }
+
     /// Reads them from `node.toml` in a node's directory.
     pub fn read(dir: &Path) -> Result<Self, ConfigError> {
         read_both(&dir.join("node.toml")).map(|(_, later)| later)
@@ -45,6 +59,10 @@ pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigEr
 
     if later.guest && config.follow.is_none() || later.without_log && !later.guest {
         let reason = "mail.guest is for a node that follows a log, and mail.without_log for a guest";
+        return Err(ConfigError::Kind { path: path.into(), reason });
+    }
+    if !matches!(later.timeout, None | Some(1..=30)) {
+        let reason = "peer.timeout is a number of seconds from 1 to 30";
         return Err(ConfigError::Kind { path: path.into(), reason });
     }
     if later.private_only {

@@ -33,6 +33,7 @@ const OPENMETRICS: HeaderValue =
 // order. Counters that show this rise in steps far above the effect of one commitment.
 const MESSAGE_STEP: u64 = 1 << 10;
 const BYTE_STEP: u64 = 16 << 10;
+const MEMBER_BYTE_STEP: u64 = 1 << 20;
 const JOURNAL_STEP: u64 = 1 << 20;
 
 /// `GET /metrics`: the metrics of a member.
@@ -245,6 +246,11 @@ impl Collector for NodeMetrics {
             "member",
             dropped,
         )?;
+        let received = peers
+            .iter()
+            .map(|(_, peer)| (peer.name.clone(), rounded_down(peer.received_bytes(), MEMBER_BYTE_STEP)));
+        let help = "Bytes of frames that came from a member, without bulletins, messages and gates";
+        labelled(&mut encoder, "member_received_bytes", help, "member", received)?;
         let slow = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.has_slow_link().into()));
         labelled_gauge(&mut encoder, "member_link_slow", "Whether frames for a member pile up", slow)?;
         let trips = peers.iter().filter_map(|(_, peer)| Some((peer.name.clone(), peer.round_trip_millis()?)));
@@ -255,7 +261,7 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;
         let lag = status.members.iter().filter_map(|member| Some((member.name.clone(), member.lag?)));
         labelled_gauge(&mut encoder, "member_lag", "Batches that a member is behind", lag)?;
-        let help = "Views that were recently ended because a member's entries were late";
+        let help = "Always zero";
         labelled_gauge(&mut encoder, "member_charged_views", help, detail.charged_views.iter().cloned())?;
         let silence = status.members.iter().filter_map(|member| Some((member.name.clone(), member.silence?)));
         let help = "Milliseconds since a member was heard";

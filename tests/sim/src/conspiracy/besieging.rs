@@ -1,9 +1,6 @@
 //! Backups that make every honest primary late with their own lanes.
 
-use jurat::core::{
-    Frame,
-    internal::{Extension as _, LateLane},
-};
+use jurat::core::Frame;
 use jurat_pbft::{Message, View};
 
 use super::{
@@ -17,13 +14,10 @@ const BEAT: u64 = 150;
 
 /// Keeps an honest primary busy, floods its successor with other entries, and complains.
 #[derive(Clone, Debug)]
-pub(crate) struct Besieging {
-    /// True if they also appeal for their lanes, and so pay for the view.
-    pub(crate) appeals: bool,
-}
+pub(crate) struct Besieging;
 
 impl Besieging {
-    pub(super) fn act(&self, memory: &mut Memory, scene: &Scene<'_>, dice: &mut Dice) -> Vec<Whisper> {
+    pub(super) fn act(memory: &mut Memory, scene: &Scene<'_>, dice: &mut Dice) -> Vec<Whisper> {
         let plan = &scene.setting.plan;
         let council = scene.council();
         let Some((view, _)) = scene.view() else { return Vec::new() };
@@ -47,10 +41,7 @@ impl Besieging {
                 });
             }
 
-            let mut frames = vec![Frame::Consensus(Message::Complaint(council.epoch(), view))];
-            if self.appeals {
-                frames.push(Frame::Bulletins(LateLane(council.epoch(), view, flooder.member).wrap()));
-            }
+            let frames = [Frame::Consensus(Message::Complaint(council.epoch(), view))];
             whispers.extend(tell(scene, flooder, Audience::All, &frames));
         }
         whispers

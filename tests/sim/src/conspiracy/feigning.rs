@@ -1,4 +1,4 @@
-//! Primaries that make a member believe in an overload, so that it refuses its clients.
+//! Primaries that feign slow links.
 
 use jurat::core::Frame;
 use jurat_pbft::{Message, Phase, ReplicaId, Vote};

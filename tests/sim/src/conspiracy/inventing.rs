@@ -1,9 +1,6 @@
 //! Entries that conspirators invent, to fill batches, lanes and pools.
 
-use jurat::core::{
-    CouncilChange, EntryBytes, Frame, MembershipChange,
-    internal::{Extension as _, LateLane},
-};
+use jurat::core::{CouncilChange, EntryBytes, Frame, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, leaf_hash};
 use jurat_pbft::{Batch, BatchTime, Epoch, Message, Phase, ReplicaId, RequestDigest, Sequence, Vote};
@@ -114,7 +111,7 @@ impl Throttling {
     }
 }
 
-/// Gives some members invented entries, and complains and appeals against every honest primary.
+/// Gives some members invented entries, and complains about every honest primary.
 #[derive(Clone, Debug)]
 pub(crate) struct Feeding {
     /// Time between two waves, in milliseconds.
@@ -140,10 +137,7 @@ impl Feeding {
         }
         if scene.setting.is_honest(scene.council().primary(view)) {
             let epoch = scene.council().epoch();
-            let appeals =
-                scene.council().members().map(|lane| Frame::Bulletins(LateLane(epoch, view, lane).wrap()));
-            let complaint: Vec<_> =
-                appeals.chain([Frame::Consensus(Message::Complaint(epoch, view))]).collect();
+            let complaint = [Frame::Consensus(Message::Complaint(epoch, view))];
             whispers
                 .extend(scene.conspirators().flat_map(|node| tell(scene, node, Audience::All, &complaint)));
         }

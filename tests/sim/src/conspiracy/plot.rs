@@ -42,7 +42,7 @@ pub(crate) enum Plot {
     /// Hands in invented entries, and complains.
     Feed(Feeding),
     /// Floods another backup in each view, and complains.
-    Besiege(Besieging),
+    Besiege,
     /// Reports false clocks and progress.
     Lie(Lying),
     /// Hands in entries whose admission is changing, and complains.
@@ -126,7 +126,7 @@ impl Plot {
             Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
             Self::Feign(feigning) => feigning.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
-            Self::Besiege(besieging) => besieging.act(memory, scene, dice),
+            Self::Besiege => Besieging::act(memory, scene, dice),
             Self::Race(racing) => racing.act(memory, scene, dice),
             Self::Stall(stalling) => stalling.act(memory, scene, archive, dice),
             Self::Stuff(bulk) => bulk.act(memory, scene),

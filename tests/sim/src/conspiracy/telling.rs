@@ -1,9 +1,6 @@
 //! The recipients and times of messages from a conspirator's node.
 
-use jurat::core::{
-    Frame,
-    internal::{Extension as _, LateLane, entries_in},
-};
+use jurat::core::{Frame, internal::entries_in};
 use jurat_pbft::{Council, Epoch, Message, Phase, ReplicaId, Sequence, View};
 
 use super::{Scene, plot::fingerprint};
@@ -28,7 +25,6 @@ impl Topic {
     fn of(frame: &Frame) -> Option<Self> {
         match frame {
             Frame::Entries(_) => Some(Self::Answers),
-            Frame::Bulletins(message) if LateLane::unwrap_from(message).is_some() => Some(Self::Calls),
             Frame::Bulletins(_) => entries_in(frame).map(|_| Self::Answers),
             Frame::Signatures(_) | Frame::Checkpoint(_) => Some(Self::Cosignatures),
             Frame::Consensus(message) => match message {

@@ -1,5 +1,5 @@
 //! Drawing of conspiracies against fair ordering. The network is stable and far-flung, the timeouts are the shipped
-//! ones, and the limits are so small that loads reach them.
+//! ones, and the limits are so small that floods reach them.
 
 use jurat_pbft::{Config, Epoch, ReplicaId, max_faulty};
 
@@ -16,8 +16,8 @@ pub(super) const WAIT_PER_TRAITOR: u64 = 5_000;
 const LATENCY: u64 = 50;
 /// Time at which all links are up, in milliseconds from the start.
 const BEGIN: u64 = 300;
-/// Entries and bytes of a pool that does not limit a backlog by itself.
-const LARGE_POOL: (usize, usize) = (8_000, 16 << 20);
+/// Number of entries that clients submit in a second beside censors.
+const LIGHT_LOAD: u64 = 5;
 
 pub(super) const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
     Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(0), since: 0 })
@@ -40,9 +40,9 @@ impl Plan {
         if self.scenario == Scenario::Censors && Dice::new(self.seed, "ten members", 0).happens(100) {
             self.members = 10;
         }
-        // Feints and crowds take many entries, so they are played in the smallest council.
+        // Feints take many entries, so they are played in the smallest council.
         let is_feint = self.scenario == Scenario::Censors && self.seed % 8 == 5;
-        if is_feint || self.is_crowd() {
+        if is_feint {
             self.members = 4;
         }
         self.consensus = small_batches(dice.pick(&[8, 12]));
@@ -59,7 +59,6 @@ impl Plan {
         self.traitors = (first..first + faulty).map(|member| (member, Treason::Conspiracy)).collect();
         match self.scenario {
             Scenario::Censors if is_feint => self.draw_feint(dice),
-            Scenario::Censors if self.is_crowd() => self.draw_crowd(dice),
             Scenario::Censors => self.draw_censors(dice),
             Scenario::Usurpers => self.draw_usurpers(dice),
             _ => self.draw_liars(dice),
@@ -80,14 +79,9 @@ impl Plan {
         }
     }
 
-    /// Returns the most entries that the council can order in a second. A batch is in flight for three messages.
-    const fn capacity(&self) -> u64 {
-        self.consensus.max_in_flight * self.consensus.max_batch_requests as u64 * 1_000 / (3 * LATENCY)
-    }
-
     fn draw_censors(&mut self, dice: &mut Dice) {
         let batch = self.consensus.max_batch_requests;
-        self.draw_load(dice, self.capacity() / 2, 10_000);
+        self.draw_load(dice, LIGHT_LOAD, 6_000);
 
         let slow = Throttling {
             beat: dice.pick(&[150, 300, 800]),
@@ -95,10 +89,11 @@ impl Plan {
             filler: Filler::Small,
             audience: Audience::All,
         };
-        let throttling = match dice.below(8) {
-            0 => Throttling { beat: 6, served: 0, audience: Audience::One, ..slow },
-            1 => Throttling { beat: 200, served: 0, audience: Audience::One, filler: Filler::Large },
-            2 => Throttling { beat: 100, served: 1, filler: Filler::Changes, ..slow },
+        let throttling = match self.seed % 8 {
+            2 => Throttling { beat: 6, served: 0, audience: Audience::One, ..slow },
+            6 => Throttling { beat: 200, served: 0, audience: Audience::One, filler: Filler::Large },
+            7 => Throttling { beat: 100, served: 1, filler: Filler::Changes, ..slow },
+            3 => Throttling { served: 0, ..slow },
             _ => slow,
         };
         // A new view begins just within the plain or the doubled timeout. With four members, it is always doubled.
@@ -109,17 +104,10 @@ impl Plan {
             tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),
             tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, delay]))),
         ];
-        if self.seed.is_multiple_of(4) {
-            return self.draw_exodus(dice);
-        }
-        if self.seed % 8 == 3 {
-            return self.draw_ambush(dice);
-        }
-
         self.plots.push(Plot::Throttle(throttling));
         if dice.happens(400) {
             let audience = dice.pick(&[Audience::One, Audience::All]);
-            self.plots.push(Plot::Feed(Feeding { every: 1_000, count: 200, audience }));
+            self.plots.push(Plot::Feed(Feeding { every: 1_000, count: 60, audience }));
             // A flood may also be their way to the lead.
             let later = dice.pick(&[0, 0, 1]);
             self.traitors =
@@ -131,47 +119,10 @@ impl Plan {
         }
     }
 
-    /// Draws primaries that let a backlog grow at their first honest successor. Its clients then move to all the other
-    /// members, and the traitors flood, so that every lane competes with the backlog.
-    fn draw_exodus(&mut self, dice: &mut Dice) {
-        let moves_at = BEGIN + dice.pick(&[1_000, 3_000, 4_000]);
-        self.move_clients(dice, moves_at);
-
-        let served = dice.pick(&[0, 1]);
-        self.plots.extend([
-            Plot::Throttle(Throttling { beat: 400, served, filler: Filler::Sparse, audience: Audience::All }),
-            Plot::Feed(Feeding { every: 1_000, count: 60, audience: Audience::All }),
-        ]);
-    }
-
-    /// Draws an exodus after the longest turns: the primaries serve the head of the lane, and flood only at the end.
-    fn draw_ambush(&mut self, dice: &mut Dice) {
-        self.pool = Some(LARGE_POOL);
-        let ends_at = BEGIN + 600 + 2_800 * self.traitors.len() as u64;
-        self.move_clients(dice, ends_at);
-
-        let served = self.consensus.max_batch_requests / 4;
-        let audience = dice.pick(&[Audience::One, Audience::All]);
-        let flood = Plot::Feed(Feeding { every: 1_000, count: 100, audience });
-        self.plots.extend([
-            Plot::Throttle(Throttling { beat: 700, served, filler: Filler::Sparse, audience: Audience::All }),
-            Plot::From(ends_at - dice.pick(&[200, 1_500]), Box::new(flood)),
-        ]);
-    }
-
-    /// Sends all clients to the first honest primary, and from some time on to the other honest members.
-    fn move_clients(&mut self, dice: &mut Dice, moves_at: u64) {
-        let heir = self.traitors.len();
-        let refuges: Vec<_> = (heir + 1..self.members).collect();
-        for submission in &mut self.submissions {
-            submission.via = if submission.at < moves_at { heir } else { dice.pick(&refuges) };
-        }
-    }
-
-    /// Draws a primary that keeps the lane of the only busy member congested, everywhere or at that member alone.
+    /// Draws a primary that sends its batches late, to all or to the only member that has clients.
     fn draw_feint(&mut self, dice: &mut Dice) {
         let busy: u16 = dice.pick(&[1, 2]);
-        self.draw_load(dice, self.capacity() / 2, 17_000);
+        self.draw_load(dice, LIGHT_LOAD, 5_000);
         for submission in &mut self.submissions {
             submission.via = busy.into();
         }
@@ -186,24 +137,6 @@ impl Plan {
             tell(Topic::Everything, Audience::Nobody, Moment::AtOnce),
             Plot::Feign(Feigning { throttling, delay, victim }),
         ];
-    }
-
-    /// Returns true if the censors only flood, beside a member whose clients submit more than its share.
-    pub(super) fn is_crowd(&self) -> bool {
-        self.scenario == Scenario::Censors && self.seed % 16 == 9
-    }
-
-    fn draw_crowd(&mut self, dice: &mut Dice) {
-        self.pool = Some(LARGE_POOL);
-        self.traitors = [(3, Treason::Conspiracy)].into();
-        self.draw_load(dice, self.capacity() * 2 / 3, 7_000);
-        for submission in &mut self.submissions {
-            submission.via = 1;
-        }
-
-        // The flood takes half of the rate. A larger one would be late, and cost a view change.
-        let count = self.consensus.max_batch_requests;
-        self.plots = vec![Plot::Feed(Feeding { every: 3 * LATENCY, count, audience: Audience::All })];
     }
 
     fn draw_usurpers(&mut self, dice: &mut Dice) {

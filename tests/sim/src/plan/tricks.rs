@@ -7,9 +7,7 @@ use super::{
     Membership, Plan, Planned, Submission, Treason, Trouble, Wanted,
     fairness::{small_batches, tell},
 };
-use crate::conspiracy::{
-    Audience, Besieging, Bulk, Filler, Moment, Plot, Stalling, Telling, Throttling, Topic,
-};
+use crate::conspiracy::{Audience, Bulk, Filler, Moment, Plot, Stalling, Telling, Throttling, Topic};
 
 /// Maximum wait of an accepted entry for each traitor, in milliseconds. It is just below a doubled timeout.
 pub(super) const WAIT_PER_TRAITOR: u64 = 1_950;
@@ -45,8 +43,8 @@ impl Plan {
             9 => self.draw_stuffing(Bulk::UnwantedBatch),
             10 => self.draw_leap(),
             11 => self.draw_silent_row(),
-            12 => self.draw_siege(Besieging { appeals: true }, 500, 14_000),
-            13 => self.draw_siege(Besieging { appeals: false }, 30, 6_000),
+            12 => self.draw_siege(500, 9_000),
+            13 => self.draw_siege(60, 4_000),
             _ => self.draw_late_beginning(),
         }
     }
@@ -72,11 +70,11 @@ impl Plan {
     }
 
     /// Draws a flooder that is next in line, while a client comes to the first flooded backup `every` few milliseconds.
-    fn draw_siege(&mut self, siege: Besieging, every: usize, until: u64) {
+    fn draw_siege(&mut self, every: usize, until: u64) {
         self.consensus = small_batches(8);
         self.pool = Some((400, 512 << 10));
         self.traitors = [(1, Treason::Conspiracy)].into();
-        self.plots = vec![withhold(Topic::Calls), Plot::Besiege(siege)];
+        self.plots = vec![withhold(Topic::Calls), Plot::Besiege];
         self.submit_at(&(500..until).step_by(every).collect::<Vec<_>>());
         self.calm_from = until;
     }

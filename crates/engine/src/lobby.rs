@@ -1,0 +1,198 @@
+//! Clients' requests that wait for room in this node's window.
+//!
+//! Requests enter in the order of their arrival, each with as many entries as fit, and queue again with the rest. Only
+//! one large request is in that queue at a time. So a small request waits for one piece of an import, and the import
+//! still gets its turns. The wait comes before attestations are checked, so that refusing them costs little.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use jurat_member::internal::Load;
+use tokio::{
+    sync::{Notify, Semaphore, SemaphorePermit},
+    time::{Instant, timeout_at},
+};
+
+use crate::SubmitError;
+
+/// Size in bytes above which a request with several entries is large.
+const SMALL_BYTES: usize = 16 << 10;
+/// Time within which a request must begin to enter. It outlasts the term of a faulty primary.
+const FIRST_PIECE: Duration = Duration::from_secs(10);
+/// Time within which all of a request must enter. With the wait for receipts, it is below the minute that clients allow.
+const LAST_PIECE: Duration = Duration::from_secs(20);
+/// Time for which a node counts as overloaded after it has refused a small request.
+const OVERLOADED_FOR: Duration = Duration::from_secs(2);
+
+/// The queue in front of the window. The limits on connections and their bodies bound its length.
+pub(crate) struct Lobby {
+    /// Held by the one large request that may queue.
+    large: Semaphore,
+    /// Held by the request at the front of the queue.
+    front: Semaphore,
+    /// Wakes the request at the front.
+    has_room: Notify,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The room in the window after the core's last step.
+    room: Load,
+    /// The entries that have left the lobby and not reached the core.
+    reserved: Load,
+    /// Time at which a small request was last refused.
+    refused_at: Option<Instant>,
+}
+
+/// Room in the window. It travels with its entries until the core has them, even if their client hangs up.
+pub(crate) struct Reservation(Arc<Lobby>, Load);
+
+/// A request in the lobby.
+pub(crate) struct Visit<'a, T> {
+    lobby: &'a Arc<Lobby>,
+    /// The entries that have yet to enter.
+    entries: Vec<T>,
+    size_of: fn(&T) -> usize,
+    is_large: bool,
+    large_turn: Option<SemaphorePermit<'a>>,
+    arrived: Instant,
+    patience: Duration,
+}
+
+impl Lobby {
+    pub(crate) fn new() -> Arc<Self> {
+        let (large, front) = (Semaphore::new(1), Semaphore::new(1));
+        Arc::new(Self { large, front, has_room: Notify::new(), state: Mutex::default() })
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn update(&self, change: impl FnOnce(&mut State)) {
+        let mut state = self.state();
+        change(&mut state);
+        if !state.room.minus(state.reserved).is_empty() {
+            self.has_room.notify_one();
+        }
+    }
+
+    /// Records the room in the core's window.
+    pub(crate) fn set_room(&self, room: Load) {
+        self.update(|state| state.room = room);
+    }
+
+    /// Returns true if even a small request has just waited in vain.
+    pub(crate) fn is_overloaded(&self) -> bool {
+        self.state().refused_at.is_some_and(|at| at.elapsed() < OVERLOADED_FOR)
+    }
+
+    /// Begins the wait of a request.
+    pub(crate) fn visit<T>(self: &Arc<Self>, entries: Vec<T>, size_of: fn(&T) -> usize) -> Visit<'_, T> {
+        let is_large = entries.len() > 1 && entries.iter().map(size_of).sum::<usize>() > SMALL_BYTES;
+        let arrived = Instant::now();
+        Visit { lobby: self, entries, size_of, is_large, large_turn: None, arrived, patience: FIRST_PIECE }
+    }
+}
+
+impl<T> Visit<'_, T> {
+    /// Waits for room, and returns the next entries with it, or `None` if all have entered.
+    pub(crate) async fn next_piece(&mut self) -> Result<Option<(Vec<T>, Reservation)>, SubmitError> {
+        if self.entries.is_empty() {
+            return Ok(None);
+        }
+        let Ok(reservation) = timeout_at(self.arrived + self.patience, self.wait_for_room()).await else {
+            if !self.is_large {
+                self.lobby.state().refused_at = Some(Instant::now());
+            }
+            return Err(SubmitError::Overloaded);
+        };
+
+        self.patience = LAST_PIECE;
+        let rest = self.entries.split_off(reservation.1.entries);
+        if rest.is_empty() {
+            self.large_turn = None;
+        }
+        Ok(Some((std::mem::replace(&mut self.entries, rest), reservation)))
+    }
+
+    async fn wait_for_room(&mut self) -> Reservation {
+        let lobby = self.lobby;
+        if self.is_large && self.large_turn.is_none() {
+            self.large_turn = lobby.large.acquire().await.ok();
+        }
+        // While nobody waits, requests on different threads need not hand the front to each other.
+        if lobby.front.available_permits() > 0
+            && let Some(reservation) = self.reserve()
+        {
+            return reservation;
+        }
+
+        let _front = lobby.front.acquire().await;
+        loop {
+            if let Some(reservation) = self.reserve() {
+                return reservation;
+            }
+            lobby.has_room.notified().await;
+        }
+    }
+
+    fn reserve(&self) -> Option<Reservation> {
+        let mut state = self.lobby.state();
+        let piece = state.room.minus(state.reserved).piece_of(self.entries.iter().map(self.size_of))?;
+        state.reserved = state.reserved.plus(piece);
+        Some(Reservation(self.lobby.clone(), piece))
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.0.update(|state| state.reserved = state.reserved.minus(self.1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    /// Lets requests with these numbers of 64 KiB entries arrive together, at a window that passes an entry every
+    /// 1.1 s. Returns the second in which each has entered or is refused, and true if the node was overloaded.
+    async fn play(requests: &[usize]) -> (Vec<Result<u64, u64>>, bool) {
+        let (lobby, began) = (Lobby::new(), Instant::now());
+        lobby.set_room(Load { entries: 1, bytes: 1 });
+        let client = |lobby: Arc<Lobby>, count| async move {
+            let mut visit = lobby.visit(vec![(); count], |()| 64 << 10);
+            while let Some(piece) = visit.next_piece().await.map_err(|_| began.elapsed().as_secs())? {
+                tokio::spawn(async move {
+                    sleep(Duration::from_millis(1_100)).await;
+                    drop(piece);
+                });
+            }
+            Ok(began.elapsed().as_secs())
+        };
+
+        let clients: Vec<_> =
+            requests.iter().map(|count| tokio::spawn(client(lobby.clone(), *count))).collect();
+        let mut results = Vec::new();
+        for client in clients {
+            results.push(client.await.unwrap());
+        }
+        (results, lobby.is_overloaded())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_small_request_waits_for_one_piece_of_the_large_ones() {
+        assert_eq!(play(&[4, 4, 1]).await, (vec![Ok(4), Ok(8), Ok(2)], false));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn no_request_waits_for_ever_and_only_small_ones_show_an_overload() {
+        assert_eq!(play(&[99, 4]).await, (vec![Err(20), Err(10)], false));
+        assert_eq!(play(&[1; 11]).await, ((0..10).map(Ok).chain([Err(10)]).collect(), true));
+    }
+}

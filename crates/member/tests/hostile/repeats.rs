@@ -1,0 +1,56 @@
+//! Entries cross each link once, and the few that went missing are still ordered.
+
+use jurat_member::{Event, Frame, internal::Extension};
+use jurat_pbft::{Epoch, ReplicaId, View};
+
+use crate::hostile::{
+    net::{Net, attestation, commitment},
+    overload::{Clients, slow_net},
+};
+
+#[test]
+fn a_backlog_within_a_term_brings_no_copies() {
+    let mut net = slow_net(3);
+    net.step(2, Event::Submitted((0..300).map(|number| attestation(number, 0)).collect()));
+    net.run(4_000);
+    for core in net.cores.values() {
+        assert_eq!((core.view().head.0.value(), core.counters().repeated_entries), (300, 0));
+    }
+}
+
+#[test]
+fn an_entry_is_ordered_although_its_member_died_after_reaching_one_backup() {
+    for (others, beats) in [(0, 10), (1, 46)] {
+        let (mut net, mut clients) = (Net::new(3, 50), Clients::default());
+        net.hand_in(&[2], &[commitment(0)]);
+        (0..beats).for_each(|_| clients.beat(&mut net, 1, others));
+        assert!(net.is_logged(&commitment(0)) && net.view() == 0, "{others}{}", net.describe());
+    }
+}
+
+#[test]
+fn the_waits_for_entries_that_only_the_primary_was_given_do_not_add_up() {
+    let (mut net, mut clients) = (Net::new(3, 50), Clients::default());
+    for number in 0..50 {
+        net.hand_in(&[0], &[commitment(number)]);
+        clients.beat(&mut net, 1, 1);
+    }
+    assert!(clients.longest_wait <= 2_000 && net.view() == 0, "{} ms", clients.longest_wait);
+}
+
+#[test]
+fn the_appeals_of_earlier_releases_are_ignored() {
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Appeal(Epoch, View, ReplicaId);
+    impl Extension for Appeal {
+        const KIND: u8 = 16;
+    }
+
+    let mut net = Net::new(3, 1);
+    for from in [0, 2, 3].map(ReplicaId) {
+        net.step(1, Event::Frame(from, Frame::Bulletins(Appeal(Epoch(0), View(0), ReplicaId(3)).wrap())));
+    }
+    assert!(net.submit(1, &commitment(0)));
+    net.run(100);
+    assert!(net.is_logged(&commitment(0)) && net.cores[&1].replica().complaints() == 0);
+}
