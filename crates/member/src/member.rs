@@ -156,6 +156,8 @@ pub struct Core<L> {
     checks: Checks,
     /// Requested entries, with the time to ask again and the member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
+    /// First sequence of the missed batches whose entries seem to be in the pool already.
+    pooled_from: Option<Sequence>,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -213,6 +215,7 @@ impl<L: Ledger> Core<L> {
             stored: Sequence(0),
             fetches: Vec::new(),
             requested: BTreeMap::new(),
+            pooled_from: None,
             slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
@@ -357,6 +360,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn on_up(&mut self, member: ReplicaId) {
+        self.pooled_from = None;
         self.cosigning.forgive(member);
         self.effects.frames.push((Recipient::One(member), Frame::Clock(self.now.wall.0)));
         for signatures in self.cosigning.own_pending(self.replica.id()).cloned().collect::<Vec<_>>() {

@@ -1,6 +1,6 @@
 //! Detection of a slow link, on which repeated frames are left out.
 //!
-//! The core repeats a message if it has no effect within a fraction of a second. On a slow line the original is then
+//! The core repeats a message if it has no effect within about a timeout. On a slow line the original is then
 //! still under way, and the copies would fill the line until nothing new gets through.
 
 use std::{
@@ -44,7 +44,7 @@ impl Congestion {
         self.is_behind() || self.drained_at.is_some_and(|at| at.elapsed() < within)
     }
 
-    fn is_behind(&self) -> bool {
+    pub(super) fn is_behind(&self) -> bool {
         self.busy_since.is_some_and(|since| since.elapsed() > BUSY)
     }
 

@@ -410,6 +410,11 @@ impl Links {
                     self.hear_addresses(member, told).await;
                     continue;
                 }
+                // The answer would probably arrive after the submitter's copy, and make further entries late.
+                Frame::FetchEntries(_) if outbox.is_behind() => {
+                    self.counters.still_answering.add();
+                    continue;
+                }
                 // A member on a slow line asks again while its answer is under way. More answers would only delay
                 // the ones that it needs next.
                 Frame::FetchEntries(_) | Frame::FetchBatches(..) if !outbox.admit_request() => {

@@ -31,7 +31,7 @@ pub struct LinkCounters {
     pub(crate) throttled: Count,
     /// Frames that were dropped because the member had used up its share of time.
     pub(crate) too_costly: Count,
-    /// Number of requests that were dropped because earlier answers to that member were still being sent.
+    /// Number of requests that were dropped because earlier frames for that member were still being sent.
     pub(crate) still_answering: Count,
     /// Bytes of received frames, without those for bulletins, messages and gates.
     pub(crate) received_bytes: Count,

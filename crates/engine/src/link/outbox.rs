@@ -181,6 +181,11 @@ impl Outbox {
         self.state().congestion.is_slow()
     }
 
+    /// Returns true if frames are piling up at this moment.
+    pub(super) fn is_behind(&self) -> bool {
+        self.state().congestion.is_behind()
+    }
+
     /// Returns true if there is a link.
     pub(super) fn is_open(&self) -> bool {
         self.state().link.is_some()

@@ -2,7 +2,9 @@
 //! at once.
 //!
 //! The replica decides which ranges to request from which member, as it does for decisions without entries. A
-//! node that is only slightly behind requests only the decisions, because it already has most entries.
+//! node that is only slightly behind requests only the decisions, because it already has most entries. So does
+//! one that has reached the batches since its links came back: with every entry arriving twice, it would never catch up
+//! on a line that is half full.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +12,7 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed};
+use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pool::Account};
 
 /// Number of sequences behind a member above which a node requests the entries too.
 const FAR: u64 = 32;
@@ -24,7 +26,9 @@ impl<L: Ledger> Core<L> {
     pub(super) fn with_entries(&self, (to, frame): (Recipient, Frame)) -> (Recipient, Frame) {
         match (to, frame) {
             (Recipient::One(member), Frame::Consensus(Message::FetchDecided(first, last)))
-                if self.is_far_behind(member) && self.version_of(member) >= ProtocolVersion::COPIES =>
+                if self.is_far_behind(member)
+                    && self.pooled_from.is_none_or(|pooled| first < pooled)
+                    && self.version_of(member) >= ProtocolVersion::COPIES =>
             {
                 (to, Frame::FetchBatches(first, last))
             }
@@ -87,6 +91,17 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
+    /// Records whether the entries of a copied batch had arrived from their submitters.
+    fn note_pooled(&mut self, sequence: Sequence, requests: &[RequestDigest]) {
+        let is_pooled =
+            |request: &RequestDigest| matches!(self.pool.account_of(&request.0), Some(Account::Share(_)));
+        if !requests.iter().all(is_pooled) {
+            self.pooled_from.take_if(|pooled| *pooled <= sequence);
+        } else if !requests.is_empty() {
+            self.pooled_from = Some(self.pooled_from.unwrap_or(sequence).min(sequence));
+        }
+    }
+
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
         let first = batches.first().map(|decided| decided.proof.sequence);
         // One frame must not keep this member busy for seconds. No honest answer has more batches or entries.
@@ -94,7 +109,9 @@ impl<L: Ledger> Core<L> {
             batches.into_iter().zip(0..self.limits.consensus.window)
         {
             entries.truncate(self.limits.consensus.max_batch_requests.max(batch.requests.len()));
+            let sequence = proof.sequence;
             let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
+            self.note_pooled(sequence, &proven.batch().requests);
             let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
             // Parsing costs far more than hashing, so repeated entries are skipped first.
             let is_needed = |(leaf, _): &(Digest, EntryBytes)| {

@@ -197,6 +197,10 @@ impl<L: Ledger> Core<L> {
                 }
             });
             missing.retain(|leaf| self.requested.get(leaf).is_none_or(|(until, _)| *until <= now));
+            if missing.first().is_some_and(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(*leaf)))
+            {
+                self.pooled_from = None;
+            }
             let ask = self.note_request(&missing, ask);
             for leaves in missing.chunks(FETCH_LIMIT) {
                 self.effects.frames.push((Recipient::One(ask), Frame::FetchEntries(leaves.to_vec())));

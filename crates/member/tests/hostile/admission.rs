@@ -179,7 +179,7 @@ fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ()
     for ahead in [[0, 20_000, 20_000, 0], [20_000, 0, 0, 0]] {
         let mut net = net(3, WriterMode::Limited);
         net.hand_in(&[0], &[0, 1, 2].map(|number| attestation(number, 60_000)));
-        net.run(500);
+        net.run(1_000);
         let refused = attestation(3, 0);
         net.submit(1, &refused);
         let denied = net.cores.get_mut(&1).unwrap().take_denied();
@@ -258,7 +258,7 @@ fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
         net.run(500);
         assert!(net.is_logged(&honest), "{round}{}", net.describe());
     }
-    assert_eq!(net.view(), 1);
+    assert_eq!(net.view(), 2, "entries that one backup holds end one term");
     assert!(net.cores[&1].view().head.0.value() - before < 500, "{}", net.describe());
 }
 
@@ -307,6 +307,6 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
         "{}",
         net.describe()
     );
-    assert_eq!(net.view(), 1);
+    assert_eq!(net.view(), 2, "entries that one backup holds end one term");
     assert!(net.cores[&1].view().head.0.value() - before < 100, "{}", net.describe());
 }

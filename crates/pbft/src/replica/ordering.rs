@@ -421,6 +421,15 @@ impl Replica {
             return server;
         }
         let primary = self.primary();
+        // A primary that has proposed another batch here than the decided one is unlikely to help.
+        if let Some(slot) = self.slots.get(&sequence)
+            && let Some(proof) =
+                slot.decided.as_ref().filter(|proof| is_proposed && slot.proposed() != Some(proof.batch))
+            && let Some((voter, _)) =
+                proof.commits.iter().find(|(id, _)| *id != primary && self.is_connected(*id))
+        {
+            return *voter;
+        }
         if primary == self.voter.id { self.council.primary(self.view.next()) } else { primary }
     }
 

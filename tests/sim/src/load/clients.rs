@@ -105,10 +105,15 @@ impl Report {
         [0..DISTURBED_AT - 1_000, self.end.saturating_sub(PERIOD)..self.end].map(|began| self.median(began))
     }
 
-    /// Returns the longest wait of a single attestation.
+    /// Returns the longest wait of a single attestation from some second on.
     #[must_use]
-    pub fn longest_wait(&self) -> u64 {
-        self.waits.iter().map(|(_, wait)| *wait).max().unwrap_or(u64::MAX)
+    pub fn longest_wait(&self, from: u64) -> u64 {
+        self.waits
+            .iter()
+            .filter(|(at, _)| *at >= from * 1_000)
+            .map(|(_, wait)| *wait)
+            .max()
+            .unwrap_or(u64::MAX)
     }
 }
 
@@ -117,8 +122,12 @@ impl fmt::Display for Report {
         let Self { views, refused, used, .. } = self;
         let medians: Vec<_> =
             (0..self.end / PERIOD).map(|at| self.median(at * PERIOD..(at + 1) * PERIOD)).collect();
-        let ([first, _], longest) = (self.medians(), self.longest_wait());
-        writeln!(f, "median wait in ms: {first} at first, by ten seconds {medians:?}; longest {longest}")?;
+        let ([first, _], longest) = (self.medians(), self.longest_wait(0));
+        let last = self.longest_wait(self.end.saturating_sub(PERIOD) / 1_000);
+        writeln!(
+            f,
+            "median wait in ms: {first} at first, by ten seconds {medians:?}; longest {longest}, at last {last}"
+        )?;
         write!(f, "{views} view changes, {refused} refusals, {used} % of the lines' limit; kB:")?;
         self.bytes.iter().try_for_each(|(kind, bytes)| write!(f, " {kind} {}", bytes / 1_000))
     }

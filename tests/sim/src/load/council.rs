@@ -280,12 +280,7 @@ impl<'a> Council<'a> {
     fn happen(&mut self, id: u16, happening: Happening) {
         match happening {
             Happening::Arrives(from, parcel) => {
-                let is_request = matches!(parcel.frame, Frame::FetchEntries(_) | Frame::FetchBatches(..));
-                if self
-                    .links
-                    .get_mut(&(id, from))
-                    .is_some_and(|back| !is_request || back.admit_request(self.now))
-                {
+                if self.links.get_mut(&(id, from)).is_some_and(|back| back.admits(&parcel.frame, self.now)) {
                     self.step(id, Event::Frame(ReplicaId(from), parcel.frame.clone()));
                 }
             }

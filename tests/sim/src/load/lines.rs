@@ -1,5 +1,5 @@
 //! Links that share each member's line. Their rules and times are those of `jurat-engine`: votes overtake entries, a
-//! slow link leaves out repeated frames, and requests are dropped while an earlier answer is late.
+//! slow link leaves out repeated frames, and drops requests.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -108,13 +108,19 @@ impl Link {
         }
     }
 
-    /// Records a request of the other end, unless an earlier answer is late. Returns true if it is to be answered.
-    pub(super) fn admit_request(&mut self, now: u64) -> bool {
-        let is_admitted = self.answers.front().is_none_or(|at| now - at <= LATE);
-        if is_admitted {
-            self.asked_at = Some(now);
+    /// Returns false for a request of the other end that is dropped.
+    pub(super) fn admits(&mut self, frame: &Frame, now: u64) -> bool {
+        match frame {
+            Frame::FetchEntries(_) if self.was_behind(0, now) => false,
+            Frame::FetchEntries(_) | Frame::FetchBatches(..) => {
+                let is_admitted = self.answers.front().is_none_or(|at| now - at <= LATE);
+                if is_admitted {
+                    self.asked_at = Some(now);
+                }
+                is_admitted
+            }
+            _ => true,
         }
-        is_admitted
     }
 
     /// Writes frames until the `buffer` is full. Returns true if any bytes wait for the line.
