@@ -1,7 +1,7 @@
 //! Clients' requests that wait for room in this node's window.
 //!
 //! Requests enter in the order of their arrival, each with as many entries as fit, and queue again with the rest. Only
-//! one large request is in that queue at a time. So a small request waits for one piece of an import, and the import
+//! one large request of each class is in that queue. So a smaller request waits for one piece of an import, which
 //! still gets its turns. The wait comes before attestations are checked, so that refusing them costs little.
 
 use std::{
@@ -17,19 +17,19 @@ use tokio::{
 
 use crate::SubmitError;
 
-/// Size in bytes above which a request with several entries is large.
-const SMALL_BYTES: usize = 16 << 10;
-/// Time within which a request must begin to enter. It outlasts the term of a faulty primary.
+/// Sizes in bytes above which a request with several entries is in each class of large ones.
+const CLASSES: [usize; 2] = [16 << 10, 512 << 10];
+/// Time within which a request must begin to enter. It outlasts a faulty primary's term at the default timeout.
 const FIRST_PIECE: Duration = Duration::from_secs(10);
-/// Time within which all of a request must enter. With the wait for receipts, it is below the minute that clients allow.
+/// Time within which all of a request must enter. With the wait for receipts, it is below the minute that `attest` allows.
 const LAST_PIECE: Duration = Duration::from_secs(20);
 /// Time for which a node counts as overloaded after it has refused a small request.
 const OVERLOADED_FOR: Duration = Duration::from_secs(2);
 
 /// The queue in front of the window. The limits on connections and their bodies bound its length.
 pub(crate) struct Lobby {
-    /// Held by the one large request that may queue.
-    large: Semaphore,
+    /// For each class, held by the one request that may queue.
+    large: [Semaphore; 2],
     /// Held by the request at the front of the queue.
     front: Semaphore,
     /// Wakes the request at the front.
@@ -56,7 +56,8 @@ pub(crate) struct Visit<'a, T> {
     /// The entries that have yet to enter.
     entries: Vec<T>,
     size_of: fn(&T) -> usize,
-    is_large: bool,
+    /// The class of a large request.
+    class: Option<usize>,
     large_turn: Option<SemaphorePermit<'a>>,
     arrived: Instant,
     patience: Duration,
@@ -64,7 +65,7 @@ pub(crate) struct Visit<'a, T> {
 
 impl Lobby {
     pub(crate) fn new() -> Arc<Self> {
-        let (large, front) = (Semaphore::new(1), Semaphore::new(1));
+        let (large, front) = (CLASSES.map(|_| Semaphore::new(1)), Semaphore::new(1));
         Arc::new(Self { large, front, has_room: Notify::new(), state: Mutex::default() })
     }
 
@@ -92,9 +93,10 @@ impl Lobby {
 
     /// Begins the wait of a request.
     pub(crate) fn visit<T>(self: &Arc<Self>, entries: Vec<T>, size_of: fn(&T) -> usize) -> Visit<'_, T> {
-        let is_large = entries.len() > 1 && entries.iter().map(size_of).sum::<usize>() > SMALL_BYTES;
+        let bytes: usize = entries.iter().map(size_of).sum();
+        let class = CLASSES.iter().rposition(|least| bytes > *least && entries.len() > 1);
         let arrived = Instant::now();
-        Visit { lobby: self, entries, size_of, is_large, large_turn: None, arrived, patience: FIRST_PIECE }
+        Visit { lobby: self, entries, size_of, class, large_turn: None, arrived, patience: FIRST_PIECE }
     }
 }
 
@@ -105,7 +107,7 @@ impl<T> Visit<'_, T> {
             return Ok(None);
         }
         let Ok(reservation) = timeout_at(self.arrived + self.patience, self.wait_for_room()).await else {
-            if !self.is_large {
+            if self.class.is_none() {
                 self.lobby.state().refused_at = Some(Instant::now());
             }
             return Err(SubmitError::Overloaded);
@@ -121,8 +123,10 @@ impl<T> Visit<'_, T> {
 
     async fn wait_for_room(&mut self) -> Reservation {
         let lobby = self.lobby;
-        if self.is_large && self.large_turn.is_none() {
-            self.large_turn = lobby.large.acquire().await.ok();
+        if let Some(class) = self.class
+            && self.large_turn.is_none()
+        {
+            self.large_turn = lobby.large[class].acquire().await.ok();
         }
         // While nobody waits, requests on different threads need not hand the front to each other.
         if lobby.front.available_permits() > 0
@@ -192,7 +196,20 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn no_request_waits_for_ever_and_only_small_ones_show_an_overload() {
-        assert_eq!(play(&[99, 4]).await, (vec![Err(20), Err(10)], false));
+        assert_eq!(play(&[99, 9, 2]).await, (vec![Err(20), Err(10), Ok(4)], false));
         assert_eq!(play(&[1; 11]).await, ((0..10).map(Ok).chain([Err(10)]).collect(), true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn clients_that_hang_up_leave_no_more_than_a_window() {
+        let lobby = Lobby::new();
+        lobby.set_room(Load { entries: 5, bytes: 99 });
+        for _ in 0..2 {
+            let mut unchecked = Vec::new();
+            for _ in 0..9 {
+                unchecked.extend(lobby.visit(vec![()], |()| 1).next_piece().await);
+            }
+            assert_eq!(unchecked.len(), 5);
+        }
     }
 }

@@ -235,7 +235,6 @@ impl Handle {
         self.confirm(rationed, &refusals).await?;
 
         let admitted = places.len() - refusals.len();
-        self.accepted.fetch_add(admitted as u64, Ordering::Relaxed);
         for (position, refusal) in refusals {
             taken[places[position]] = Taken::Done(refusal);
         }
@@ -284,6 +283,7 @@ impl Handle {
 
             // Waiting for each piece keeps the entries in their order.
             let refused = checked.await.map_err(|_| Stopping)?;
+            self.accepted.fetch_add((count - refused.len()) as u64, Ordering::Relaxed);
             refusals.extend(refused.into_iter().map(|(position, refusal)| (entered + position, refusal)));
             entered += count;
         }
@@ -327,6 +327,7 @@ impl Handle {
         let (admitted, refusals) = decided.await.map_err(|_| Stopping)?;
         let mut visit = self.lobby.visit(admitted, |entry| entry.bytes().0.len());
         while let Some((entries, reservation)) = visit.next_piece().await? {
+            self.accepted.fetch_add(entries.len() as u64, Ordering::Relaxed);
             self.requests.send(Request::Enter(entries, reservation)).await.map_err(|_| Stopping)?;
         }
         Ok(refusals)

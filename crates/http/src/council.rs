@@ -60,6 +60,11 @@ impl OwnCouncil {
         let unavailable = |title| Problem::new(StatusCode::SERVICE_UNAVAILABLE, title, error.to_string());
         match error {
             SubmitError::NotAMember(_) => unavailable("not a member"),
+            // Imports wait minutes for an overloaded node, but this one has no prospect of room.
+            SubmitError::Overloaded if let Some(reason) = self.member.detail().lacking_quorum() => {
+                let detail = format!("{reason}; {error}");
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", detail).retry_after(2)
+            }
             SubmitError::Overloaded => {
                 self.stats.overloaded.fetch_add(1, Relaxed);
                 unavailable("overloaded").retry_after(1)

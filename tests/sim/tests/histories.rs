@@ -12,7 +12,7 @@ use std::{
     thread,
 };
 
-use jurat_sim::{Outcome, Plan, Plant, Scenario, Seen, play, shrink};
+use jurat_sim::{Outcome, Plan, Plant, Scenario, Seen, load, play, shrink};
 
 /// Histories that each change is tried on. `cargo xtask sim` plays more.
 const SEEDS: u64 = 200;
@@ -176,4 +176,43 @@ fn a_failing_history_shrinks_to_one_that_a_person_can_read() {
     assert_eq!(outcome.violation.map(|violation| violation.invariant), Some(violation.invariant));
     assert!(outcome.trace.len() < 100, "{} lines", outcome.trace.len());
     assert!(outcome.trace.last().is_some_and(|line| line.contains("VIOLATED")));
+}
+
+/// Plays a council under load. Thin lines fill with few entries, which keeps these tests cheap.
+fn under_load(setting: &str) -> load::Report {
+    load::play(&format!("kbit=4000 {setting}").parse().unwrap())
+}
+
+#[test]
+fn a_load_that_was_carried_before_a_disturbance_is_carried_afterwards() {
+    for setting in ["outage=4 seconds=27", "burst=2 seconds=27", "members=7 kill=1 outage=2 seconds=22"] {
+        let report = under_load(setting);
+        let [before, after] = report.medians();
+        assert!(before < 500 && after <= 2 * before && report.views > 0, "{setting}: {report}");
+    }
+}
+
+#[test]
+fn a_member_that_was_cut_off_catches_up_under_load() {
+    let report = under_load("outage=8 cut=1 seconds=55");
+    assert!(report.longest_wait(50) < 1_500, "{report}");
+}
+
+#[test]
+fn an_overload_leaves_two_thirds_of_the_lines_to_entries_and_refuses_the_rest() {
+    let report = under_load("load=300 seconds=30");
+    assert!(report.used >= 67 && report.refused > 0, "{report}");
+}
+
+#[test]
+fn the_load_of_an_import_is_sent_once_and_lets_single_attestations_pass() {
+    let report = under_load("load=0 imports=4 padding=8000 seconds=20");
+    assert!(report.used >= 20 && report.longest_wait(0) < 4_000, "{report}");
+    assert_eq!(report.bytes.get("copies"), None);
+}
+
+#[test]
+fn the_load_of_a_flood_passes() {
+    let report = under_load("load=0 flood=10 aim=1 padding=50000 seconds=50");
+    assert!(report.longest_wait(0) < 15_000 && report.longest_wait(40) < 1_000, "{report}");
 }

@@ -60,6 +60,9 @@ fn view(council: &Council, member: usize, routes: &[String]) -> View {
     for (name, step) in COARSE {
         assert_eq!(view.remove(name).unwrap().parse::<u64>().unwrap() % step, 0, "{name}");
     }
+    for (name, bytes) in view.extract_if(.., |name, _| name.starts_with("jurat_member_received_bytes")) {
+        assert_eq!(bytes.parse::<u64>().unwrap() % (1 << 20), 0, "{name}");
+    }
     view.retain(|name, _| !RESTLESS.iter().any(|part| name.contains(part)));
     view
 }

@@ -59,8 +59,8 @@ impl Parcel {
     }
 }
 
-/// Maximum size of each lane in bytes. Frames that don't fit are dropped and counted. Consensus and
-/// housekeeping send them again.
+/// Maximum size of each lane in bytes. Frames that don't fit are dropped and counted. The core
+/// repeats or requests those that it still needs.
 const URGENT_BYTES: usize = 20 << 20;
 const BULK_BYTES: usize = 24 << 20;
 const BULLETINS_BYTES: usize = 8 << 20;

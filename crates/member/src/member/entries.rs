@@ -177,8 +177,9 @@ impl<L: Ledger> Core<L> {
             return;
         }
         // An entry named by a proposal is probably still in transit from the member that received it, unless
-        // a link broke. While catching up, however, nobody sends entries without a request.
-        let delay = if self.is_catching_up() { 0 } else { self.limits.fetch_delay };
+        // a link broke. While catching up, however, nobody sends entries without a request, and a new view can't wait.
+        let begins_view = self.replica.is_changing_view() && self.replica.primary() == self.replica.id();
+        let delay = if self.is_catching_up() || begins_view { 0 } else { self.limits.fetch_delay };
         self.fetches.push((self.now.elapsed + delay, want.ask, missing));
     }
 
@@ -211,10 +212,20 @@ impl<L: Ledger> Core<L> {
     /// Records a request, and returns the member to ask. A repeated one goes to the next member in turn: most of
     /// the replica's suggestions are skipped, and the remaining ones could all name the same silent member.
     fn note_request(&mut self, missing: &[Digest], suggested: ReplicaId) -> ReplicaId {
-        let ask = missing.iter().find_map(|leaf| self.requested.get(leaf)).and_then(|(_, last)| {
-            let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
-            connected.min_by_key(|id| (id <= last, *id))
-        });
+        let ask = missing.iter().find_map(|leaf| Some((leaf, self.requested.get(leaf)?))).and_then(
+            |(leaf, (_, last))| {
+                // Only the primary is sure to have the entries of a mere proposal.
+                let primary = self.replica.primary();
+                if *last != primary
+                    && self.replica.is_connected(primary)
+                    && !self.replica.is_wanted_by_quorum(&RequestDigest(*leaf))
+                {
+                    return Some(primary);
+                }
+                let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
+                connected.min_by_key(|id| (id <= last, *id))
+            },
+        );
         let until = self.now.elapsed.saturating_add(self.limits.overdue);
         let ask = ask.unwrap_or(suggested);
         self.requested.extend(missing.iter().map(|leaf| (*leaf, (until, ask))));

@@ -62,10 +62,18 @@ impl<L: Ledger> Core<L> {
 
         self.next_repeat = now.saturating_add(self.limits.overdue);
         let knows_primary = !self.replica.is_retired() && !self.replica.is_left_out();
-        let keeps_up = |id: &ReplicaId| self.replica.is_connected(*id) && !self.slow_links.contains(id);
-        for member in self.history.council().members().filter(keeps_up).collect::<Vec<_>>() {
+        // No copy is under way if the entry's sender has no link, so the primary gets that one even over a slow link.
+        let sender = self.pool.account_of(&overdue[0].0).filter(|account| *account != self.own_account());
+        let is_orphan = sender.is_some_and(|account| !self.replica.is_connected(account.member()));
+        let is_linked = |id: &ReplicaId| self.replica.is_connected(*id);
+        for member in self.history.council().members().filter(is_linked).collect::<Vec<_>>() {
             let may_lead = !knows_primary || member == self.replica.primary();
-            self.pass_on(member, if may_lead { overdue.clone() } else { overdue[..1].to_vec() });
+            let count = match (self.slow_links.contains(&member), may_lead) {
+                (false, true) => overdue.len(),
+                (false, false) => 1,
+                (true, _) => usize::from(may_lead && is_orphan),
+            };
+            self.pass_on(member, overdue[..count].to_vec());
         }
     }
 

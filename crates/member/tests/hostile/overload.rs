@@ -151,3 +151,14 @@ fn a_member_tells_which_entries_of_its_clients_it_has_dropped() {
     net.run(100);
     assert!(net.is_logged(&submitted[0]) && net.cores[&1].keeps(submitted[0].bytes()));
 }
+
+/// The lane moves all the time, but at a tenth of the rate of its clients.
+#[test]
+fn a_primary_that_throttles_one_member_is_replaced() {
+    let (mut net, mut clients) = (Net::new(0, 50), Clients::default());
+    for beat in 0..55 {
+        clients.beat(&mut net, 2, 10);
+        net.propose(&[1, 2, 3], beat + 1, &[commitment(1_000_000 + beat)]);
+    }
+    assert!(net.view() == 1 && clients.longest_wait <= 5_000, "{} ms", clients.longest_wait);
+}

@@ -114,7 +114,10 @@ impl Replica {
         self.peers.statuses.insert(from, status);
         self.catch_up_with(&status);
         let stands_still = earlier.is_some_and(|e| (e.view, e.executed) == (status.view, status.executed));
-        if !stands_still && let Some(next) = self.peers.next_repeat.get_mut(&from) {
+        // Copying decisions brings a member no closer to a view that it lacks.
+        let lacks_view = status.view < self.view || (status.view == self.view && status.changing);
+        let is_stuck = stands_still || (lacks_view && earlier.is_some_and(|e| e.view == status.view));
+        if !is_stuck && let Some(next) = self.peers.next_repeat.get_mut(&from) {
             *next = self.now.elapsed.saturating_add(self.config.view_change_timeout / 2);
         }
         // A member that has just entered this epoch missed the earlier messages. It receives them once.
@@ -154,8 +157,8 @@ impl Replica {
         // new link or to a member that has stood still for half a timeout, and then once a timeout.
         let may_repeat = self.peers.next_repeat.get(&from).is_none_or(|next| *next <= self.now.elapsed);
         let sent = self.ready.sealed.len();
-        if may_repeat {
-            self.help_with_view(from, &status);
+        if may_repeat && lacks_view {
+            self.help_with_view(from);
         }
         if (stands_still || arrives) && self.is_active() && status.view == self.view && !status.changing {
             self.resend_votes(from, status.executed, may_repeat);
@@ -215,11 +218,7 @@ impl Replica {
         }
     }
 
-    fn help_with_view(&mut self, to: ReplicaId, status: &Status) {
-        let lacks_view = status.view < self.view || (status.view == self.view && status.changing);
-        if !lacks_view {
-            return;
-        }
+    fn help_with_view(&mut self, to: ReplicaId) {
         let message = if self.is_active() {
             self.new_view.clone().map(Message::NewView)
         } else {

@@ -412,8 +412,8 @@ impl Replica {
         lacks
     }
 
-    /// Returns the member that most likely has a proposal's batch and bodies: its primary, or else the next
-    /// member. For a decision, this is the member that was asked for it, because it has executed it.
+    /// Returns the member that most likely has a proposal's batch and bodies: its primary, or else one that
+    /// voted for it. For a decision, this is the member that was asked for it, because it has executed it.
     fn first_to_ask(&self, sequence: Sequence) -> ReplicaId {
         let is_proposed = self.slots.get(&sequence).is_some_and(|slot| slot.proposal.is_some());
         let server = self.lag.fetching.as_ref().and_then(|fetching| fetching.asked_for(sequence));
@@ -421,6 +421,12 @@ impl Replica {
             return server;
         }
         let primary = self.primary();
+        let mut callers = self.valid_calls().filter(|call| call.signer != self.voter.id);
+        if let Some(call) =
+            callers.find(|call| call.statement.prepared.iter().any(|of| of.sequence == sequence))
+        {
+            return call.signer;
+        }
         // A primary that has proposed another batch here than the decided one is unlikely to help.
         if let Some(slot) = self.slots.get(&sequence)
             && let Some(proof) =

@@ -77,8 +77,7 @@ impl Replica {
     pub(super) fn ends_without_progress(&self, reason: ViewChangeReason) -> bool {
         match reason {
             ViewChangeReason::NoProgress | ViewChangeReason::NewViewTimeout => true,
-            ViewChangeReason::Starvation => false,
-            ViewChangeReason::Joined => {
+            ViewChangeReason::Starvation | ViewChangeReason::Joined => {
                 self.now.elapsed - self.progress.delivered_at >= self.timeout() && !self.is_passed_over()
             }
         }
@@ -152,7 +151,7 @@ impl Replica {
     /// Waiting requests may then be executed everywhere else, in a view that works. A faulty primary gains
     /// little by leaving members out: the f + 1 honest members that voted for its latest batch hold all earlier
     /// ones, so their clocks run.
-    fn is_copying(&self) -> bool {
+    pub(super) fn is_copying(&self) -> bool {
         self.slots.get(&self.delivered.next()).is_none_or(|slot| slot.accepted_batch().is_none())
             && self.members_ahead().count() > self.council.max_faulty()
     }

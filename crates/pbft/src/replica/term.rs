@@ -46,7 +46,9 @@ impl Replica {
 
     /// Takes such a period off the clock of terms, before a step at `now` that was `due` at some time.
     pub(super) fn stop_term_clock(&mut self, due: u64, now: u64) {
-        let was_ready = self.has_quorum() && !self.is_held && self.delivered == self.executed;
+        // A replica that catches up may complain in error, but a call in error would cost it its vote.
+        let may_judge = self.can_complain() || !self.is_copying();
+        let was_ready = may_judge && self.has_quorum() && !self.is_held && self.delivered == self.executed;
         let ran_until = if was_ready { due.max(self.now.elapsed) } else { self.now.elapsed };
         self.term.stopped_for += now.saturating_sub(ran_until);
     }

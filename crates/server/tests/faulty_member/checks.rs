@@ -20,7 +20,7 @@ fn stuck() -> Net {
 #[test]
 fn entries_of_a_decided_batch_need_no_check() {
     let mut net = stuck();
-    net.run(500);
+    net.run(700);
     assert_eq!([net.size(0), net.size(3)], [ENTRIES; 2]);
 }
 
@@ -61,9 +61,9 @@ fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
         to != 3 || !matches!(frame, Frame::Entries(_)) || asked.borrow().len() > unanswered
     });
     net.submit(1, (0..300).map(commitment).collect());
-    net.run(450);
+    net.run(700);
     assert_eq!((requests.borrow().len(), net.size(0), net.size(3)), (1, 300, 0));
-    net.run(800 * unanswered as u64);
+    net.run(1_300 * unanswered as u64);
     assert_eq!(net.size(3), 300);
     (requests.take(), net.cores[3].replica().complaints() > 0)
 }
