@@ -264,7 +264,10 @@ impl Plan {
     pub(super) fn bound(&self) -> u64 {
         let is_besieged = self.plots.iter().any(|plot| matches!(plot, Plot::Besiege));
         if matches!(self.scenario, Scenario::Censors | Scenario::Usurpers) || is_besieged {
-            return fairness::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;
+            // Entries that few members were given delay the honest primary's batches in flight, and then the next.
+            let is_fed = self.plots.iter().any(|plot| matches!(plot, Plot::Feed(_)));
+            let fetching = if is_fed { 2 * self.consensus.view_change_timeout } else { 0 };
+            return fairness::WAIT_PER_TRAITOR * max_faulty(self.members) as u64 + fetching;
         }
         if self.scenario == Scenario::Tricks {
             return tricks::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;

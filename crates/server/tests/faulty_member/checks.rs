@@ -24,14 +24,14 @@ fn entries_of_a_decided_batch_need_no_check() {
     assert_eq!([net.size(0), net.size(3)], [ENTRIES; 2]);
 }
 
-/// It has the copy of the member that the client asked, and that of the primary.
+/// It has the copy of the member that the client asked, that of the primary, and the one entry that the third repeats.
 #[test]
 fn entries_of_a_proposal_wait_for_their_check_and_are_not_fetched_again_and_again() {
     let mut net = stuck();
     net.filter = Box::new(|_, _, frame| !matches!(frame, Frame::Consensus(Message::Vote(_))));
     net.run(950);
     assert_eq!((net.cores[3].view().waiting_entries, net.size(3)), (0, 0));
-    assert_eq!(net.unchecked as u64, 2 * ENTRIES);
+    assert_eq!(net.unchecked as u64, 2 * ENTRIES + 1);
 }
 
 /// Otherwise a faulty member could keep an entry out by sending it first, behind many others.
@@ -70,11 +70,15 @@ fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
 
 #[test]
 fn the_entries_of_a_large_decided_batch_are_requested_slowly_and_from_each_member_in_turn() {
-    assert_eq!(asked_in_vain(4, 3).0, [0, 1, 2, 0]);
-    assert_eq!(asked_in_vain(7, 6).0, [0, 1, 2, 4, 5, 6, 0]);
+    for members in [4, 7] {
+        let others: Vec<_> = (0..usize::from(members)).filter(|member| *member != 3).collect();
+        let asked = asked_in_vain(members, others.len()).0;
+        let in_turn = others.iter().cycle().skip_while(|member| **member != asked[0]);
+        assert!(in_turn.take(members.into()).eq(&asked), "{asked:?}");
+    }
 }
 
 #[test]
 fn one_unanswered_request_causes_no_complaint() {
-    assert_eq!(asked_in_vain(4, 1), (vec![0, 1], false));
+    assert_eq!(asked_in_vain(4, 1), (vec![1, 2], false));
 }

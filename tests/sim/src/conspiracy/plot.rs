@@ -53,8 +53,6 @@ pub(crate) enum Plot {
     Stuff(Bulk),
     /// Cosigns with signatures that hold only with the cofactor.
     AddTorsion,
-    /// Takes up a habit at this time, in milliseconds from the start.
-    From(u64, Box<Self>),
 }
 
 /// A frame that a conspirator sends on its own initiative.
@@ -114,8 +112,7 @@ impl Plot {
         dice: &mut Dice,
     ) -> Vec<Whisper> {
         match self {
-            Self::From(since, plot) if scene.now >= *since => plot.act(memory, scene, archive, dice),
-            Self::Tell(_) | Self::Rewrite(_) | Self::From(..) => Vec::new(),
+            Self::Tell(_) | Self::Rewrite(_) => Vec::new(),
             Self::Call(calling) => calling.act(memory, scene, archive),
             Self::Cross(crossing) => crossing.act(memory, scene, archive, dice),
             Self::Begin(beginning) => beginning.act(memory, scene, archive, dice),

@@ -82,7 +82,8 @@ impl Plan {
     /// Draws a traitor that inherits a doubled timeout, begins its view just in time, and orders only filler.
     fn draw_late_beginning(&mut self) {
         self.traitors = [(1, Treason::Conspiracy)].into();
-        self.troubles.push(Planned { at: 400, trouble: Trouble::Pause { member: 0, lasts: 2_800 } });
+        // The wait counts from the end of the pause, which leaves time for a term from the calls but not from the NewView.
+        self.troubles.push(Planned { at: 400, trouble: Trouble::Pause { member: 0, lasts: 4_000 } });
         self.submit_at(&[500]);
         self.plots = vec![
             withhold(Topic::Proposals),
