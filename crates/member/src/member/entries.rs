@@ -180,7 +180,12 @@ impl<L: Ledger> Core<L> {
         // a link broke. While catching up, however, nobody sends entries without a request, and a new view can't wait.
         let begins_view = self.replica.is_changing_view() && self.replica.primary() == self.replica.id();
         let delay = if self.is_catching_up() || begins_view { 0 } else { self.limits.fetch_delay };
-        self.fetches.push((self.now.elapsed + delay, want.ask, missing));
+        let due = self.now.elapsed + delay;
+        // Requests keep their order, because the replica's first suggestion is its best.
+        for (earlier, ..) in &mut self.fetches {
+            *earlier = due.min(*earlier);
+        }
+        self.fetches.push((due, want.ask, missing));
     }
 
     pub(super) fn send_fetches(&mut self) {

@@ -70,15 +70,11 @@ fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
 
 #[test]
 fn the_entries_of_a_large_decided_batch_are_requested_slowly_and_from_each_member_in_turn() {
-    for members in [4, 7] {
-        let others: Vec<_> = (0..usize::from(members)).filter(|member| *member != 3).collect();
-        let asked = asked_in_vain(members, others.len()).0;
-        let in_turn = others.iter().cycle().skip_while(|member| **member != asked[0]);
-        assert!(in_turn.take(members.into()).eq(&asked), "{asked:?}");
-    }
+    assert_eq!(asked_in_vain(4, 3).0, [0, 1, 2, 0]);
+    assert_eq!(asked_in_vain(7, 6).0, [0, 1, 2, 4, 5, 6, 0]);
 }
 
 #[test]
 fn one_unanswered_request_causes_no_complaint() {
-    assert_eq!(asked_in_vain(4, 1), (vec![1, 2], false));
+    assert_eq!(asked_in_vain(4, 1), (vec![0, 1], false));
 }
