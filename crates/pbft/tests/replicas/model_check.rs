@@ -263,8 +263,16 @@ fn a_disaster_loses_no_decision_unless_too_many_stand_in() {
     assert_eq!(counterexample(&walk(called(1), 1_000)), None);
 
     // The call of member 2 arrives last.
-    let begun = ["0 -> 1: ViewChange", "3 -> 1: ViewChange", "ViewChange", "Batch", "NewView 1", "in view 1"]
-        .map(String::from);
+    let begun = [
+        "0 -> 1: ViewChange",
+        "3 -> 1: ViewChange",
+        "ViewChange",
+        "Batch",
+        "NewView 1",
+        "Batch",
+        "in view 1",
+    ]
+    .map(String::from);
     let recovered = explore(called(1).play_all(&begun), 1);
     assert_eq!(counterexample(&recovered), None);
     assert!(recovered.discovery(DECIDED_IN[1]).is_some());

@@ -1,10 +1,10 @@
 //! Strangers add nothing to a log of known writers, and at most their allowance and the batches in flight to a limited
-//! one. Members that disagree about an entry keep their honest primary.
+//! one. Members that disagree about an entry keep their honest primary for its term, and never stall a batch.
 
 use jurat::core::{Core, Ledger as _};
 use jurat_trust::internal::WriterMode;
 
-use super::{Facts, Invariant, Stepped, Tampered, Verdict};
+use super::{Facts, Invariant, Stepped, Tampered, Verdict, tenure::TERM};
 use crate::{Scenario, writers::STRANGER};
 
 #[derive(Default)]
@@ -23,7 +23,10 @@ impl Invariant for Admission {
     fn stepped(&mut self, facts: &Facts<'_>, stepped: &Stepped<'_>) -> Verdict {
         let plan = &facts.setting.plan;
         let Some(writers) = plan.writers() else { return Ok(()) };
-        if plan.scenario == Scenario::Disagreements && stepped.core.replica().complaints() > 0 {
+        let replica = stepped.core.replica();
+        let is_stalled = replica.stalled_for() >= plan.consensus.view_change_timeout * 3 / 2;
+        if plan.scenario == Scenario::Disagreements && (replica.complaints() > facts.now / TERM || is_stalled)
+        {
             return Err(format!("member {} complains about an honest primary", stepped.member));
         }
 

@@ -1,12 +1,13 @@
-//! Backups can't depose an honest primary before its term is over, on a stable network.
+//! Backups can't depose an honest primary before its term is over, on a stable network, unless the council is idle
+//! while they give one member more entries than it passes on.
 
-use jurat_pbft::View;
+use jurat_pbft::{View, ViewChangeReason};
 
 use super::{Facts, Invariant, Stepped, Verdict};
 use crate::{Scenario, conspiracy::Plot};
 
 /// Length of a term with the shipped timeout, in milliseconds.
-const TERM: u64 = 4_000;
+pub(super) const TERM: u64 = 4_000;
 
 #[derive(Default)]
 pub(super) struct Tenure {
@@ -31,7 +32,11 @@ impl Invariant for Tenure {
 
         let Self { view, since } = std::mem::replace(self, Self { view: replica.view().0, since: facts.now });
         let lasted = facts.now - since;
-        if lasted < TERM && facts.setting.is_honest(replica.council().primary(View(view))) {
+        let has_waves =
+            plan.plots.iter().any(|plot| matches!(plot, Plot::Feed(feeding) if feeding.count > 1));
+        let was_idle = has_waves && replica.view_changes().1 != Some(ViewChangeReason::Starvation);
+        let least = if was_idle { plan.consensus.view_change_timeout } else { TERM };
+        if lasted < least && facts.setting.is_honest(replica.council().primary(View(view))) {
             return Err(format!("member {} leaves view {view} after {lasted} ms", stepped.member));
         }
         Ok(())
