@@ -32,8 +32,10 @@ impl Invariant for Tenure {
 
         let Self { view, since } = std::mem::replace(self, Self { view: replica.view().0, since: facts.now });
         let lasted = facts.now - since;
-        let has_waves =
-            plan.plots.iter().any(|plot| matches!(plot, Plot::Feed(feeding) if feeding.count > 1));
+        let has_waves = plan
+            .plots
+            .iter()
+            .any(|plot| matches!(plot, Plot::Feed(feeding) if feeding.count * plan.traitors.len() > 1));
         let was_idle = has_waves && replica.view_changes().1 != Some(ViewChangeReason::Starvation);
         let least = if was_idle { plan.consensus.view_change_timeout } else { TERM };
         if lasted < least && facts.setting.is_honest(replica.council().primary(View(view))) {
