@@ -395,6 +395,7 @@ impl Links {
                 && !matches!(&frame, Frame::Entries(entries) if !entries.iter().any(crate::checker::is_public))
             {
                 self.counters.received_bytes.add_all(size);
+                inflow.received_bytes.add_all(size);
             }
             let frame = match frame {
                 Frame::Bulletins(message) if message.route() == Route::Exchange => {
@@ -407,6 +408,11 @@ impl Links {
                 }
                 Frame::Addresses(told) => {
                     self.hear_addresses(member, told).await;
+                    continue;
+                }
+                // The answer would probably arrive after the submitter's copy, and make further entries late.
+                Frame::FetchEntries(_) if outbox.is_behind() => {
+                    self.counters.still_answering.add();
                     continue;
                 }
                 // A member on a slow line asks again while its answer is under way. More answers would only delay

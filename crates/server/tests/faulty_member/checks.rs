@@ -20,18 +20,18 @@ fn stuck() -> Net {
 #[test]
 fn entries_of_a_decided_batch_need_no_check() {
     let mut net = stuck();
-    net.run(500);
+    net.run(700);
     assert_eq!([net.size(0), net.size(3)], [ENTRIES; 2]);
 }
 
-/// It has the copy of the member that the client asked, and that of the primary.
+/// It has the copy of the member that the client asked, that of the primary, and the one entry that the third repeats.
 #[test]
 fn entries_of_a_proposal_wait_for_their_check_and_are_not_fetched_again_and_again() {
     let mut net = stuck();
     net.filter = Box::new(|_, _, frame| !matches!(frame, Frame::Consensus(Message::Vote(_))));
     net.run(950);
     assert_eq!((net.cores[3].view().waiting_entries, net.size(3)), (0, 0));
-    assert_eq!(net.unchecked as u64, 2 * ENTRIES);
+    assert_eq!(net.unchecked as u64, 2 * ENTRIES + 1);
 }
 
 /// Otherwise a faulty member could keep an entry out by sending it first, behind many others.
@@ -61,9 +61,9 @@ fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
         to != 3 || !matches!(frame, Frame::Entries(_)) || asked.borrow().len() > unanswered
     });
     net.submit(1, (0..300).map(commitment).collect());
-    net.run(450);
+    net.run(700);
     assert_eq!((requests.borrow().len(), net.size(0), net.size(3)), (1, 300, 0));
-    net.run(800 * unanswered as u64);
+    net.run(1_300 * unanswered as u64);
     assert_eq!(net.size(3), 300);
     (requests.take(), net.cores[3].replica().complaints() > 0)
 }

@@ -42,7 +42,7 @@ pub(crate) enum Plot {
     /// Hands in invented entries, and complains.
     Feed(Feeding),
     /// Floods another backup in each view, and complains.
-    Besiege(Besieging),
+    Besiege,
     /// Reports false clocks and progress.
     Lie(Lying),
     /// Hands in entries whose admission is changing, and complains.
@@ -53,8 +53,6 @@ pub(crate) enum Plot {
     Stuff(Bulk),
     /// Cosigns with signatures that hold only with the cofactor.
     AddTorsion,
-    /// Takes up a habit at this time, in milliseconds from the start.
-    From(u64, Box<Self>),
 }
 
 /// A frame that a conspirator sends on its own initiative.
@@ -114,8 +112,7 @@ impl Plot {
         dice: &mut Dice,
     ) -> Vec<Whisper> {
         match self {
-            Self::From(since, plot) if scene.now >= *since => plot.act(memory, scene, archive, dice),
-            Self::Tell(_) | Self::Rewrite(_) | Self::From(..) => Vec::new(),
+            Self::Tell(_) | Self::Rewrite(_) => Vec::new(),
             Self::Call(calling) => calling.act(memory, scene, archive),
             Self::Cross(crossing) => crossing.act(memory, scene, archive, dice),
             Self::Begin(beginning) => beginning.act(memory, scene, archive, dice),
@@ -126,7 +123,7 @@ impl Plot {
             Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
             Self::Feign(feigning) => feigning.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
-            Self::Besiege(besieging) => besieging.act(memory, scene, dice),
+            Self::Besiege => Besieging::act(memory, scene, dice),
             Self::Race(racing) => racing.act(memory, scene, dice),
             Self::Stall(stalling) => stalling.act(memory, scene, archive, dice),
             Self::Stuff(bulk) => bulk.act(memory, scene),
