@@ -291,3 +291,15 @@ fn doctor_looks_up_no_onion_name() {
     let ran = jurat(["doctor", path(dir)]);
     assert!(ran.stdout.contains("is an onion service: set outgoing.proxy"), "{ran:?}");
 }
+
+#[test]
+fn a_node_refuses_a_proxy_with_a_login_without_printing_it() {
+    for command in ["run", "doctor"] {
+        let refused = jurat([command, "nowhere", "--proxy", "ana@press.example:sesame@127.0.0.1:1"]);
+        assert!(
+            refused.code == Some(2) && refused.stderr.contains("a SOCKS5 proxy at IP:PORT"),
+            "{refused:?}"
+        );
+        assert!(!refused.stderr.contains("sesame"), "{refused:?}");
+    }
+}

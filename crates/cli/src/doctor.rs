@@ -20,7 +20,7 @@ pub(super) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
     /// The SOCKS5 proxy that 'jurat run' is given; no member is then reached without it
-    #[arg(long = "proxy", value_name = "ADDRESS", value_parser = crate::network::node_proxy)]
+    #[arg(long = "proxy", value_name = "ADDRESS", value_parser = crate::network::NodeProxy)]
     outgoing_proxy: Option<SocketAddr>,
     #[command(flatten)]
     passphrase: PassphraseArguments,

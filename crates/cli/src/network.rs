@@ -14,7 +14,7 @@ use jurat_client::internal::{Proxy, Surroundings};
 
 use crate::{client::nodes_in, files, history::read_history, output::Output};
 
-/// Commands without the common `--proxy`. They make no requests, or have a [`node_proxy`], which also carries
+/// Commands without the common `--proxy`. They make no requests, or have a [`NodeProxy`], which also carries
 /// links. Every other command has the flag, so that a new one can't forget it.
 const WITHOUT_PROXY: &[&str] = &[
     "completions",
@@ -72,12 +72,24 @@ pub(super) fn use_proxy(matches: &ArgMatches) -> Result<(), clap::Error> {
     Ok(())
 }
 
-/// Parses the proxy of a node. Links between members need SOCKS5.
-pub(super) fn node_proxy(text: &str) -> Result<SocketAddr, &'static str> {
-    let address = text.strip_prefix("socks5://").or_else(|| text.strip_prefix("socks5h://")).unwrap_or(text);
-    let address = address.replacen("localhost:", "127.0.0.1:", 1).parse();
-    address
-        .map_err(|_| "a node takes a SOCKS5 proxy at IP:PORT; for its HTTP requests alone, set HTTPS_PROXY")
+/// Parses the proxy of a node. With a plain function, clap would quote a wrong value with its password.
+#[derive(Clone)]
+pub(super) struct NodeProxy;
+
+impl clap::builder::TypedValueParser for NodeProxy {
+    type Value = SocketAddr;
+
+    fn parse_ref(
+        &self,
+        _: &Command,
+        _: Option<&Arg>,
+        text: &std::ffi::OsStr,
+    ) -> Result<SocketAddr, clap::Error> {
+        let advice =
+            "--proxy: a node takes a SOCKS5 proxy at IP:PORT; for its HTTP requests alone, set HTTPS_PROXY\n";
+        let address = text.to_str().and_then(|text| text.parse::<Proxy>().ok()?.for_links());
+        address.ok_or_else(|| clap::Error::raw(ErrorKind::InvalidValue, advice))
+    }
 }
 
 /// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.

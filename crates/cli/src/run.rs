@@ -119,7 +119,7 @@ pub(super) struct Arguments {
     #[arg(long, env = "JURAT_OWNER_LISTEN", value_name = "ADDRESS")]
     owner_listen: Option<SocketAddr>,
     /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
-    #[arg(long, visible_alias = "proxy", env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS", value_parser = crate::network::node_proxy)]
+    #[arg(long, visible_alias = "proxy", env = "JURAT_OUTGOING_PROXY", hide_env_values = true, value_name = "ADDRESS", value_parser = crate::network::NodeProxy)]
     outgoing_proxy: Option<SocketAddr>,
     /// Refuse all addresses but onion, Reticulum and loopback ones
     #[arg(long, env = "JURAT_OUTGOING_PRIVATE_ONLY")]

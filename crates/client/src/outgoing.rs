@@ -104,9 +104,9 @@ impl Outgoing {
         password::move_to_header(&mut request);
         request.headers_mut().entry(header::USER_AGENT).or_insert(USER_AGENT);
         if let Ok(Some(proxy)) = self.routes.to(request.uri())
-            && let Some(login) = proxy.0.basic_auth().filter(|_| proxy.forwards(request.uri()))
+            && let Some(login) = proxy.authorization().filter(|_| proxy.forwards(request.uri()))
         {
-            request.headers_mut().insert(header::PROXY_AUTHORIZATION, login.clone());
+            request.headers_mut().insert(header::PROXY_AUTHORIZATION, login);
         }
         self.client.request(request).await
     }

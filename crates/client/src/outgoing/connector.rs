@@ -100,7 +100,7 @@ impl Connector {
     }
 
     async fn through(&self, proxy: &Proxy, url: &Uri) -> Result<Stream, String> {
-        let address = proxy.0.uri().clone();
+        let address = proxy.address.clone();
         let stream = self.tcp(&address).await.map_err(|error| error.to_string())?;
         let stream = self.secure(&address, stream).await.map_err(|error| error.to_string())?;
         if proxy.forwards(url) {
@@ -115,14 +115,14 @@ impl Connector {
         let to: Uri = server.parse().map_err(|error| failed(&error))?;
         if proxy.is_socks() {
             let mut socks = SocksV5::new(address, Opened(Some(stream)));
-            if let Some((user, password)) = proxy.0.raw_auth() {
+            if let Some((user, password)) = &proxy.login {
                 socks = socks.with_auth(user.into(), password.into());
             }
             socks.call(to).await.map_err(|error| failed(&error))
         } else {
             let mut tunnel = Tunnel::new(address, Opened(Some(stream)));
-            if let Some(login) = proxy.0.basic_auth() {
-                tunnel = tunnel.with_auth(login.clone());
+            if let Some(login) = proxy.authorization() {
+                tunnel = tunnel.with_auth(login);
             }
             tunnel.call(to).await.map_err(|error| failed(&error))
         }

@@ -15,13 +15,17 @@ pub(super) fn move_to_header<B>(request: &mut Request<B>) {
     let colon = (!login.contains(':')).then_some(b':');
     let login: Vec<u8> = percent_decode_str(login).chain(colon).collect();
 
-    if let (Ok(url), Ok(mut value)) =
-        (url.parse(), HeaderValue::try_from(format!("Basic {}", BASE64.encode(&login))))
-    {
-        value.set_sensitive(true);
+    if let (Ok(url), Some(value)) = (url.parse(), basic_login(&login)) {
         request.headers_mut().entry(AUTHORIZATION).or_insert(value);
         *request.uri_mut() = url;
     }
+}
+
+/// Returns the header's value for `USER:PASSWORD`.
+pub(super) fn basic_login(login: &[u8]) -> Option<HeaderValue> {
+    let mut value = HeaderValue::try_from(format!("Basic {}", BASE64.encode(login))).ok()?;
+    value.set_sensitive(true);
+    Some(value)
 }
 
 /// Returns a text without the users and passwords of the URLs in it. A user alone may be a token.

@@ -10,18 +10,24 @@ use std::{
     sync::OnceLock,
 };
 
-use hyper::Uri;
-use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use hyper::{Uri, header::HeaderValue};
+use hyper_util::client::proxy::matcher::Matcher;
 use jurat_link::internal::{check_private, check_reachable};
+use percent_encoding::percent_decode_str;
 
-use super::reticulum::is_destination;
+use super::{password::basic_login, reticulum::is_destination};
 
 /// The proxy of the whole process. It is global so that no part of a command can forget it.
 static OF_PROCESS: OnceLock<Proxy> = OnceLock::new();
 
 /// A SOCKS5 or HTTP proxy. Both kinds resolve the names of servers.
-#[derive(Clone, Debug)]
-pub struct Proxy(pub(super) Intercept);
+#[derive(Clone)]
+pub struct Proxy {
+    /// The scheme, host and port.
+    pub(super) address: Uri,
+    /// The user and the password.
+    pub(super) login: Option<(String, String)>,
+}
 
 impl Proxy {
     /// Sends the requests of all clients that are created later through this proxy. Only the first call counts.
@@ -31,25 +37,46 @@ impl Proxy {
 
     /// Returns the proxy of the process in the form of `outgoing.proxy`, if it has that form.
     pub fn as_setting() -> Option<SocketAddr> {
-        let proxy = OF_PROCESS.get().filter(|proxy| proxy.is_socks())?;
-        proxy.to_string().replace("localhost:", "127.0.0.1:").parse().ok()
+        OF_PROCESS.get()?.socks_address()
+    }
+
+    /// Returns the address for a node's links, which need SOCKS5 at an IP address and without a login.
+    pub fn for_links(&self) -> Option<SocketAddr> {
+        self.socks_address().filter(|_| self.login.is_none())
+    }
+
+    fn socks_address(&self) -> Option<SocketAddr> {
+        self.to_string().replace("localhost:", "127.0.0.1:").parse().ok().filter(|_| self.is_socks())
     }
 
     fn parse(text: &str, usual_scheme: &str) -> Result<Self, String> {
         let (scheme, rest) = text.split_once("://").unwrap_or((usual_scheme, text));
-        let url = format!("{scheme}://{rest}");
-        let is_known = url::Url::parse(&url).is_ok_and(|url| match scheme {
-            "socks5" | "socks5h" => url.port().is_some(),
-            scheme => matches!(scheme, "http" | "https"),
-        });
+        let proxy = url::Url::parse(&format!("{scheme}://{rest}")).ok().and_then(|url| Self::at(&url));
+        proxy.ok_or_else(|| "a proxy is socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT".into())
+    }
 
-        let proxy = Matcher::builder().all(url).build().intercept(&Uri::from_static("http://any"));
-        let expected = "a proxy is socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT";
-        proxy.filter(|_| is_known).map(Self).ok_or_else(|| expected.into())
+    fn at(url: &url::Url) -> Option<Self> {
+        // After an unescaped `/`, `?` or `#` in a login, its first part would be taken for the host, and be printed.
+        let is_cut = url[url::Position::BeforePath..].contains('@');
+        if is_cut || !matches!(url.scheme(), "socks5" | "socks5h" | "http" | "https") {
+            return None;
+        }
+
+        let address = format!("{}://{}:{}", url.scheme(), url.host_str()?, url.port_or_known_default()?);
+        let decode = |part| percent_decode_str(part).decode_utf8_lossy().into_owned();
+        let login = (!url.username().is_empty() || url.password().is_some())
+            .then(|| (decode(url.username()), decode(url.password().unwrap_or_default())));
+        Some(Self { address: address.parse().ok()?, login })
+    }
+
+    /// Returns the value of `Proxy-Authorization`.
+    pub(super) fn authorization(&self) -> Option<HeaderValue> {
+        let (user, password) = self.login.as_ref()?;
+        basic_login(format!("{user}:{password}").as_bytes())
     }
 
     pub(super) fn is_socks(&self) -> bool {
-        matches!(self.0.uri().scheme_str(), Some("socks5" | "socks5h"))
+        matches!(self.address.scheme_str(), Some("socks5" | "socks5h"))
     }
 
     /// Returns true if the proxy is given the requests for this URL, instead of a tunnel to open.
@@ -69,7 +96,13 @@ impl FromStr for Proxy {
 
 impl fmt::Display for Proxy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.uri().authority().map_or(Ok(()), |address| address.fmt(f))
+        self.address.authority().map_or(Ok(()), |address| address.fmt(f))
+    }
+}
+
+impl fmt::Debug for Proxy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Proxy({})", self.address)
     }
 }
 
@@ -122,7 +155,7 @@ impl Routes {
         };
 
         if let Some(proxy) = &proxy {
-            check_private(proxy.0.uri().host().unwrap_or_default())
+            check_private(proxy.address.host().unwrap_or_default())
                 .map_err(|error| format!("the proxy {error}"))?;
         }
         if is_destination(host) {
@@ -186,6 +219,24 @@ mod tests {
             let route = routes(variables).to(&Uri::from_static(url));
             let found = route.map(|proxy| proxy.map_or("direct".into(), |proxy| proxy.to_string()));
             assert!(found.unwrap_or_else(|error| error).starts_with(expected), "{variables} {url}");
+        }
+    }
+
+    #[test]
+    fn a_login_is_read_whole_or_refused_and_never_shown() {
+        for scheme in ["", "socks5://", "http://", "https://"] {
+            for sign in (' '..='~').chain(['é']) {
+                let password = format!("47{sign}sesame");
+                let parsed = format!("{scheme}ana@press.example:{password}@[::1]:80").parse::<Proxy>();
+                assert!(["ana", "47", "sesame"].iter().all(|part| !format!("{parsed:?}").contains(part)));
+                match parsed {
+                    Ok(proxy) => {
+                        assert_eq!(proxy.to_string(), "[::1]:80");
+                        assert_eq!(proxy.login, Some(("ana@press.example".into(), password)));
+                    }
+                    Err(_) => assert!("/?#\\".contains(sign), "{scheme} {sign}"),
+                }
+            }
         }
     }
 
