@@ -13,6 +13,8 @@ tests:
       - {series: 'jurat_member_connected{instance="a",member="b"}', values: 1x90}
       - {series: 'jurat_member_lag{instance="a",member="b"}', values: 0x90}
       - {series: 'jurat_evidence_files{instance="a"}', values: 0x90}
+      - {series: 'jurat_damaged_reads_total{instance="a"}', values: 0x90}
+      - {series: 'jurat_publish_lag_seconds{instance="a"}', values: 2x90}
       - {series: 'jurat_bad_entries_total{instance="a"}', values: 0x90}
       - {series: 'jurat_links_total{instance="a",event="incompatible"}', values: 0x90}
       - {series: 'jurat_links_total{instance="a",event="other_network"}', values: 0x90}
@@ -32,6 +34,8 @@ tests:
       - {series: 'jurat_member_connected{instance="b",member="a"}', values: 0x90}
       - {series: 'jurat_member_lag{instance="b",member="a"}', values: 17x90}
       - {series: 'jurat_evidence_files{instance="b"}', values: 1x90}
+      - {series: 'jurat_damaged_reads_total{instance="b"}', values: 1x90}
+      - {series: 'jurat_publish_lag_seconds{instance="b"}', values: 0+60x90}
       - {series: 'jurat_mirror_forks{instance="b",log="x"}', values: 1x90}
       - {series: 'jurat_mirror_last_success_seconds{instance="b",log="x"}', values: 0x90}
       - {series: 'jurat_bad_entries_total{instance="b"}', values: 0+1x90}
@@ -41,10 +45,10 @@ tests:
       - {series: 'jurat_build_info{job="jurat",instance="a",version="0.1.0"}', values: 1x90}
       - {series: 'jurat_build_info{job="jurat",instance="b",version="0.2.0"}', values: 1x90}
     promql_expr_test:
-      # All fifteen.
+      # All seventeen.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{labels: '{}', value: 15}]
+        exp_samples: [{labels: '{}', value: 17}]
 
   - name: a busy log is a few entries ahead of its cosignatures at every scrape
     interval: 1m

@@ -80,6 +80,20 @@ groups:
           summary: "{{ $labels.instance }} has no fresh copy of {{ $labels.log }}"
           description: No source of the log has agreed with the copy for an hour.
 
+      - alert: JuratLogDamaged
+        expr: jurat_damaged_reads_total > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its stored log"
+          description: "'jurat status' names the file and the remedy. Check the disk."
+
+      - alert: JuratPublishingBehind
+        expr: jurat_publish_lag_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "The log that {{ $labels.instance }} publishes is behind"
+          description: "Its readers miss new entries, withdrawals among them. 'jurat status' gives the reason."
+
       - alert: JuratFaultyMember
         # A reason has no series before its first message, so increase() alone would miss that one.
         expr: >-

@@ -47,7 +47,7 @@ impl Alone {
 
     fn run_with(&self, change: impl FnOnce(&mut Command)) -> Node {
         let node = Node::start(&[], &self.dir(), &self.parent.path().join("log.txt"), change);
-        until_true("the node to answer", || Http::new(self.at("http")).get("/healthz").is_ok());
+        until_true("the node to answer", || Http::new(self.at("http")).get("/status").is_ok());
         node
     }
 }

@@ -116,11 +116,17 @@ fn as_submitted(bytes: Arc<[u8]>) -> EntryBytes {
     })
 }
 
-/// Returns the first entries with a search term. Admission can do without those that can't be read.
-pub(crate) fn entries_with(reader: &LogReader, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
-    let found =
-        LeafIndex::new(0).ok().and_then(|first| reader.find(term, first, limit).map_err(ledger_error).ok());
-    found.into_iter().flatten().filter_map(|index| reader.entry(index).ok()).map(EntryBytes).collect()
+/// Returns the first entries with a search term. Admission can do without their payloads, and without the entries that
+/// can't be read.
+pub(crate) fn starts_of(reader: &LogReader, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+    first_with(reader, term, limit)
+        .filter_map(|index| reader.entry_start(index).ok())
+        .map(EntryBytes)
+        .collect()
+}
+
+fn first_with(reader: &LogReader, term: SearchTerm, limit: usize) -> impl Iterator<Item = LeafIndex> {
+    reader.find(term, LeafIndex::default(), limit).map_err(ledger_error).into_iter().flatten()
 }
 
 impl Ledger for StoredLedger {
@@ -156,7 +162,11 @@ impl Ledger for StoredLedger {
     }
 
     fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
-        entries_with(&self.reader, term, limit)
+        first_with(&self.reader, term, limit).filter_map(|index| self.item(index).ok()).collect()
+    }
+
+    fn starts_of(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+        starts_of(&self.reader, term, limit)
     }
 
     fn append(

@@ -13,7 +13,7 @@ use jurat_member::{
 use jurat_trust::internal::{Payer, WriterMode, stamp_preimage};
 use tokio::time::Instant;
 
-use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::entries_with, unix_millis};
+use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::starts_of, unix_millis};
 
 /// The result of screening a request.
 pub(crate) struct Passage<'a> {
@@ -127,7 +127,7 @@ impl Handle {
         let admission = self.admission.clone();
         let found = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            let search = |term, limit| entries_with(&admission.reader, term, limit);
+            let search = |term, limit| starts_of(&admission.reader, term, limit);
             let verdicts = door.screen(&entries, &admission.registry.read().registry, &search, unix_millis());
             (entries, verdicts)
         });

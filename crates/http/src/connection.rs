@@ -13,10 +13,14 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
+    sync::OwnedSemaphorePermit,
     time::{Sleep, sleep},
 };
 
-use crate::{HttpStats, places::Place};
+use crate::{
+    HttpStats,
+    places::{Access, Place},
+};
 
 /// Maximum time for which a client may not accept any data of an answer.
 const STALL: Duration = Duration::from_secs(20);
@@ -160,6 +164,9 @@ impl Drop for RequestBody {
 #[derive(Debug)]
 pub(super) struct AnswerBody {
     body: Body,
+    access: Access,
+    /// A reader's part of the connections.
+    _admission: Option<OwnedSemaphorePermit>,
     place: Arc<Place>,
     stats: Arc<HttpStats>,
 }
@@ -167,6 +174,7 @@ pub(super) struct AnswerBody {
 /// A large part of an answer. The connection drops it once the kernel has taken all of it.
 struct Unsent {
     bytes: Bytes,
+    access: Access,
     place: Arc<Place>,
 }
 
@@ -178,14 +186,20 @@ impl AsRef<[u8]> for Unsent {
 
 impl Drop for Unsent {
     fn drop(&mut self) {
-        self.place.end_sending(self.bytes.len());
+        self.place.end_sending(self.access, self.bytes.len());
     }
 }
 
 impl AnswerBody {
-    pub(super) fn new(body: Body, place: Arc<Place>, stats: Arc<HttpStats>) -> Self {
+    pub(super) fn new(
+        body: Body,
+        access: Access,
+        admission: Option<OwnedSemaphorePermit>,
+        place: Arc<Place>,
+        stats: Arc<HttpStats>,
+    ) -> Self {
         place.wait();
-        Self { body, place, stats }
+        Self { body, access, _admission: admission, place, stats }
     }
 
     /// Counts a large part against the memory of all answers, until it is sent.
@@ -193,8 +207,8 @@ impl AnswerBody {
         if bytes.len() <= LARGE_ANSWER {
             return bytes;
         }
-        self.stats.connections_refused.fetch_add(self.place.begin_sending(bytes.len()), Relaxed);
-        Bytes::from_owner(Unsent { bytes, place: self.place.clone() })
+        self.stats.connections_refused.fetch_add(self.place.begin_sending(self.access, bytes.len()), Relaxed);
+        Bytes::from_owner(Unsent { bytes, access: self.access, place: self.place.clone() })
     }
 }
 

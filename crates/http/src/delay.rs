@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::places::Place;
+use crate::places::{Access, Place};
 
 tokio::task_local! {
     static OF_CONNECTION: Delay;
@@ -37,9 +37,9 @@ impl Delay {
     pub(crate) async fn wait(&self, place: &Place, bytes: usize) -> u64 {
         let Some(time) = self.replace(None) else { return 0 };
         place.wait();
-        let displaced = place.begin_sending(bytes);
+        let displaced = place.begin_sending(Access::Write, bytes);
         sleep_until(time).await;
-        place.end_sending(bytes);
+        place.end_sending(Access::Write, bytes);
         displaced
     }
 

@@ -2,13 +2,34 @@
 
 use std::{mem::MaybeUninit, ops::Range, sync::Arc};
 
-use axum::{Router, routing::post};
-use tokio::{net::TcpListener, sync::watch};
+use axum::{Router, extract::Request, middleware::map_request, routing::post};
+use tokio::{
+    net::TcpListener,
+    sync::{OwnedSemaphorePermit, Semaphore, watch},
+};
 
 use crate::{
     BoxFuture, Destination, HttpStats, Wait, attestations::NDJSON, bodies::is_media_type, serve,
     submit_attestations,
 };
+
+/// A request's turn to read a tile. The thread that reads must own it, since it goes on if the client hangs up.
+pub type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
+
+/// Gives each request a [`TileTurn`], of which there is one for each processor core.
+pub(crate) fn with_tile_turns(service: Router) -> Router {
+    let turns =
+        Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, std::num::NonZero::get)));
+    service.layer(map_request(move |mut request: Request| {
+        let turns = turns.clone();
+        async move {
+            let is_tile = request.method().is_safe() && request.uri().path().contains("/tile/");
+            let turn: TileTurn = if is_tile { turns.acquire_owned().await.ok().map(Arc::new) } else { None };
+            request.extensions_mut().insert(turn);
+            request
+        }
+    }))
+}
 
 /// Like [`serve`], and routes `POST /api/v1/attestations` to `destination`.
 pub fn serve_member(

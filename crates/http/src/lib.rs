@@ -10,8 +10,10 @@ mod deprecated;
 mod open_files;
 mod places;
 mod problem;
+mod reads;
 mod refusals;
 mod server;
+mod startup;
 mod submission;
 
 use std::pin::Pin;
@@ -20,17 +22,19 @@ pub use answer::{Answer, certified_by, receipt_response};
 pub use attestations::submit_attestations;
 pub use bodies::{Bodies, Room, has_media_type};
 pub use council::OwnCouncil;
-pub use deprecated::{RequestKind, serve_member};
+pub use deprecated::{RequestKind, TileTurn, serve_member};
 pub use problem::Problem;
 pub use refusals::bad_signature;
-pub use server::{ClientAddress, TileTurn, serve};
+pub use server::{ClientAddress, serve};
 pub use submission::{Destination, HttpStats, Wait, submit_one};
 
 /// Items that only this workspace uses.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::reads::{Lane, Reads, Seat};
     pub use crate::refusals::of_dropped;
     pub use crate::server::{RequestHook, serve_with};
+    pub use crate::startup::Routes;
 }
 
 /// A future on the heap, which a trait object can return.

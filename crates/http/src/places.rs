@@ -10,8 +10,15 @@ use std::{
 use foldhash::fast::RandomState;
 use tokio::sync::Notify;
 
-/// Maximum size of all large answers that clients have not read yet, in bytes.
-const MAX_UNSENT_BYTES: usize = 256 << 20;
+/// Maximum size of all large answers that clients have not read yet, in bytes, for each kind of [`Access`].
+const MAX_UNSENT_BYTES: [usize; 2] = [96 << 20, 256 << 20];
+
+/// The kind of a request. The answers of each kind have their own memory, so readers never cut off receipts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
 
 /// Places for a limited number of connections.
 ///
@@ -40,14 +47,14 @@ struct Table {
     /// quick.
     holders: HashMap<IpAddr, Holder>,
     /// Bytes of all large answers.
-    unsent: usize,
+    unsent: [usize; 2],
 }
 
 #[derive(Debug, Default)]
 struct Holder {
     places: usize,
     /// Bytes of its large answers.
-    unsent: usize,
+    unsent: [usize; 2],
     /// Connections that keep the node waiting: the event at which that began, and their ids.
     idle: BTreeSet<(u64, u64)>,
 }
@@ -58,7 +65,7 @@ struct Taken {
     state: State,
     displaced: Arc<Notify>,
     /// Bytes of its large answers.
-    unsent: usize,
+    unsent: [usize; 2],
     /// The event at which its last large answer began, or the client last read a part of it.
     sending_since: u64,
 }
@@ -103,7 +110,7 @@ impl Places {
             address: owner_of(address),
             state: State::Unread,
             displaced: displaced.clone(),
-            unsent: 0,
+            unsent: [0; 2],
             sending_since: 0,
         };
         table.add(id, taken);
@@ -136,7 +143,8 @@ impl Table {
     }
 
     fn remove(&mut self, id: u64) -> Option<Taken> {
-        self.change_unsent(id, |_| 0);
+        self.change_unsent(id, Access::Read, |_| 0);
+        self.change_unsent(id, Access::Write, |_| 0);
         let taken = self.taken.remove(&id)?;
         if let Some(holder) = self.holders.get_mut(&taken.address) {
             holder.places -= 1;
@@ -150,20 +158,23 @@ impl Table {
         Some(taken)
     }
 
-    fn change_unsent(&mut self, id: u64, change: impl FnOnce(usize) -> usize) {
+    fn change_unsent(&mut self, id: u64, access: Access, change: impl FnOnce(usize) -> usize) {
         let Some(taken) = self.taken.get_mut(&id) else { return };
-        let (old, new) = (taken.unsent, change(taken.unsent));
-        taken.unsent = new;
-        self.unsent = self.unsent - old + new;
+        let (old, new) = (taken.unsent[access as usize], change(taken.unsent[access as usize]));
+        taken.unsent[access as usize] = new;
+        self.unsent[access as usize] = self.unsent[access as usize] - old + new;
         if let Some(holder) = self.holders.get_mut(&taken.address) {
-            holder.unsent = holder.unsent - old + new;
+            holder.unsent[access as usize] = holder.unsent[access as usize] - old + new;
         }
     }
 
     /// Returns the connection with the longest unread large answer, of the address with the most bytes, except this one.
-    fn slowest_reader(&self, except: u64) -> Option<u64> {
-        let readers = self.taken.iter().filter(|(id, taken)| **id != except && taken.unsent > 0);
-        let of_address = |taken: &Taken| self.holders.get(&taken.address).map_or(0, |holder| holder.unsent);
+    fn slowest_reader(&self, access: Access, except: u64) -> Option<u64> {
+        let readers =
+            self.taken.iter().filter(|(id, taken)| **id != except && taken.unsent[access as usize] > 0);
+        let of_address = |taken: &Taken| {
+            self.holders.get(&taken.address).map_or(0, |holder| holder.unsent[access as usize])
+        };
         readers.max_by_key(|(_, taken)| (of_address(taken), Reverse(taken.sending_since))).map(|(id, _)| *id)
     }
 
@@ -205,13 +216,13 @@ impl Place {
 
     /// Records that a large answer is in memory until it is [sent](Self::end_sending). Returns the number of connections
     /// that were displaced to make room for it.
-    pub(crate) fn begin_sending(&self, bytes: usize) -> u64 {
+    pub(crate) fn begin_sending(&self, access: Access, bytes: usize) -> u64 {
         let mut table = self.places.lock();
         let (now, mut displaced) = (table.next_event(), 0);
         table.taken.entry(self.id).and_modify(|taken| taken.sending_since = now);
-        table.change_unsent(self.id, |unsent| unsent + bytes);
-        while table.unsent > MAX_UNSENT_BYTES
-            && let Some(slowest) = table.slowest_reader(self.id).and_then(|id| table.remove(id))
+        table.change_unsent(self.id, access, |unsent| unsent + bytes);
+        while table.unsent[access as usize] > MAX_UNSENT_BYTES[access as usize]
+            && let Some(slowest) = table.slowest_reader(access, self.id).and_then(|id| table.remove(id))
         {
             slowest.displaced.notify_one();
             displaced += 1;
@@ -232,8 +243,8 @@ impl Place {
     }
 
     /// Records that a large answer has left the memory.
-    pub(crate) fn end_sending(&self, bytes: usize) {
-        self.places.lock().change_unsent(self.id, |unsent| unsent - bytes);
+    pub(crate) fn end_sending(&self, access: Access, bytes: usize) {
+        self.places.lock().change_unsent(self.id, access, |unsent| unsent - bytes);
     }
 
     /// Records that the node has read what had arrived. Unless that was a whole request, it waits for the client.
@@ -302,32 +313,44 @@ mod tests {
 
     #[tokio::test]
     async fn the_oldest_large_answer_of_the_greediest_address_gives_way() {
-        let (places, quarter) = (Places::new(8), MAX_UNSENT_BYTES / 4);
+        let (places, quarter) = (Places::new(8), MAX_UNSENT_BYTES[0] / 4);
         let all = [1, 2, 2, 2, 2, 3].map(|from| places.take(address(from)).unwrap());
         let [patient, done, first, second, third, newcomer] = &all;
-        assert_eq!([patient, done].map(|place| place.begin_sending(quarter)), [0, 0]);
-        done.end_sending(quarter);
-        assert_eq!([first, second, third].map(|place| place.begin_sending(quarter)), [0, 0, 0]);
-        assert_eq!(newcomer.begin_sending(quarter), 1);
+        assert_eq!([patient, done].map(|place| place.begin_sending(Access::Read, quarter)), [0, 0]);
+        done.end_sending(Access::Read, quarter);
+        assert_eq!([first, second, third].map(|place| place.begin_sending(Access::Read, quarter)), [0, 0, 0]);
+        assert_eq!(newcomer.begin_sending(Access::Read, quarter), 1);
         for place in &all {
             assert_eq!(is_displaced(place).await, place.id == first.id);
         }
-        first.end_sending(quarter);
-        assert_eq!(places.lock().unsent, MAX_UNSENT_BYTES);
+        first.end_sending(Access::Read, quarter);
+        assert_eq!(places.lock().unsent[0], MAX_UNSENT_BYTES[0]);
         drop(all);
-        assert_eq!(places.lock().unsent, 0);
+        assert_eq!(places.lock().unsent[0], 0);
     }
 
     #[tokio::test]
     async fn a_client_that_reads_outlasts_later_ones_that_do_not() {
-        let (places, half) = (Places::new(3), MAX_UNSENT_BYTES / 2);
+        let (places, half) = (Places::new(3), MAX_UNSENT_BYTES[0] / 2);
         let take = || places.take(address(1)).inspect(Place::wait).unwrap();
         let [reading, first, second] = [take(), take(), take()];
-        assert_eq!([&reading, &first].map(|place| place.begin_sending(half)), [0, 0]);
+        assert_eq!([&reading, &first].map(|place| place.begin_sending(Access::Read, half)), [0, 0]);
         reading.note_progress();
-        assert_eq!(second.begin_sending(half), 1);
+        assert_eq!(second.begin_sending(Access::Read, half), 1);
         let _newcomers = [take(), take()];
         assert!(is_displaced(&first).await && is_displaced(&second).await && !is_displaced(&reading).await);
+    }
+
+    #[tokio::test]
+    async fn answers_to_readers_never_cut_off_receipts() {
+        let places = Places::new(3);
+        let [writer, first, second] = [1; 3].map(|from| places.take(address(from)).unwrap());
+        assert_eq!(writer.begin_sending(Access::Write, MAX_UNSENT_BYTES[1]), 0);
+        assert_eq!(
+            [&first, &second].map(|place| place.begin_sending(Access::Read, MAX_UNSENT_BYTES[0])),
+            [0, 1]
+        );
+        assert!(is_displaced(&first).await && !is_displaced(&writer).await);
     }
 
     #[test]

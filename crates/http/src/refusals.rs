@@ -18,6 +18,7 @@ pub(super) fn of_denial(denial: &Denial) -> Problem {
             problem(StatusCode::FORBIDDEN, "not a known writer")
         }
         Denial::FreeText => problem(StatusCode::FORBIDDEN, "no free text"),
+        Denial::TooLongToKeep(_) => problem(StatusCode::FORBIDDEN, "too long to keep"),
         Denial::AboveAllowance => problem(StatusCode::FORBIDDEN, "above the allowance"),
         Denial::Spent { wait, .. } => problem(StatusCode::TOO_MANY_REQUESTS, "allowance used up")
             .retry_after(u32::try_from(wait.as_secs() + 1).unwrap_or(u32::MAX)),

@@ -12,7 +12,7 @@ use std::{
 use axum::{
     Router,
     body::HttpBody as _,
-    http::{HeaderValue, Method, StatusCode, header},
+    http::{Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use hyper::{
@@ -37,12 +37,17 @@ use crate::{
     BoxFuture, HttpStats, Problem,
     connection::{AnswerBody, RequestBody, Written, configure},
     delay::Delay,
+    deprecated::with_tile_turns,
     open_files::room_for_connections,
-    places::{Place, Places},
+    places::{Access, Place, Places},
+    reads::Reads,
+    startup::Routes,
 };
 
 /// Maximum time for the header of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum size of a request's header, and of the pieces of a stream that are made ahead of its reader, in bytes.
+const BUFFER_BYTES: usize = 128 << 10;
 /// Number of connections beyond the limit that may still request the state of the node.
 const SPARE_CONNECTIONS: usize = 32;
 /// Paths that such connections may request.
@@ -57,9 +62,6 @@ const DRAIN: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Copy)]
 pub struct ClientAddress(pub IpAddr);
 
-/// A request's turn to read a tile. The thread that reads must own it, since it goes on if the client hangs up.
-pub type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
-
 /// Serves HTTP on at most `max_connections` connections until `stop` changes.
 pub fn serve(
     listener: TcpListener,
@@ -68,7 +70,17 @@ pub fn serve(
     stats: Arc<HttpStats>,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<()> {
-    Box::pin(serve_with(listener, service, (), max_connections, stats, stop))
+    // This router may have no writers for whom to keep connections.
+    let reads = Reads::new(usize::MAX, stats.clone());
+    Box::pin(accept(
+        listener,
+        with_tile_turns(service).into(),
+        (),
+        room_for_connections(max_connections),
+        reads,
+        stats,
+        stop,
+    ))
 }
 
 /// Work around every request. A layer of the router would cost several allocations for each.
@@ -83,26 +95,36 @@ impl RequestHook for () {
     }
 }
 
-/// Like [`serve`], with a hook around every request.
+/// Like [`serve`], with a hook around every request, and with connections that readers leave to writers.
 pub async fn serve_with(
     listener: TcpListener,
-    service: Router,
+    routes: Routes,
     hook: impl RequestHook,
     max_connections: usize,
     stats: Arc<HttpStats>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) {
     let limit = room_for_connections(max_connections);
+    accept(listener, routes, hook, limit, Reads::new(limit, stats.clone()), stats, stop).await;
+}
+
+async fn accept(
+    listener: TcpListener,
+    routes: Routes,
+    hook: impl RequestHook,
+    limit: usize,
+    reads: Reads,
+    stats: Arc<HttpStats>,
+    mut stop: watch::Receiver<bool>,
+) {
     let places = Places::new(limit);
     // Unread connections can't be displaced, so they may take only a part of the places.
     let unread = Arc::new(Semaphore::new((limit / 8).clamp(1, UNREAD_CONNECTIONS)));
     let spare = Places::new(SPARE_CONNECTIONS);
-    let tile_turns =
-        Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, std::num::NonZero::get)));
     let graceful = GracefulShutdown::new();
     // The builder that detects the HTTP version waits for the first bytes without a time limit.
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
+    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(BUFFER_BYTES);
     loop {
         let (unread, accepted) = tokio::select! {
             next = async { (unread.clone().acquire_owned().await, listener.accept().await) } => next,
@@ -126,12 +148,12 @@ pub async fn serve_with(
         let delay = Delay::default();
         let client = Arc::new(Client {
             delay: delay.clone(),
-            service: service.clone(),
+            routes: routes.clone(),
             hook: hook.clone(),
             address: address.ip(),
             is_spare,
             place: place.clone(),
-            tile_turns: tile_turns.clone(),
+            reads: reads.clone(),
             stats: stats.clone(),
         });
         let builder = builder.clone();
@@ -169,13 +191,12 @@ pub async fn serve_with(
 /// The service for one client's connection.
 struct Client<H> {
     delay: Delay,
-    service: Router,
+    routes: Routes,
     hook: H,
     address: IpAddr,
     is_spare: bool,
     place: Arc<Place>,
-    /// Limits the number of tiles that are read at a time, so that readers can't crowd out submissions and votes.
-    tile_turns: Arc<Semaphore>,
+    reads: Reads,
     stats: Arc<HttpStats>,
 }
 
@@ -186,7 +207,15 @@ impl<H: RequestHook> Client<H> {
     ) -> Result<Response<AnswerBody>, Infallible> {
         request.extensions_mut().insert(ClientAddress(self.address));
         let finish = self.hook.begin(request.method(), request.uri().path());
-        let mut answer = self.route(request).await?;
+        let access = if request.method().is_safe() { Access::Read } else { Access::Write };
+        let request = request.map(|body| RequestBody::new(body, self.place.clone()));
+        let (mut answer, admission) = match self.admit(access, request.uri().path()) {
+            Ok(admission) => (self.route(request).await?, admission),
+            Err(problem) => {
+                drop(request);
+                (([(header::CONNECTION, "close")], problem).into_response(), None)
+            }
+        };
         finish(&mut answer);
 
         let bytes = usize::try_from(answer.body().size_hint().lower()).unwrap_or_default();
@@ -194,31 +223,31 @@ impl<H: RequestHook> Client<H> {
         if displaced > 0 {
             self.stats.connections_refused.fetch_add(displaced, Ordering::Relaxed);
         }
-        Ok(answer.map(|body| AnswerBody::new(body, self.place.clone(), self.stats.clone())))
+        Ok(answer
+            .map(|body| AnswerBody::new(body, access, admission, self.place.clone(), self.stats.clone())))
     }
 
-    async fn route(&self, request: Request<Incoming>) -> Result<Response, Infallible> {
-        let Self { ref service, is_spare, ref place, ref tile_turns, .. } = *self;
-        // Until its turn, a reader does not count as served, and gives way to new connections.
-        let is_tile = !is_spare && request.method().is_safe() && request.uri().path().contains("/tile/");
-        let turn: TileTurn =
-            if is_tile { tile_turns.clone().acquire_owned().await.ok().map(Arc::new) } else { None };
-        let mut request = request.map(|body| RequestBody::new(body, place.clone()));
-        request.extensions_mut().insert(turn);
-        if is_spare && !ALWAYS_SERVED.contains(&request.uri().path()) {
-            drop(request);
-            return Ok(too_many_connections());
+    /// Decides whether a request may occupy its connection. A reader holds the result until its answer ends.
+    fn admit(&self, access: Access, path: &str) -> Result<Option<OwnedSemaphorePermit>, Problem> {
+        if ALWAYS_SERVED.contains(&path) {
+            return Ok(None);
         }
-        TowerToHyperService::new(service.clone()).call(request).await
+        if self.is_spare {
+            let detail = "all connections are busy, and this request was not processed: try again";
+            return Err(
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", detail).retry_after(1)
+            );
+        }
+        (access == Access::Read).then(|| self.reads.admit()).transpose()
     }
-}
 
-fn too_many_connections() -> Response {
-    let detail = "all connections are busy, and this request was not processed: try again";
-    let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", detail);
-    let mut answer = problem.retry_after(1).into_response();
-    answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
-    answer
+    async fn route(&self, mut request: Request<RequestBody>) -> Result<Response, Infallible> {
+        let Some(router) = self.routes.wait(request.uri().path()).await else {
+            return Ok(self.routes.answer_early(request.uri().path()));
+        };
+        request.extensions_mut().insert(self.reads.clone());
+        TowerToHyperService::new(router).call(request).await
+    }
 }
 
 #[cfg(test)]
@@ -228,6 +257,52 @@ mod tests {
     use tokio::io::AsyncReadExt;
 
     use super::*;
+
+    /// Sends a request at once, and returns the future of its answer.
+    fn ask(address: std::net::SocketAddr, line: &str) -> impl Future<Output = String> + use<> {
+        let mut client = std::net::TcpStream::connect(address).unwrap();
+        client.write_all(format!("{line} HTTP/1.1\r\nConnection: close\r\n\r\n").as_bytes()).unwrap();
+        client.set_nonblocking(true).unwrap();
+        async move {
+            let mut answer = String::new();
+            tokio::net::TcpStream::from_std(client).unwrap().read_to_string(&mut answer).await.unwrap();
+            answer
+        }
+    }
+
+    #[tokio::test]
+    async fn a_starting_node_is_alive_and_answers_other_requests_later() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let ((routes, supply), (_stop, stopped)) = (Routes::later(), watch::channel(false));
+        tokio::spawn(serve_with(listener, routes, (), 8, Arc::default(), stopped));
+
+        let early = ask(address, "GET /checkpoint");
+        assert!(ask(address, "GET /healthz").await.starts_with("HTTP/1.1 200"));
+        assert!(ask(address, "GET /readyz").await.starts_with("HTTP/1.1 503"));
+        supply(Router::new().fallback(async || "served"));
+        assert!(early.await.ends_with("served"));
+    }
+
+    #[tokio::test]
+    async fn waiting_readers_leave_connections_for_writers() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let methods = axum::routing::get(std::future::pending::<()>).post(async || "served");
+        let (_stop, stopped) = watch::channel(false);
+        tokio::spawn(serve_with(
+            listener,
+            Router::new().route("/", methods).into(),
+            (),
+            8,
+            Arc::default(),
+            stopped,
+        ));
+
+        let _waiting: Vec<_> = (0..20).map(|_| ask(address, "GET /")).collect();
+        assert!(ask(address, "GET /").await.contains("overloaded"));
+        assert!(ask(address, "POST /").await.ends_with("served"));
+    }
 
     #[tokio::test]
     async fn a_request_that_waits_for_its_refusal_gives_way() {

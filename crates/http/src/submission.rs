@@ -44,7 +44,7 @@ pub trait Destination: Send + Sync {
 pub struct HttpStats {
     /// Number of refused entries.
     pub refused: AtomicU64,
-    /// Number of requests that were refused because too many entries were waiting.
+    /// Number of requests that were refused because too many entries or readers were waiting.
     pub overloaded: AtomicU64,
     /// Number of entries without a receipt in time.
     pub timed_out: AtomicU64,

@@ -26,7 +26,7 @@ use writing::{Envelope, Naming, signer_of};
 /// but an index that was built after an erasure lacks the mark of that entry.
 const MAX_COMPARED: usize = 16;
 
-/// Returns the log's first entries with a search term, up to a limit.
+/// Returns the log's first entries with a search term, up to a limit. The payloads of attestations may be cut off.
 pub type Search<'a> = &'a dyn Fn(SearchTerm, usize) -> Vec<EntryBytes>;
 
 /// The bytes that each payer has added to the log on one day of batch time.

@@ -51,6 +51,12 @@ pub trait Ledger {
         Vec::new()
     }
 
+    /// Like [`entries_with`](Self::entries_with), but the payloads of attestations may be cut off.
+    #[doc(hidden)]
+    fn starts_of(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+        self.entries_with(term, limit)
+    }
+
     /// Appends the entries of an executed sequence; the log must not contain them yet. `time` must never
     /// decrease. `record` is stored, and used to serve members that are behind.
     fn append(

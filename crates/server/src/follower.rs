@@ -21,7 +21,7 @@ use std::{
 
 use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_engine::{FollowingStatus, Receipts, internal::DiskSpace};
-use jurat_http::internal::serve_with;
+use jurat_http::internal::{Routes, serve_with};
 use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
@@ -104,6 +104,20 @@ pub async fn run_follower_with(
     let origin = log.origin().clone();
     let dir = open_data(&config, &origin, &seed)?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
+    let listening = Listening { http: local_address(&http_listener)?, peer: None };
+
+    let (stop_tasks, stopped) = watch::channel(false);
+    let (routes, supply_routes) = Routes::later();
+    let http_stats = Arc::<HttpStats>::default();
+    let http_task = tokio::spawn(serve_with(
+        http_listener,
+        routes,
+        http::cors::AllowReads,
+        config.http.max_connections,
+        http_stats.clone(),
+        stopped.clone(),
+    ));
+
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
@@ -129,7 +143,6 @@ pub async fn run_follower_with(
             reader,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
-            simple_turns: http::simple_turns(),
         },
         rules,
         witness: NodeWitness::new(witness, followed_log, config.witness.clone()),
@@ -138,12 +151,10 @@ pub async fn run_follower_with(
         council: CouncilNodes::new(log.sources(), outgoing.clone(), patience),
         contacts: Contacts::default(),
         bodies: Bodies::default(),
-        http_stats: Arc::default(),
+        http_stats,
         passed_on: AtomicU64::default(),
         council_screens: AtomicBool::default(),
     });
-    let listening = Listening { http: local_address(&http_listener)?, peer: None };
-    let (stop_tasks, stopped) = watch::channel(false);
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     crate::last_stop::clear(&config);
     let news = mirrors.news();
@@ -156,16 +167,7 @@ pub async fn run_follower_with(
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     tasks.spawn(copying);
-    let (router, stats) = (routes::router(following.clone()), following.http_stats.clone());
-    let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(serve_with(
-        http_listener,
-        router,
-        crate::http::cors::AllowReads,
-        max_connections,
-        stats,
-        stopped,
-    ));
+    supply_routes(routes::router(following.clone()));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     following.patience.set(true);
     ready(listening);
@@ -308,8 +310,8 @@ impl Following {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
         alarms.extend(self.lacks_room().then(|| http::writers::DISK_ALARM.into()));
         alarms.extend(self.contacts.alarm());
-        alarms.extend(self.log.witnessed.alarm());
-        alarms.extend(self.log.withheld.alarm());
+        alarms.extend(self.log.alarms());
+        alarms.extend(self.publishing.as_ref().and_then(Progress::alarm));
         alarms.extend(self.waits_for.borrow().clone());
         alarms.extend(
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),

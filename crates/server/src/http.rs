@@ -6,6 +6,7 @@ mod bulletin_metrics;
 mod bulletins;
 pub(crate) mod cors;
 pub(crate) mod council;
+mod download;
 pub(crate) mod events;
 mod files;
 pub(crate) mod guests;
@@ -18,7 +19,6 @@ pub(crate) mod mirrors;
 pub(crate) mod operations;
 pub(crate) mod pages;
 mod plain_checkpoint;
-mod proof_queues;
 pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod records;
@@ -27,6 +27,7 @@ pub(crate) mod request_metrics;
 pub(crate) mod search;
 mod state;
 pub(crate) mod subjects;
+pub(crate) mod tiles;
 mod topics;
 pub(crate) mod witness;
 pub(crate) mod writers;
@@ -42,24 +43,12 @@ use axum::{
     Router,
     routing::{MethodRouter, get, post},
 };
-use tokio::sync::Semaphore;
 
 use super::mirror::Mirrors;
 
-/// Limits the number of concurrent queries to the registry.
-pub(crate) fn registry_turns() -> Arc<Semaphore> {
-    Arc::new(Semaphore::new(registry::AT_ONCE))
-}
-
-/// Limits the number of simple peers that read the log at a time.
-pub(crate) fn simple_turns() -> Arc<Semaphore> {
-    Arc::new(Semaphore::new(records::AT_ONCE))
-}
-
-/// Limits the number of clients that read bulletins at a time.
-pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
-    Arc::new(Semaphore::new(topics::AT_ONCE))
-}
+/// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
+/// node's front page shows.
+const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
 fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
@@ -67,13 +56,13 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
         ("/plain-checkpoint", get(plain_checkpoint::get)),
-        ("/tile/{*path}", get(read::tile)),
+        ("/tile/{*path}", get(tiles::own)),
         ("/records", get(records::records).post(records::submit)),
         ("/consistency-proof", get(records::consistency)),
         ("/logs", get(mirrors::list)),
         ("/logs/{origin}/checkpoint", get(mirrors::checkpoint)),
         ("/logs/{origin}/api/v1/council", get(mirrors::council)),
-        ("/logs/{origin}/tile/{*path}", get(mirrors::tile)),
+        ("/logs/{origin}/tile/{*path}", get(tiles::mirrored)),
         ("/add-checkpoint", post(witness::add_checkpoint)),
         ("/witness/{origin}/checkpoint", get(witness::checkpoint)),
         ("/api/v1/attestations", get(search::find).post(attestations::submit)),
@@ -134,7 +123,7 @@ pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
         .route("/logs", get(mirrors::list))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))
         .route("/logs/{origin}/api/v1/council", get(mirrors::council))
-        .route("/logs/{origin}/tile/{*path}", get(mirrors::tile))
+        .route("/logs/{origin}/tile/{*path}", get(tiles::mirrored))
         .route("/healthz", get(read::healthz))
         .route("/metrics", get(mirror_metrics::metrics))
         .fallback(mirrors::not_found)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::KeyUse;
 use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
-use jurat_http::internal::serve_with;
+use jurat_http::internal::{Routes, serve_with};
 use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
 use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
@@ -40,15 +40,33 @@ pub async fn run(
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
     rehearse(&config, &files).inspect_err(|_| tell_losses(&config))?;
     let dir = open_data(Arc::new(StdFs), &config, &files)?;
-    // Ordinary reads trust the databases. One changed bit could make this member log an entry twice, or lose a letter.
-    LogStore::check_index(&config.data)?;
-    BulletinStore::check_file(&config.data)?;
-    tell_losses(&config);
     let links = config.links()?.clone();
     let announced = config.announced()?;
     config.check_ports()?;
     let peer_listener = listen("links", links.listen, "--peer-listen")?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
+    let peer = local_address(&peer_listener)?;
+    let listening = Listening { http: local_address(&http_listener)?, peer: Some(peer) };
+
+    // The other tasks stop with the engine, whatever its reason.
+    let (stop_tasks, stopped) = watch::channel(false);
+    let stats = Arc::<HttpStats>::default();
+    let requests = http::request_metrics::RequestMetrics::new();
+    // HTTP begins first, so that a supervisor doesn't take a long check or rebuild for a hang.
+    let (routes, supply_routes) = Routes::later();
+    let http_task = tokio::spawn(serve_with(
+        http_listener,
+        routes,
+        requests.clone(),
+        config.http.max_connections,
+        stats.clone(),
+        stopped.clone(),
+    ));
+
+    // Ordinary reads trust the databases. One changed bit could make this member log an entry twice, or lose a letter.
+    LogStore::check_index(&config.data)?;
+    BulletinStore::check_file(&config.data)?;
+    tell_losses(&config);
     let owner_access = OwnerAccess::bind(&config)?;
     tell_conversion(&config.data);
     let (core, journal) = recover(&dir, &config, &files, &clock)?;
@@ -79,9 +97,7 @@ pub async fn run(
         receipt: crate::config::duration(config.http.receipt_timeout),
         no_quorum: crate::config::duration(config.http.no_quorum_timeout),
     };
-    let stats = Arc::<HttpStats>::default();
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
-    let requests = http::request_metrics::RequestMetrics::new();
     let router = http::router(Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
@@ -97,31 +113,22 @@ pub async fn run(
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
-            simple_turns: http::simple_turns(),
         },
         mirrors: mirrors.clone(),
         publishing: publisher.as_ref().map(Publisher::progress),
-        registry_turns: http::registry_turns(),
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
-        bulletin_turns: http::bulletin_turns(),
-        http_stats: stats.clone(),
-        requests: requests.clone(),
+        http_stats: stats,
+        requests,
     }));
 
-    let peer = local_address(&peer_listener)?;
-    let listening = Listening { http: local_address(&http_listener)?, peer: Some(peer) };
-    // The other tasks stop with the engine, whatever its reason.
-    let (stop_tasks, stopped) = watch::channel(false);
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
     tokio::spawn(crate::council_files::keep_current(config.council.clone(), history, stopped.clone()));
     crate::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
-    let max_connections = config.http.max_connections;
-    let http_task =
-        tokio::spawn(serve_with(http_listener, router, requests, max_connections, stats, stopped));
+    supply_routes(router);
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     ready(listening);
     let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;

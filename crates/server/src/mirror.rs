@@ -24,7 +24,7 @@ use jurat_log::{
     Origin, TileCoord, TileKind,
     internal::{Redaction, bundle_items, first_redaction},
 };
-use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirroredLog, StdFs};
+use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirroredLog, StdFs, internal::BundleFile};
 use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::error;
 
@@ -173,14 +173,32 @@ impl Mirrors {
         }
 
         // An entry of another program's log may look like a stand-in, but can't contain its own hash.
-        let Ok(tile) = TileCoord::new(TileKind::Hashes(0), coord.index(), coord.width()) else {
-            return Ok(None);
-        };
-        let tile = self.0.dir.tile(origin, tile)?.unwrap_or_default();
-        let hashes = tile.as_chunks::<32>().0.iter().copied().map(Digest::from_bytes);
+        let hashes = self.leaf_hashes(origin, coord)?;
         let mut leaves = bundle_items(coord, bytes).into_iter().flatten().zip(hashes);
         let found = leaves.find_map(|((index, item), hash)| Redaction::of_leaf(item, index.value(), &hash));
         Ok(found.map(Redaction::unproven))
+    }
+
+    /// Opens a bundle of more than `above` bytes, with the leaf hashes that tell stand-ins from entries.
+    pub(crate) fn large_bundle(
+        &self,
+        origin: &Digest,
+        coord: TileCoord,
+        above: usize,
+    ) -> Result<Option<(BundleFile, Vec<Digest>)>, DiskError> {
+        if coord.kind() != TileKind::Entries {
+            return Ok(None);
+        }
+        let file = self.0.dir.large_bundle(origin, coord, above)?;
+        file.map(|file| Ok((file, self.leaf_hashes(origin, coord)?))).transpose()
+    }
+
+    fn leaf_hashes(&self, origin: &Digest, bundle: TileCoord) -> Result<Vec<Digest>, DiskError> {
+        let Ok(tile) = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width()) else {
+            return Ok(Vec::new());
+        };
+        let tile = self.0.dir.tile(origin, tile)?.unwrap_or_default();
+        Ok(tile.as_chunks().0.iter().copied().map(Digest::from_bytes).collect())
     }
 
     /// Returns true if the copy of a log keeps the entries that its council erases.

@@ -34,7 +34,7 @@ pub async fn serve_mirrors(
     let router = http::mirror_router(mirrors);
     let http_task = tokio::spawn(serve_with(
         listener,
-        router,
+        router.into(),
         http::cors::AllowReads,
         max_connections,
         Arc::default(),

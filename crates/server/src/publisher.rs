@@ -7,6 +7,7 @@
 //! 536 entries.
 
 mod bucket;
+mod conditions;
 mod keys;
 mod place;
 mod progress;
@@ -26,7 +27,11 @@ use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, LOOKUP_RUN, Note, TreeSize};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
-use tokio::{runtime::Handle, sync::watch, time::timeout};
+use tokio::{
+    runtime::Handle,
+    sync::watch,
+    time::{sleep, timeout},
+};
 use tracing::{info, warn};
 
 pub(crate) use place::{Place, PlaceError};
@@ -46,6 +51,8 @@ const LONGEST_REST: u64 = 5 * 60 * 1_000;
 const IDLE_ROUNDS: u32 = 30;
 /// Interval at which a resting publisher looks for newly withheld or erased entries.
 const LOOK: Duration = Duration::from_secs(1);
+/// Time for which a node that stops goes on publishing.
+const LAST_ROUND: Duration = Duration::from_secs(8);
 /// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
 /// File with the council's history.
@@ -103,21 +110,41 @@ impl Publisher {
         self.progress.clone()
     }
 
-    /// Publishes until `stop` changes.
-    pub(crate) fn start(self, stop: watch::Receiver<bool>) -> io::Result<JoinHandle<()>> {
+    /// Publishes until `stop` changes, and then once more.
+    pub(crate) fn start(mut self, stop: watch::Receiver<bool>) -> io::Result<JoinHandle<()>> {
         let tasks = Handle::current();
-        thread::Builder::new().name("publish".into()).spawn(move || self.run(&tasks, stop))
+        let (cut_off, deadline) = watch::channel(false);
+        let mut stopping = stop.clone();
+        tasks.spawn(async move {
+            let _ = stopping.changed().await;
+            sleep(LAST_ROUND).await;
+            cut_off.send_replace(true);
+        });
+
+        thread::Builder::new().name("publish".into()).spawn(move || {
+            let last =
+                self.run(&tasks, stop, &deadline).and_then(|()| self.publish_among_others(&tasks, &deadline));
+            if let Err(error) = last {
+                warn!(to = %self.place, %error, "the published log may be behind until the next start");
+            }
+        })
     }
 
-    fn run(mut self, tasks: &Handle, mut stop: watch::Receiver<bool>) {
+    /// Makes rounds until `stop` changes. Fails if the `deadline` changes during one.
+    fn run(
+        &mut self,
+        tasks: &Handle,
+        mut stop: watch::Receiver<bool>,
+        deadline: &watch::Receiver<bool>,
+    ) -> Result<(), PublishError> {
         let mut backoff = Backoff::new(self.interval.as_secs().saturating_mul(1_000), LONGEST_REST);
         loop {
-            let rest = match self.publish_among_others(tasks, &stop) {
+            let rest = match self.publish_among_others(tasks, deadline) {
                 Ok(()) => {
                     backoff.succeeded();
                     self.interval
                 }
-                Err(PublishError::Stopped) => return,
+                Err(PublishError::Stopped) => return Err(PublishError::Stopped),
                 Err(error) => {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
@@ -130,7 +157,7 @@ impl Publisher {
             let began = Instant::now();
             while let Some(left) = rest.checked_sub(began.elapsed()) {
                 if tasks.block_on(async { timeout(left.min(LOOK), stop.changed()).await }).is_ok() {
-                    return;
+                    return Ok(());
                 }
                 if may_wake && self.source.has_new_redactions() {
                     break;
@@ -163,7 +190,9 @@ impl Publisher {
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
-        if is_known && self.idle_rounds < IDLE_ROUNDS && !self.source.has_new_redactions() {
+        if !is_known || self.source.has_new_redactions() {
+            self.progress.fall_behind();
+        } else if self.idle_rounds < IDLE_ROUNDS {
             self.idle_rounds += 1;
             return Ok(());
         }

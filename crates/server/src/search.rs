@@ -11,7 +11,7 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     Entry, LeafIndex, SearchTerm, UnixMillis, internal::Tombstone, leaf_hash, validate_attestation,
 };
-use jurat_store::{LogError, LogReader};
+use jurat_store::{LogError, LogReader, MAX_FOUND};
 
 use crate::redactions::Withheld;
 
@@ -39,14 +39,16 @@ pub struct Search {
 
 /// Searches the log for attestations.
 pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
-    search_without(reader, search, &Withheld::default()).map(|answer| answer.found)
+    search_without(reader, search, &Withheld::default(), usize::MAX).map(|answer| answer.found)
 }
 
-/// Like [`search`], and names withheld and erased matches without their content.
+/// Like [`search`], and names withheld and erased matches without their content. The page ends once it has read
+/// `max_bytes` of entries.
 pub(crate) fn search_without(
     reader: &LogReader,
     search: &Search,
     withheld: &Withheld,
+    max_bytes: usize,
 ) -> Result<SearchAnswer, LogError> {
     let head = reader.head();
     let begin = search.after.map_or(0, |after| after.size_through().value());
@@ -57,17 +59,27 @@ pub(crate) fn search_without(
     let candidates = candidates(reader, search, range.clone())?;
     let (mut attestations, mut next) = (Vec::new(), None);
     let mut redacted = Vec::new();
+    let mut attested = search.subject.and(search.attestor.as_ref()).map(Attested::by);
+    let mut bytes = 0;
     for index in candidates.iter().copied() {
-        if attestations.len() + redacted.len() == limit {
+        if attestations.len() + redacted.len() == limit || bytes >= max_bytes {
             break;
         }
+        next = Some(index.value());
+        // Clients take an empty page for the end, so other attestors' entries about the file must not use up a page.
+        if let Some(attested) = &mut attested
+            && !attested.contains(reader, index)?
+        {
+            continue;
+        }
+
         let entry = reader.entry(index)?;
+        bytes += entry.len();
         match withheld.redaction(reader, index, &entry) {
             None => attestations.extend(look_at(reader, search, index, &entry)?),
             Some(redaction) if matches(search, &redaction.tombstone) => redacted.push((&redaction).into()),
             Some(_) => {}
         }
-        next = Some(index.value());
     }
     // The search is complete if the last candidate was read and the number of candidates was not limited.
     let all_seen = next == candidates.last().map(|last| last.value());
@@ -76,6 +88,26 @@ pub(crate) fn search_without(
     }
     let found = Found { log_size: head.size.value(), root: head.root.to_string(), attestations, next };
     Ok(SearchAnswer { found, redacted })
+}
+
+/// The entries of one attestor, which are read from the search tables as far as they are needed.
+struct Attested {
+    term: SearchTerm,
+    /// The result of the last look-up.
+    found: Option<Vec<LeafIndex>>,
+}
+
+impl Attested {
+    fn by(attestor: &Vkey) -> Self {
+        Self { term: SearchTerm::attestor(attestor), found: None }
+    }
+
+    /// Returns true if an entry is the attestor's. Indices must ascend from call to call.
+    fn contains(&mut self, reader: &LogReader, index: LeafIndex) -> Result<bool, LogError> {
+        let known = self.found.take().filter(|found| found.len() < MAX_FOUND || found.last() >= Some(&index));
+        let found = known.map_or_else(|| reader.find(self.term, index, MAX_FOUND), Ok)?;
+        Ok(self.found.insert(found).binary_search(&index).is_ok())
+    }
 }
 
 fn matches(search: &Search, tombstone: &Tombstone) -> bool {

@@ -38,16 +38,18 @@ pub enum NoProof {
 /// Proves everything that the log has about the file with this digest. The proof is against the certified
 /// checkpoint of the given size, or against the latest one.
 pub fn prove(reader: &LogReader, sha256: &Digest, size: Option<TreeSize>) -> Result<ProvenSubject, NoProof> {
-    prove_within(reader, sha256, size, u64::MAX)?
+    prove_within(reader, sha256, size, u64::MAX, &|| true)?
         .ok_or_else(|| NoProof::Damaged("its subject map has no end".into()))
 }
 
-/// Like [`prove`], but returns `None` if that takes more work than hashing `rows` rows of the subject map.
+/// Like [`prove`], but returns `None` if that takes more work than hashing `rows` rows of the subject map, or
+/// once `is_wanted` returns false.
 pub(crate) fn prove_within(
     reader: &LogReader,
     sha256: &Digest,
     size: Option<TreeSize>,
     rows: u64,
+    is_wanted: &dyn Fn() -> bool,
 ) -> Result<Option<ProvenSubject>, NoProof> {
     let is_named = size.is_some();
     let (size, note) = certified(reader, size)?;
@@ -61,10 +63,10 @@ pub(crate) fn prove_within(
     let stamp = BatchStamp::of(&checkpoint).map_err(|error| damaged(&error))?;
 
     // A client that names a size usually comes back with more files.
-    if is_named && !reader.prepare_subject_proofs(size, rows)? {
+    if is_named && !reader.prepare_subject_proofs(size, rows, is_wanted)? {
         return Ok(None);
     }
-    let Some(proof) = reader.subject_proof_within(sha256, size, rows)? else { return Ok(None) };
+    let Some(proof) = reader.subject_proof_within(sha256, size, rows, is_wanted)? else { return Ok(None) };
     let entries = proof.verify(&root).map_err(|error| damaged(&error))?;
     Ok(Some(ProvenSubject {
         sha256: sha256.to_string(),

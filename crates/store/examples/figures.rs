@@ -284,7 +284,7 @@ fn growth(root: &Path, millions: u64) -> Result<()> {
     for age in [0, 10_000, millions * TOTAL / 2] {
         let size = TreeSize::new(millions * TOTAL - age)?;
         let start = processor_time();
-        reader.prepare_subject_proofs(size, u64::MAX)?;
+        reader.prepare_subject_proofs(size, u64::MAX, &|| true)?;
         let prepared = processor_time();
         for i in 0..1_000_u64 {
             reader.subject_proof(&Digest::of(&i.to_be_bytes()), size)?;

@@ -2,6 +2,7 @@
 
 mod address_file;
 mod bulletin_store;
+mod bundle_layout;
 mod data_dir;
 mod error;
 mod evidence_dir;
@@ -40,5 +41,6 @@ pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessD
 /// Items that only this workspace uses.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::bundle_layout::{BundleFile, ItemHead};
     pub use crate::vfs::patient_fs::Patience;
 }

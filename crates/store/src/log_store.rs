@@ -1,6 +1,8 @@
 //! Storage of the log on disk. Entries are appended in memory and written later.
 
 mod copies;
+mod damage_record;
+mod entries;
 mod erasure;
 mod error;
 mod files;
@@ -81,8 +83,8 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 ///
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
 /// a quarter and the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
-/// MB); the last bundle that was read; 8 MiB for the index's page cache; up to 200 MiB for the subject map, or 3 bytes for each
-/// subject if that is more; up to 33 MiB for its earlier sizes; and 3 bytes for each entry to search the tables.
+/// MB); 4 MiB for the layouts of bundles; 8 MiB for the index's page cache; up to 200 MiB for the subject map, or 3 bytes for each
+/// subject if that is more; up to 33 MiB for its earlier sizes; and 4 bytes for each entry to search the tables.
 pub struct LogStore {
     shared: Arc<Shared>,
 }

@@ -34,6 +34,7 @@ use jurat_log::{
 
 use crate::{
     DiskError, Lock, Vfs,
+    bundle_layout::BundleFile,
     evidence_files::{self, forks, replace},
     partial_bundles::thin_out,
     vfs::{replace_file, sync_parent},
@@ -330,6 +331,27 @@ impl MirrorDir {
     /// Returns a tile or bundle of the log whose origin has this SHA-256 digest.
     pub fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<Vec<u8>>, DiskError> {
         self.served(origin, &coord.path(), MAX_TILE_BYTES)
+    }
+
+    /// Opens a bundle, with or without stand-ins, if its file has more than `above` bytes.
+    #[doc(hidden)]
+    pub fn large_bundle(
+        &self,
+        origin: &Digest,
+        coord: TileCoord,
+        above: usize,
+    ) -> Result<Option<BundleFile>, DiskError> {
+        let log = self.root.join(origin.to_string());
+        for (name, is_redacted) in [(coord.path(), false), (jurat_log::internal::redacted_path(coord), true)]
+        {
+            let path = log.join(name);
+            let Some(bytes) = self.vfs.file_len(&path)? else { continue };
+            let is_wanted = bytes > above as u64 && self.vfs.file_len(&log.join(POLICY))?.is_some();
+            return is_wanted
+                .then(|| BundleFile::open(self.vfs.clone(), path, coord.width(), is_redacted))
+                .transpose();
+        }
+        Ok(None)
     }
 
     /// Returns the paths of stored evidence that the log has forked.

@@ -35,6 +35,12 @@ pub trait Vfs: fmt::Debug + Send + Sync {
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
+    /// Like [`open`](Self::open), for a file that this user may be unable to write.
+    #[doc(hidden)]
+    fn open_to_read(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        self.open(path)
+    }
+
     /// Like [`open`](Self::open), for a file whose writes are synced at once and not read again. Writes of whole
     /// blocks of 4 KiB from memory that is aligned to a block may then bypass the system's cache.
     fn open_uncached(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {

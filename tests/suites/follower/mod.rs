@@ -62,7 +62,7 @@ impl Follower {
         self.node = Some(Node::start(&[], &self.path(), &self.dir.path().join("log"), |command| {
             command.args(["--mirror-interval", "1", "--mirror-timeout", "2", "--http-receipt-timeout", "12"]);
         }));
-        until_true("the follower to answer", || self.http.get("/healthz").is_ok());
+        until_true("the follower to answer", || self.http.get("/status").is_ok());
     }
 
     fn kill(&mut self) {

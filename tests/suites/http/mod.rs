@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod attestations;
+#[cfg(target_os = "linux")]
+mod cost;
 mod framing;
 mod health;
 mod limits;

@@ -21,7 +21,11 @@ fn named(text: &str) -> BTreeSet<&str> {
 
 #[test]
 fn alerts_and_dashboard_look_at_metrics_that_exist() {
-    let council = Council::start();
+    let council = Council::found();
+    let config = council.members()[0].dir.join("node.toml");
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + "\n[publish]\nto = 'www'\n").unwrap();
+    (0..4).for_each(|member| council.run(member));
+    council.until_connected();
     council.http(0).get("/checkpoint").unwrap();
     let answer = council.http(0).get("/metrics").unwrap();
     let types = answer.text().lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());

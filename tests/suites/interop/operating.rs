@@ -65,6 +65,18 @@ fn nginx_limits_every_submission_and_passes_events() {
     write!(stream, "GET /api/v1/events?topic={} HTTP/1.1\r\nHost: log\r\n\r\n", "ab".repeat(32)).unwrap();
     assert!(BufReader::new(stream).lines().any(|line| line.unwrap() == ": listening"));
 
+    // Neither searches nor open streams use up the limits of a writer at the same address.
+    assert!((0..100).any(|_| front.get("/api/v1/attestations").unwrap().status == 429));
+    let open = |_| {
+        let (mut stream, mut status) = (front.connect().unwrap(), String::new());
+        write!(stream, "GET /api/v1/events?topic={} HTTP/1.1\r\nHost: log\r\n\r\n", "ab".repeat(32)).unwrap();
+        BufReader::new(&stream).read_line(&mut status).unwrap();
+        status.contains("200").then_some(stream)
+    };
+    let streams: Vec<_> = (0..100).map_while(open).collect();
+    assert!((1..=16).contains(&streams.len()));
+    assert_eq!(front.post("/api/v1/attestations", "text/plain", b"").unwrap().status, 400);
+
     let description = front.get("/openapi.json").unwrap().json();
     for (route, _) in
         description["paths"].as_object().unwrap().iter().filter(|(_, route)| route["post"].is_object())

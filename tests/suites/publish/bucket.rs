@@ -38,6 +38,10 @@ pub(crate) enum Trick {
     Slow,
     /// 501 to conditional writes.
     Unconditional,
+    /// Conditions are ignored without a word, as by Garage.
+    Careless,
+    /// A tag matches only without its quotes, as at Ceph.
+    Unquoted,
 }
 
 #[derive(Default)]
@@ -196,7 +200,9 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
                 if state.trick == Trick::Unconditional {
                     return ("501 Not Implemented", Vec::new());
                 }
-                if asked.headers.get("if-match") != state.files.get(name).map(|old| tag(old)).as_ref() {
+                let is_dropped = |char| char == '"' && state.trick == Trick::Unquoted;
+                let expected = state.files.get(name).map(|old| tag(old).replace(is_dropped, ""));
+                if state.trick != Trick::Careless && asked.headers.get("if-match") != expected.as_ref() {
                     return ("412 Precondition Failed", Vec::new());
                 }
             }

@@ -49,7 +49,7 @@ impl Publisher {
             command.env("AWS_ACCESS_KEY_ID", KEY_ID).env("AWS_SECRET_ACCESS_KEY", secret);
             command.env_remove("AWS_SESSION_TOKEN");
         }));
-        until_true("the node to answer", || self.http.get("/healthz").is_ok());
+        until_true("the node to answer", || self.http.get("/status").is_ok());
     }
 
     fn kill(&mut self) {
@@ -299,14 +299,48 @@ fn a_slow_upload_does_not_take_the_checkpoint_back() {
 }
 
 #[test]
-fn a_store_without_conditional_writes_is_used_with_a_warning() {
+fn any_store_gets_the_log_and_one_without_conditional_writes_a_warning() {
+    for (trick, warnings) in
+        [(Trick::Honest, 0), (Trick::Unquoted, 0), (Trick::Unconditional, 1), (Trick::Careless, 1)]
+    {
+        let store = Bucket::start();
+        store.state().trick = trick;
+        let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
+        node.start(SECRET);
+        attest(node.http, 0..1);
+        until_published(|| node.status(), 1);
+
+        // The node stops within its interval, so only the last round publishes this entry.
+        attest(node.http, 1..2);
+        assert!(node.node.take().unwrap().stop().success());
+        let state = store.state();
+        assert_eq!(state.sizes.last(), Some(&2), "{trick:?}");
+        assert_eq!(node.log().matches("let only one node publish there").count(), warnings, "{trick:?}");
+        let is_probe = |name: &&String| name.starts_with("probe-");
+        assert_eq!(
+            (state.writes.keys().filter(is_probe).count(), state.files.keys().find(is_probe)),
+            (1, None)
+        );
+    }
+}
+
+#[test]
+fn a_lagging_copy_raises_an_alarm_and_a_silent_store_does_not_prevent_a_stop() {
     let store = Bucket::start();
-    store.state().trick = Trick::Unconditional;
+    store.state().trick = Trick::FullAt("checkpoint");
     let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
     node.start(SECRET);
     attest(node.http, 0..1);
+    let has_alarm = || node.status()["alarms"].to_string().contains("the published log has been behind");
+    until_true("the alarm", has_alarm);
+    store.state().trick = Trick::Honest;
     until_published(|| node.status(), 1);
-    assert!(node.log().contains("let only one node publish there"));
+    assert!(!has_alarm());
+
+    store.state().trick = Trick::Silent;
+    attest(node.http, 1..2);
+    assert!(node.node.take().unwrap().stop().success());
+    assert!(node.log().contains("may be behind until the next start"));
 }
 
 #[test]
@@ -333,7 +367,7 @@ fn keys_come_from_a_shared_credentials_file_and_may_be_replaced_there() {
             command.env_clear().env("JURAT_CONFIG", "/dev/null");
             command.env("AWS_PROFILE", "log").env(variable, home.join(name));
         });
-        until_true("the node to answer", || node.http.get("/healthz").is_ok());
+        until_true("the node to answer", || node.http.get("/status").is_ok());
         attest(node.http, 0..1);
         node.until_failed("SignatureDoesNotMatch");
         write(SECRET);

@@ -31,6 +31,12 @@ pub enum Denial {
          type, and under a key name of at most 64 bytes; withdraw with --reason -"
     )]
     FreeText,
+    /// A stranger's entry could never be erased, and has this many bytes too many.
+    #[error(
+        "withdrawals and operations can't be erased, so this log accepts only short ones from strangers: shorten the \
+         reason, description or payload by {0} bytes, or give a link or a digest in its place"
+    )]
+    TooLongToKeep(usize),
     /// The entry is larger than a whole day's allowance.
     #[error(
         "the entry is larger than its writer's daily allowance: attest with --manifest, or ask the council for more"

@@ -8,7 +8,7 @@ use jurat_trust::{
     internal::{Payer, Payers},
 };
 
-use super::{Denial, Envelope, Records, Search, Terms, Writing};
+use super::{Denial, Envelope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
 use crate::EntryBytes;
 
 /// Time in which a member's ration grows by several revocations.
@@ -71,7 +71,8 @@ impl Door {
     #[must_use]
     pub fn is_quick(&self, entry: &EntryBytes, registry: &Registry) -> bool {
         let payers = self.payers();
-        let parses_strangers = !payers.policy.free_text && payers.allowance(Payer::Strangers) > 0;
+        let parses_strangers = (!payers.policy.free_text || entry.0.len() > MAX_LASTING_BYTES)
+            && payers.allowance(Payer::Strangers) > 0;
         Envelope::read(&entry.0).is_some_and(|envelope| match payers.of_key(registry, &envelope.key) {
             Payer::Strangers => !parses_strangers,
             _ => envelope.is_plainly_named(),
@@ -114,6 +115,15 @@ impl Door {
         };
 
         let bill = self.terms.bill(&writing, records);
-        self.terms.permit(&writing, bill).map(|()| bill.payer)
+        self.terms.permit(&writing, bill)?;
+
+        // Members don't hold each other to this limit, since an older one would wait in vain for its clients' entries.
+        if bill.payer == Some(Payer::Strangers)
+            && !self.terms.is_open()
+            && let excess @ 1.. = writing.lasting_excess()
+        {
+            return Err(Denial::TooLongToKeep(excess));
+        }
+        Ok(bill.payer)
     }
 }

@@ -6,10 +6,10 @@ use data_encoding::BASE64;
 use jurat_crypto::SignatureType;
 use jurat_log::{
     Attestation, Entry, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject,
-    internal::{Redaction, WITHDRAWAL_TYPE},
+    internal::{Redaction, WITHDRAWAL_TYPE, is_erasable},
     is_attestation, validate_attestation,
 };
-use jurat_trust::{CheckedOperation, KeyBytes};
+use jurat_trust::{Act, CheckedOperation, KeyBytes};
 use memchr::memmem;
 
 use super::{MAX_COMPARED, Search};
@@ -25,6 +25,8 @@ const BARE_PREDICATES: [(&str, &str); 3] = [
 const MAX_BARE_NAME_BYTES: usize = 64;
 /// Size above which no statement is without free text, in bytes.
 const MAX_BARE_PAYLOAD_BYTES: usize = 512;
+/// Maximum size of a stranger's entry that can't be erased, in bytes. A withdrawal under the longest name fits.
+pub(super) const MAX_LASTING_BYTES: usize = 1024;
 
 static ATTESTOR_FIELD: LazyLock<memmem::Finder<'static>> =
     LazyLock::new(|| memmem::Finder::new(r#""attestor":""#));
@@ -53,6 +55,20 @@ impl<'a> Writing<'a> {
         }
     }
 
+    /// Returns the number of bytes by which an entry that can't be erased exceeds [`MAX_LASTING_BYTES`]. An operation's
+    /// signatures, new keys and evidence don't count: they are verified, so their writer can't choose them freely.
+    pub(super) fn lasting_excess(&self) -> usize {
+        let bytes = match self {
+            Self::Attestation(envelope) if envelope.is_long_and_lasting() => envelope.entry.len(),
+            Self::Operation(checked) => {
+                let operation = checked.operation();
+                operation.encode().len().saturating_sub(verified_bytes(&operation.act))
+            }
+            _ => 0,
+        };
+        bytes.saturating_sub(MAX_LASTING_BYTES)
+    }
+
     /// Returns true if the entry has no free text besides a short name for its key.
     pub(super) fn is_bare(&self) -> bool {
         match self {
@@ -65,6 +81,20 @@ impl<'a> Writing<'a> {
             Self::Commitment | Self::ByCouncil => true,
         }
     }
+}
+
+/// Returns the size of an act's lists of new keys, or of its evidence.
+fn verified_bytes(act: &Act) -> usize {
+    let keys = match act {
+        Act::Accuse { evidence } => return evidence.len(),
+        Act::Register(new) => {
+            new.teams.iter().map(|team| &team.keys).chain([&new.admin]).map(|set| set.keys().len()).sum()
+        }
+        Act::AddTeam(team) => team.keys.keys().len(),
+        Act::ChangeKeys { add: keys, .. } | Act::AddAttestors { keys } => keys.len(),
+        _ => 0,
+    };
+    keys * size_of::<KeyBytes>()
 }
 
 /// The relation between an envelope's name, which anyone can change, and its signed statement.
@@ -157,6 +187,13 @@ impl<'a> Envelope<'a> {
         };
         erased.tombstone.signer == self.key.0
             && self.decode().is_some_and(|own| !erased.tombstone.has(SearchTerm::attestor(own.attestor())))
+    }
+
+    /// Returns false for an invalid statement too, so that a later check names its fault.
+    fn is_long_and_lasting(&self) -> bool {
+        self.entry.len() > MAX_LASTING_BYTES
+            && !is_erasable(self.entry)
+            && self.decode().is_some_and(|attestation| validate_attestation(&attestation).is_ok())
     }
 
     fn decode(&self) -> Option<Attestation> {

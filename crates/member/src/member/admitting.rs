@@ -183,7 +183,7 @@ impl<L: Ledger> Core<L> {
         let searches = Cell::new(0);
         let verdict = self.judge_with(entry, purpose, &|term, limit| {
             searches.set(searches.get() + 1);
-            if may_search { self.ledger.entries_with(term, limit) } else { Vec::new() }
+            if may_search { self.ledger.starts_of(term, limit) } else { Vec::new() }
         });
 
         let bill = verdict.ok().filter(|_| may_search || searches.get() == 0);
@@ -194,7 +194,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn judge(&self, entry: &CheckedEntry, purpose: Purpose) -> Result<Bill, Denial> {
-        self.judge_with(entry, purpose, &|term, limit| self.ledger.entries_with(term, limit))
+        self.judge_with(entry, purpose, &|term, limit| self.ledger.starts_of(term, limit))
     }
 
     fn judge_with(&self, entry: &CheckedEntry, purpose: Purpose, search: Search<'_>) -> Result<Bill, Denial> {

@@ -124,7 +124,7 @@ impl<L: Ledger> Core<L> {
 
             let records = Records {
                 registry: &self.registry,
-                search: &|term, limit| self.ledger.entries_with(term, limit),
+                search: &|term, limit| self.ledger.starts_of(term, limit),
                 has_rival: &|original| originals.contains(original),
             };
             let bill = terms.bill(&Writing::of(entry), records);

@@ -4,7 +4,7 @@
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use axum::{
-    Extension, Json, Router,
+    Json, Router,
     extract::{FromRef, Path, State},
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
@@ -12,12 +12,16 @@ use axum::{
 };
 use jurat_crypto::Digest;
 use jurat_engine::internal::DiskSpace;
-use jurat_http::{Problem, TileTurn};
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
     LogView, attestations, council, hidden, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
-    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness, writers,
+    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, tiles, witness,
+    writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
 
@@ -50,7 +54,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
     Router::new()
         .route("/", get(front_page))
         .route("/checkpoint", get(read::checkpoint))
-        .route("/tile/{*path}", get(read::tile))
+        .route("/tile/{*path}", get(tiles::own))
         .route("/records", get(records::records).post(records::submit))
         .route("/consistency-proof", get(records::consistency))
         .route("/logs", get(mirrors::list))
@@ -80,27 +84,35 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
 async fn mirrored_tile(
     State(following): State<Arc<Following>>,
     Path((origin, path)): Path<(String, String)>,
-    turn: Extension<TileTurn>,
+    reads: Reads,
     headers: HeaderMap,
-) -> Response {
+) -> Result<Response, Problem> {
     let is_followed = origin.parse().ok() == Some(Digest::of(following.origin.as_str().as_bytes()));
     let is_hidden = |(coord, _)| following.log.hides(coord) || following.log.may_withhold(coord);
-    if is_followed && read::parse_tile(&path).is_ok_and(is_hidden) {
-        return read::tile(State(following.log.clone()), Path(path), turn, headers).await;
+    if is_followed && tiles::parse_tile(&path).is_ok_and(is_hidden) {
+        return tiles::own(State(following.log.clone()), Path(path), reads, headers).await;
     }
-    mirrors::tile(State(following.mirrors.clone()), Path((origin, path)), turn, headers).await
+    tiles::mirrored(State(following.mirrors.clone()), Path((origin, path)), reads, headers).await
 }
 
-async fn receipt(State(following): State<Arc<Following>>, Path(leaf_hash): Path<String>) -> Response {
-    jurat_http::receipt_response(&leaf_hash, |leaf| {
+async fn receipt(
+    State(following): State<Arc<Following>>,
+    Path(leaf_hash): Path<String>,
+    reads: Reads,
+) -> Result<Response, Problem> {
+    reads.run(Lane::Lookup, move || Ok(read_receipt(&following, &leaf_hash))).await
+}
+
+fn read_receipt(following: &Following, leaf_hash: &str) -> Response {
+    jurat_http::receipt_response(leaf_hash, |leaf| {
         following.log.check_served(leaf)?;
         jurat_http::certified_by(&following.receipts, leaf, || None)
     })
 }
 
-async fn history(State(following): State<Arc<Following>>) -> Response {
+async fn history(State(following): State<Arc<Following>>, reads: Reads) -> Response {
     match following.rules.history() {
-        Some(history) => council::shown(&history),
+        Some(history) => reads.run(Lane::Lookup, move || Ok(council::shown(&history))).await.into_response(),
         None => {
             let detail = "this node follows the log by a policy, and knows no history of its council";
             Problem::new(StatusCode::NOT_FOUND, "no such council", detail).into_response()
@@ -195,7 +207,7 @@ impl Collector for FollowerMetrics {
         ];
         metrics::plain_counters(&mut encoder, own)?;
         let http = [
-            ("overloaded", following.bodies.refused()),
+            ("overloaded", stats.overloaded.load(Relaxed) + following.bodies.refused()),
             ("connection", stats.connections_refused.load(Relaxed)),
         ];
         metrics::labelled(

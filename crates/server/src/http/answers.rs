@@ -4,10 +4,13 @@ use std::sync::Arc;
 
 use axum::{
     extract::State,
-    http::{StatusCode, header},
+    http::header,
     response::{IntoResponse, Response},
 };
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 
 use super::{
     read::{BRIEF, OCTETS},
@@ -16,19 +19,7 @@ use super::{
 
 /// `GET /api/v1/answers`: all answers, for everyone. Readers don't name the answer that they look for, so
 /// nobody can tell them apart.
-pub(crate) async fn all(State(shared): State<Arc<Shared>>) -> Response {
-    let Ok(turn) = shared.bulletin_turns.clone().acquire_owned().await else {
-        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
-    };
-    let bulletins = shared.bulletins.clone();
-    let read = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        bulletins.answers()
-    });
-    match read.await {
-        Ok(answers) => {
-            ([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], answers).into_response()
-        }
-        Err(error) => Problem::internal(&error).into_response(),
-    }
+pub(crate) async fn all(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
+    let answers = reads.run(Lane::Mail, move || Ok(shared.bulletins.answers())).await?;
+    Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], answers).into_response())
 }

@@ -6,7 +6,11 @@ use axum::{
     extract::{Path, Request, State},
     response::Response,
 };
-use jurat_http::{BoxFuture, certified_by, internal::of_dropped, receipt_response, submit_attestations};
+use jurat_http::{
+    BoxFuture, Problem, certified_by,
+    internal::{Lane, Reads, of_dropped},
+    receipt_response, submit_attestations,
+};
 
 use super::{intake::Intake, state::Shared};
 
@@ -16,9 +20,17 @@ pub(crate) fn submit(State(Intake(destination)): State<Intake>, request: Request
 }
 
 /// `GET /api/v1/receipts/<leaf hash>`: the receipt of an entry.
-pub(crate) async fn receipt(State(shared): State<Arc<Shared>>, Path(leaf_hash): Path<String>) -> Response {
+pub(crate) async fn receipt(
+    State(shared): State<Arc<Shared>>,
+    Path(leaf_hash): Path<String>,
+    reads: Reads,
+) -> Result<Response, Problem> {
+    reads.run(Lane::Lookup, move || Ok(read_receipt(&shared, &leaf_hash))).await
+}
+
+fn read_receipt(shared: &Shared, leaf_hash: &str) -> Response {
     let member = &shared.member;
-    receipt_response(&leaf_hash, |leaf| {
+    receipt_response(leaf_hash, |leaf| {
         shared.log.check_served(leaf)?;
         let certified = certified_by(&member.receipts, leaf, || member.why_refused(leaf))?;
         Ok(certified.or_else(|| member.entrance.denial_of(leaf).map(|denial| Err(of_dropped(&denial)))))

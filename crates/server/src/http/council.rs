@@ -10,7 +10,10 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_api::internal::SubmittedChange;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_member::{CouncilChange, CouncilHistory};
 
 use super::{
@@ -19,8 +22,9 @@ use super::{
 };
 
 /// `GET /api/v1/council`: the council's history since its genesis, with proofs of each step.
-pub(crate) async fn history(State(shared): State<Arc<Shared>>) -> Response {
-    shown(&shared.member.history.borrow().clone())
+pub(crate) async fn history(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
+    let history = shared.member.history.borrow().clone();
+    reads.run(Lane::Lookup, move || Ok(shown(&history))).await
 }
 
 pub(crate) fn shown(history: &CouncilHistory) -> Response {

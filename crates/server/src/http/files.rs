@@ -12,11 +12,14 @@ use axum::{
 use jurat_api::internal::{ProgressJson, UploadTermsJson};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_exchange::internal::{FileId, NotPaid};
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use serde::Deserialize;
 
 use super::{read::OCTETS, state::Shared};
-use crate::bulletins::{Bulletins, files::FileError};
+use crate::bulletins::files::FileError;
 
 /// Maximum number of chunks in an answer, which stays in memory for as long as its client takes.
 const MAX_CHUNKS_SERVED: u32 = 8;
@@ -32,63 +35,64 @@ struct Range {
 /// `GET /api/v1/uploads/{address}/{file}`: the price of a file, or the progress of its upload.
 pub(crate) async fn terms(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     uri: Uri,
 ) -> Result<Json<UploadTermsJson>, Problem> {
     let to = address_in(&uri)?;
     let id = file_in(&uri)?;
-    in_turn(&shared, move |bulletins| bulletins.upload_terms(&to, &id)).await.map(Json)
+    reads.run(Lane::Mail, move || Ok(shared.bulletins.upload_terms(&to, &id)?)).await.map(Json)
 }
 
 /// `POST /api/v1/uploads/{address}/{file}`: pays for a file.
 pub(crate) async fn pay(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     request: Request<Body>,
 ) -> Result<Json<ProgressJson>, Problem> {
     let (parts, body) = request.into_parts();
     let to = address_in(&parts.uri)?;
     let id = file_in(&parts.uri)?;
     let (payment, _room) = shared.council.bodies().read(&parts, body).await?;
-    let have = in_turn(&shared, move |bulletins| bulletins.take_payment(&to, &id, &payment)).await?;
+    let have =
+        reads.run(Lane::Delivery, move || Ok(shared.bulletins.take_payment(&to, &id, &payment)?)).await?;
     Ok(Json(ProgressJson { have }))
 }
 
 /// `POST /api/v1/files/{file}?from=`: adds chunks to a file that is paid for.
 pub(crate) async fn append(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     request: Request<Body>,
 ) -> Result<Json<ProgressJson>, Problem> {
     let (parts, body) = request.into_parts();
     let id = file_in(&parts.uri)?;
     let from = range_in(&parts.uri)?.from;
     let (chunks, _room) = shared.council.bodies().read(&parts, body).await?;
-    let have = in_turn(&shared, move |bulletins| bulletins.take_chunks(&id, from, &chunks)).await?;
+    let have =
+        reads.run(Lane::Delivery, move || Ok(shared.bulletins.take_chunks(&id, from, &chunks)?)).await?;
     Ok(Json(ProgressJson { have }))
 }
 
 /// `GET /api/v1/files/{file}?from=&count=`: chunks of a file.
-pub(crate) async fn chunks(State(shared): State<Arc<Shared>>, uri: Uri) -> Result<Response, Problem> {
+pub(crate) async fn chunks(
+    State(shared): State<Arc<Shared>>,
+    reads: Reads,
+    uri: Uri,
+) -> Result<Response, Problem> {
     let id = file_in(&uri)?;
     let Range { from, count } = range_in(&uri)?;
     let count = count.unwrap_or(1).min(MAX_CHUNKS_SERVED);
-    let chunks =
-        in_turn(&shared, move |bulletins| bulletins.files.read(&id, from, count)?.ok_or(FileError::Unknown))
-            .await?;
+    let chunks = reads
+        .run(Lane::Mail, move || {
+            Ok(shared
+                .bulletins
+                .files
+                .read(&id, from, count)
+                .map_err(FileError::from)?
+                .ok_or(FileError::Unknown)?)
+        })
+        .await?;
     Ok(([(header::CONTENT_TYPE, OCTETS)], chunks).into_response())
-}
-
-/// Does work that may wait for the disk.
-async fn in_turn<T: Send + 'static>(
-    shared: &Shared,
-    work: impl FnOnce(&Bulletins) -> Result<T, FileError> + Send + 'static,
-) -> Result<T, Problem> {
-    let turn =
-        shared.bulletin_turns.clone().acquire_owned().await.map_err(|error| Problem::internal(&error))?;
-    let bulletins = shared.bulletins.clone();
-    let done = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        work(&bulletins)
-    });
-    Ok(done.await.map_err(|error| Problem::internal(&error))??)
 }
 
 fn file_in(uri: &Uri) -> Result<FileId, Problem> {

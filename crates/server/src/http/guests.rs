@@ -14,7 +14,10 @@ use jurat_api::internal::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::internal::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 
 use super::{OCTETS, state::Shared};
 use crate::bulletins::{fresh_entropy, guest_standing, seconds};
@@ -32,13 +35,14 @@ pub(super) async fn host(State(shared): State<Arc<Shared>>) -> Json<HostJson> {
 /// `POST /api/v1/guests`: a visit in the layout of `docs/formats.md`.
 pub(super) async fn visit(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     request: Request<Body>,
 ) -> Result<Response, Problem> {
     let (parts, body) = request.into_parts();
     let (body, _room) = shared.council.bodies().read(&parts, body).await?;
     let now = seconds(shared.member.clock.now());
-    let (ticket, guest, errand) = blocking(&shared, move |shared| open(shared, &body, now)).await?;
-    let federation = blocking(&shared, move |shared| voucher(shared, &guest)).await?;
+    let (ticket, guest, errand) = blocking(&reads, &shared, move |shared| open(shared, &body, now)).await?;
+    let federation = blocking(&reads, &shared, move |shared| voucher(shared, &guest)).await?;
 
     let reply = match errand {
         Errand::Mail(visit) => {
@@ -51,7 +55,7 @@ pub(super) async fn visit(
             let take = move |shared: &Shared| {
                 Ok(shared.bulletins.files.host(&guest, &federation, &offer, from, &chunks.0, now).ok())
             };
-            ticket.seal_reply(&blocking(&shared, take).await?, &mut fresh_entropy())
+            ticket.seal_reply(&blocking(&reads, &shared, take).await?, &mut fresh_entropy())
         }
         Errand::Download { id, from, count } => {
             let read = move |shared: &Shared| {
@@ -61,7 +65,7 @@ pub(super) async fn visit(
                     .read(&id, from, count.min(MAX_CHUNKS))
                     .map_err(|error| Problem::internal(&error))
             };
-            let chunks = blocking(&shared, read).await?.unwrap_or_default();
+            let chunks = blocking(&reads, &shared, read).await?.unwrap_or_default();
             ticket.seal_reply(&EntryBytes(chunks.into()), &mut fresh_entropy())
         }
     };
@@ -103,15 +107,10 @@ fn not_hosted(reason: NotHosted) -> Problem {
 
 /// Does work that may wait for a lock or the disk, on one of a limited number of threads.
 async fn blocking<T: Send + 'static>(
+    reads: &Reads,
     shared: &Arc<Shared>,
     work: impl FnOnce(&Shared) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let turn =
-        shared.bulletin_turns.clone().acquire_owned().await.map_err(|error| Problem::internal(&error))?;
     let shared = shared.clone();
-    let working = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        work(&shared)
-    });
-    working.await.map_err(|error| Problem::internal(&error))?
+    reads.run(Lane::Delivery, move || work(&shared)).await
 }

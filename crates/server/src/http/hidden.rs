@@ -10,7 +10,10 @@ use axum::{
 };
 use jurat_api::internal::RedactionList;
 use jurat_crypto::{Digest, NetworkId};
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::{
     Entry, LeafIndex, TileCoord, TileKind,
     internal::{Redaction, redacted_path},
@@ -19,11 +22,18 @@ use jurat_trust::{Act, ProposalId, SignedOperation};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
-use super::{BRIEF, LogView, metrics::plain_gauges};
+use super::{
+    BRIEF, LogView,
+    metrics::{plain_counters, plain_gauges},
+};
 use crate::redactions::Withheld;
 
 /// `GET /api/v1/redactions`: all entries that are withheld or erased here.
-pub(crate) async fn list(State(log): State<LogView>) -> Result<Response, Problem> {
+pub(crate) async fn list(State(log): State<LogView>, reads: Reads) -> Result<Response, Problem> {
+    reads.run(Lane::Page, move || read_list(&log)).await
+}
+
+fn read_list(log: &LogView) -> Result<Response, Problem> {
     let redacted = log.withheld.redacted(&log.reader).map_err(|error| Problem::internal(&error))?;
     let list = RedactionList { redacted: redacted.into_values().collect() };
     Ok(([(header::CACHE_CONTROL, BRIEF)], Json(list)).into_response())
@@ -41,7 +51,7 @@ pub(super) fn unavailable_bundle(coord: TileCoord, redaction: &Redaction) -> Pro
     Problem { detail, ..unavailable(redaction) }
 }
 
-/// Metrics of the entries that a node does not serve.
+/// Metrics of the entries that a node does not or can't serve.
 #[derive(Debug)]
 pub(crate) struct HiddenMetrics(pub(crate) LogView);
 
@@ -59,7 +69,11 @@ impl Collector for HiddenMetrics {
                 reader.erased_count() as u64,
             ),
         ];
-        plain_gauges(&mut encoder, gauges)
+        plain_gauges(&mut encoder, gauges)?;
+        plain_counters(
+            &mut encoder,
+            [("damaged_reads", "Times that a read found the stored log damaged", reader.damaged_reads())],
+        )
     }
 }
 

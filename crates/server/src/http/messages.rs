@@ -12,31 +12,34 @@ use axum::{
 use jurat_api::internal::SourceTermsJson;
 use jurat_bulletin::MessageRefusal;
 use jurat_client::{message_json::ReceivedJson, time::rfc3339_seconds};
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_member::NotReceived;
 
 use super::{bulletins::not_taken, state::Shared};
 
 /// `GET /api/v1/messages?to=`: the prekey for sealing a message, and the current price.
-pub(crate) async fn terms(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {
+pub(crate) async fn terms(
+    State(shared): State<Arc<Shared>>,
+    reads: Reads,
+    uri: Uri,
+) -> Result<Json<SourceTermsJson>, Problem> {
     let to = uri
         .query()
         .and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("to="))?.parse().ok());
-    let Ok(turn) = shared.bulletin_turns.clone().acquire_owned().await else {
-        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
-    };
-    let bulletins = shared.bulletins.clone();
-    let looked = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        let message = bulletins.message_terms(to)?;
+    let look = move || {
+        let bulletins = &shared.bulletins;
+        let message = bulletins.message_terms(to).ok_or_else(|| refused(&NotReceived::Closed))?;
         let max_file = Some(bulletins.files.shelf().max_file());
-        Some(SourceTermsJson { message, max_file, time: Some(rfc3339_seconds(bulletins.second().into())) })
-    });
-    match looked.await {
-        Ok(Some(terms)) => Json(terms).into_response(),
-        Ok(None) => refused(&NotReceived::Closed).into_response(),
-        Err(error) => Problem::internal(&error).into_response(),
-    }
+        Ok(Json(SourceTermsJson {
+            message,
+            max_file,
+            time: Some(rfc3339_seconds(bulletins.second().into())),
+        }))
+    };
+    reads.run(Lane::Mail, look).await
 }
 
 /// `POST /api/v1/messages`: submits a message in the layout of `docs/formats.md`.

@@ -10,7 +10,10 @@ use axum::{
     http::{HeaderValue, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_member::ProtocolVersion;
 use jurat_pbft::Refusal;
 use prometheus_client::{
@@ -36,7 +39,7 @@ const BYTE_STEP: u64 = 16 << 10;
 const JOURNAL_STEP: u64 = 1 << 20;
 
 /// `GET /metrics`: the metrics of a member.
-pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
+pub(crate) async fn metrics(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
     let mut registry = registry();
     registry.register_collector(Box::new(MirrorMetrics(shared.mirrors.clone())));
     registry.register_collector(Box::new(BulletinMetrics(shared.bulletins.clone())));
@@ -48,9 +51,7 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
     shared.requests.register(&mut registry);
     registry.register_collector(Box::new(NodeMetrics(shared)));
     // Reading bulletins may wait for the disk.
-    tokio::task::spawn_blocking(move || answer(&registry))
-        .await
-        .unwrap_or_else(|error| Problem::internal(&error).into_response())
+    reads.run(Lane::Metrics, move || Ok(answer(&registry))).await
 }
 
 /// Creates a registry of metrics with the version of this program.

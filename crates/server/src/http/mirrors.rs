@@ -3,17 +3,20 @@
 use std::sync::Arc;
 
 use axum::{
-    Extension, Json,
+    Json,
     extract::{FromRef, Path, State},
-    http::{HeaderMap, StatusCode, header},
+    http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::{Problem, TileTurn};
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_store::DiskError;
 
 use super::{read, state::Shared};
-use crate::mirror::{Mirrors, StoredTile};
+use crate::mirror::Mirrors;
 
 impl FromRef<Arc<Shared>> for Mirrors {
     fn from_ref(shared: &Arc<Shared>) -> Self {
@@ -27,14 +30,18 @@ pub(crate) async fn list(State(mirrors): State<Mirrors>) -> Response {
 }
 
 /// `GET /logs/<hex SHA-256 of the origin>/checkpoint`: the latest verified checkpoint.
-pub(crate) async fn checkpoint(State(mirrors): State<Mirrors>, Path(origin): Path<String>) -> Response {
+pub(crate) async fn checkpoint(
+    State(mirrors): State<Mirrors>,
+    Path(origin): Path<String>,
+    reads: Reads,
+) -> Response {
     let missing = || {
         let detail =
             "no log whose origin has this SHA-256 digest is mirrored here, or nothing of it is verified yet";
         Problem::new(StatusCode::NOT_FOUND, "no such log", detail).into_response()
     };
     let Ok(origin) = origin.parse::<Digest>() else { return missing() };
-    match from_disk(move || mirrors.checkpoint(&origin)).await {
+    match from_disk(&reads, move || mirrors.checkpoint(&origin)).await {
         Ok(Some(note)) => {
             ([(header::CONTENT_TYPE, read::TEXT), (header::CACHE_CONTROL, read::BRIEF)], note).into_response()
         }
@@ -44,43 +51,22 @@ pub(crate) async fn checkpoint(State(mirrors): State<Mirrors>, Path(origin): Pat
 }
 
 /// `GET /logs/<hex SHA-256 of the origin>/api/v1/council`: the history of the log's council.
-pub(crate) async fn council(State(mirrors): State<Mirrors>, Path(origin): Path<String>) -> Response {
+pub(crate) async fn council(
+    State(mirrors): State<Mirrors>,
+    Path(origin): Path<String>,
+    reads: Reads,
+) -> Response {
     let missing = || {
         let detail = "no log whose origin has this SHA-256 digest is mirrored here together with its council";
         Problem::new(StatusCode::NOT_FOUND, "no such council", detail).into_response()
     };
     let Ok(origin) = origin.parse::<Digest>() else { return missing() };
-    match from_disk(move || mirrors.council(&origin)).await {
+    match from_disk(&reads, move || mirrors.council(&origin)).await {
         Ok(Some(history)) => {
             ([(header::CONTENT_TYPE, read::JSON), (header::CACHE_CONTROL, read::BRIEF)], history)
                 .into_response()
         }
         Ok(None) => missing(),
-        Err(problem) => problem.into_response(),
-    }
-}
-
-/// `GET /logs/<hex SHA-256 of the origin>/tile/<level>/<index>` and `.../tile/entries/<index>`: a tile.
-pub(crate) async fn tile(
-    State(mirrors): State<Mirrors>,
-    Path((origin, path)): Path<(String, String)>,
-    Extension(turn): Extension<TileTurn>,
-    headers: HeaderMap,
-) -> Response {
-    let missing =
-        |detail: String| Problem::new(StatusCode::NOT_FOUND, "no such tile", detail).into_response();
-    let Ok(origin) = origin.parse::<Digest>() else { return missing("no such log is mirrored here".into()) };
-    let (coord, takes_redacted) = match read::parse_tile(&path) {
-        Ok(asked) => asked,
-        Err(error) => return missing(format!("{error}")),
-    };
-    let answer = move |(bytes, redaction): StoredTile| {
-        let _turn = turn;
-        read::tile_answer(coord, bytes, redaction.as_ref(), takes_redacted, &headers)
-    };
-    match from_disk(move || mirrors.tile(&origin, coord).map(|tile| tile.map(answer))).await {
-        Ok(Some(answer)) => answer,
-        Ok(None) => missing("the copy of the log has no tile of this path".into()),
         Err(problem) => problem.into_response(),
     }
 }
@@ -91,10 +77,8 @@ pub(crate) async fn not_found() -> Problem {
 }
 
 async fn from_disk<T: Send + 'static>(
+    reads: &Reads,
     read: impl FnOnce() -> Result<T, DiskError> + Send + 'static,
 ) -> Result<T, Problem> {
-    match tokio::task::spawn_blocking(read).await {
-        Ok(read) => read.map_err(|error| Problem::internal(&error)),
-        Err(error) => Err(Problem::internal(&error)),
-    }
+    reads.run(Lane::Lookup, || read().map_err(|error| Problem::internal(&error))).await
 }

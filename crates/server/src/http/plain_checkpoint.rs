@@ -7,7 +7,10 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::{LeafIndex, Note};
 use jurat_store::LogError;
 use serde::Deserialize;
@@ -24,10 +27,15 @@ pub(crate) struct Selection {
 /// Answers with a plain checkpoint, signed with this member's log key.
 pub(crate) async fn get(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     query: Result<Query<Selection>, QueryRejection>,
 ) -> Result<Response, Problem> {
     let Query(Selection { size }) =
         query.map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))?;
+    reads.run(Lane::Lookup, move || signed(&shared, size)).await
+}
+
+fn signed(shared: &Shared, size: Option<u64>) -> Result<Response, Problem> {
     let whole = certified(&shared.log, size).map_err(|error| Problem::internal(&error))?;
     let whole = whole.ok_or_else(|| {
         Problem::new(StatusCode::NOT_FOUND, "no checkpoint", "this member has no such certified checkpoint")

@@ -23,6 +23,11 @@ impl Collector for PublishMetrics {
                 "When the log was last published, since 1970",
                 report.last_success,
             ),
+            (
+                "publish_lag_seconds",
+                "Time for which the node has been trying to update the published log",
+                report.lag().unwrap_or_default().as_secs(),
+            ),
         ];
         plain_gauges(&mut encoder, gauges)?;
         let counters = [

@@ -1,35 +1,26 @@
-//! Read access to the log in the formats of C2SP, and to the state of the node.
+//! Read access to the checkpoint, and to the state of the node.
 
-use std::{
-    io::Write,
-    sync::{Arc, atomic::Ordering},
-};
+use std::sync::{Arc, atomic::Ordering};
 
 use axum::{
-    Extension, Json,
-    extract::{Path, RawQuery, State},
+    Json,
+    extract::{RawQuery, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::{KeyName, KeyUse, Seed};
-use jurat_http::{Problem, TileTurn};
-use jurat_log::{
-    Checkpoint, EMPTY_ROOT, Note, Origin, TileCoord, TileError, TileKind, TreeSize, internal::Redaction,
-};
+use jurat_http::Problem;
+use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
 use jurat_member::ClockTrouble;
-use jurat_store::LogError;
 
 use super::{
-    hidden, pages,
+    pages,
     state::{LogView, Shared},
 };
-use crate::{mirror::Mirrors, witness::NodeWitness};
+use crate::{mirror::Mirrors, publisher::Progress, witness::NodeWitness};
 
 pub(crate) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 pub(crate) const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
-const GZIP: HeaderValue = HeaderValue::from_static("gzip");
-const ENCODING: HeaderValue = HeaderValue::from_static("accept-encoding");
 pub(crate) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// Cache control for answers that change: long enough to serve a crowd, short enough to be fresh.
 pub(crate) const BRIEF: HeaderValue = HeaderValue::from_static("public, max-age=1");
@@ -70,100 +61,6 @@ pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQ
     }
 }
 
-/// `GET /tile/<level>/<index>` and `GET /tile/entries/<index>`: a partial or full tile. A bundle with stand-ins is
-/// served only at `/tile/redacted/<index>`. Entries are compressed for clients that accept it.
-pub(crate) async fn tile(
-    State(log): State<LogView>,
-    Path(path): Path<String>,
-    Extension(turn): Extension<TileTurn>,
-    headers: HeaderMap,
-) -> Response {
-    let missing = || Problem::new(StatusCode::NOT_FOUND, "no such tile", "the log has no tile of this path");
-    let (coord, takes_redacted) = match parse_tile(&path) {
-        Ok(asked) => asked,
-        Err(error) => {
-            return Problem::new(StatusCode::NOT_FOUND, "not a tile", format!("{error}")).into_response();
-        }
-    };
-    if log.hides(coord) {
-        return log.pruned().into_response();
-    }
-    // Reading, verifying and compressing a bundle takes too long for a thread that serves sockets.
-    let read = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        let served = match coord.kind() {
-            TileKind::Hashes(_) => log.reader.served(coord).map(|bytes| (bytes, None)),
-            TileKind::Entries => log
-                .withheld
-                .current()
-                .map_err(LogError::from)
-                .and_then(|withheld| withheld.bundle(&log.reader, coord)),
-        };
-        match served {
-            Ok((bytes, redaction)) => tile_answer(coord, bytes, redaction.as_ref(), takes_redacted, &headers),
-            Err(LogError::NoSuchTile { .. }) => missing().into_response(),
-            Err(error) => Problem::internal(&error).into_response(),
-        }
-    });
-    read.await.unwrap_or_else(|error| Problem::internal(&error).into_response())
-}
-
-/// Parses a path below `tile/`. Also returns true if it accepts a bundle with stand-ins.
-pub(crate) fn parse_tile(path: &str) -> Result<(TileCoord, bool), TileError> {
-    match path.strip_prefix("redacted/") {
-        Some(number) => Ok((format!("tile/entries/{number}").parse()?, true)),
-        None => Ok((format!("tile/{path}").parse()?, false)),
-    }
-}
-
-/// Answers with a tile, unless it has a stand-in that the client does not expect.
-pub(super) fn tile_answer(
-    coord: TileCoord,
-    bytes: Vec<u8>,
-    redaction: Option<&Redaction>,
-    takes_redacted: bool,
-    headers: &HeaderMap,
-) -> Response {
-    let mut answer = match redaction {
-        Some(redaction) if !takes_redacted => hidden::unavailable_bundle(coord, redaction).into_response(),
-        _ => immutable(bytes, coord.kind() == TileKind::Entries, headers),
-    };
-    if takes_redacted || redaction.is_some() {
-        answer.headers_mut().insert(header::CACHE_CONTROL, BRIEF);
-    }
-    answer
-}
-
-/// Answers with a tile, which never changes.
-fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
-    let kind = [(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, FOR_EVER)];
-    if !is_entries {
-        return (kind, bytes).into_response();
-    }
-    match accepts_gzip(headers).then(|| gzip(&bytes)) {
-        Some(Ok(compressed)) => {
-            (kind, [(header::VARY, ENCODING), (header::CONTENT_ENCODING, GZIP)], compressed).into_response()
-        }
-        _ => (kind, [(header::VARY, ENCODING)], bytes).into_response(),
-    }
-}
-
-/// Returns true if a client accepts gzip (RFC 9110, section 12.5.3).
-fn accepts_gzip(headers: &HeaderMap) -> bool {
-    let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
-    values.flat_map(|value| value.split(',')).any(|coding| {
-        let mut parts = coding.split(';').map(str::trim);
-        let named = parts.next().is_some_and(|name| name.eq_ignore_ascii_case("gzip"));
-        named && !parts.any(|weight| weight.replace(' ', "").trim_end_matches(['0', '.']) == "q=")
-    })
-}
-
-fn gzip(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::with_capacity(bytes.len() / 2), Compression::fast());
-    encoder.write_all(bytes)?;
-    encoder.finish()
-}
-
 /// `GET /status`: the state of the node.
 pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
     let mut status = shared.member.detail().status.clone();
@@ -185,8 +82,8 @@ fn alarms(shared: &Shared) -> Vec<String> {
     }
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
-    alarms.extend(shared.log.witnessed.alarm());
-    alarms.extend(shared.log.withheld.alarm());
+    alarms.extend(shared.log.alarms());
+    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm));
     alarms
 }
 
@@ -285,26 +182,4 @@ pub(crate) async fn not_found() -> Problem {
 pub(crate) async fn wrong_method() -> Problem {
     let detail = "the path accepts the methods in the Allow header; see /openapi.json";
     Problem::new(StatusCode::METHOD_NOT_ALLOWED, "no such method here", detail)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn gzip_is_for_who_asks_for_it() {
-        for (value, takes) in [
-            ("gzip", true),
-            ("br, GZIP;q=0.5", true),
-            ("deflate,gzip ; q=1.0", true),
-            ("", false),
-            ("identity", false),
-            ("gzip;q=0", false),
-            ("gzip; q=0.000", false),
-            ("xgzip", false),
-        ] {
-            let headers = [(header::ACCEPT_ENCODING, HeaderValue::from_static(value))];
-            assert_eq!(accepts_gzip(&headers.into_iter().collect()), takes, "{value:?}");
-        }
-    }
 }

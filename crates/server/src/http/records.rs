@@ -4,8 +4,6 @@
 //! A record is an entry of the log, byte for byte, in base64. Answers can be verified against the root of the
 //! size that they name. Only a checkpoint shows that a council stands behind that root.
 
-use std::sync::Arc;
-
 use axum::{
     Json,
     body::Body,
@@ -15,19 +13,19 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_api::internal::{Growth, Stretch, SubmittedRecords};
-use jurat_http::{Answer, Problem};
+use jurat_http::{
+    Answer, Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
-use tokio::sync::Semaphore;
 
-use super::{hidden, intake::Intake, read::BRIEF, state::LogView};
+use super::{PAGE_BYTES, hidden, intake::Intake, read::BRIEF, state::LogView};
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
-/// Maximum number of simple peers that read the log at a time. Further ones are asked to retry.
-pub(crate) const AT_ONCE: usize = 16;
 
 /// `?start=&count=`: a range of records.
 #[derive(Debug, Clone, Copy, Deserialize)]
@@ -64,25 +62,27 @@ struct Taken {
 /// `GET /records?start=&count=`: a range of records.
 pub(crate) async fn records(
     State(log): State<LogView>,
+    reads: Reads,
     span: Result<Query<Span>, QueryRejection>,
 ) -> Response {
     let answer = match span {
-        Ok(Query(span)) => read(&log, move |log| read_records(log, span)).await,
+        Ok(Query(span)) => reads.run(Lane::Page, move || read_records(&log, span).map(brief)).await,
         Err(error) => Err(wrong_query(&error)),
     };
-    answer.map_or_else(IntoResponse::into_response, brief)
+    answer.map_err(for_simple_peers).into_response()
 }
 
 /// `GET /consistency-proof?old_size=&size=`: a proof that the log only grew.
 pub(crate) async fn consistency(
     State(log): State<LogView>,
+    reads: Reads,
     sizes: Result<Query<Sizes>, QueryRejection>,
 ) -> Response {
     let answer = match sizes {
-        Ok(Query(sizes)) => read(&log, move |log| prove(&log.reader, sizes)).await,
+        Ok(Query(sizes)) => reads.run(Lane::Lookup, move || prove(&log.reader, sizes).map(brief)).await,
         Err(error) => Err(wrong_query(&error)),
     };
-    answer.map_or_else(IntoResponse::into_response, brief)
+    answer.map_err(for_simple_peers).into_response()
 }
 
 /// `POST /records`: submits records.
@@ -142,25 +142,10 @@ fn parse(text: &str) -> Result<EntryBytes, Problem> {
     }
 }
 
-/// Reads the log on another thread, with a limit on the number of concurrent readers.
-async fn read<T: Send + 'static>(
-    log: &LogView,
-    read: impl FnOnce(&LogView) -> Result<T, Problem> + Send + 'static,
-) -> Result<T, Problem> {
-    let turn = turn(&log.simple_turns)?;
-    let log = log.clone();
-    let read = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        read(&log)
-    });
-    read.await.unwrap_or_else(|error| Err(Problem::internal(&error)))
-}
-
-fn turn(turns: &Arc<Semaphore>) -> Result<tokio::sync::OwnedSemaphorePermit, Problem> {
-    turns.clone().try_acquire_owned().map_err(|_| {
-        let detail = format!("{AT_ONCE} other requests are reading the log: try again in a second");
-        Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many requests", detail).retry_after(1)
-    })
+/// Simple peers expect 429 from a busy node.
+fn for_simple_peers(problem: Problem) -> Problem {
+    let Some(seconds) = problem.retry_after else { return problem };
+    Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many requests", problem.detail).retry_after(seconds)
 }
 
 fn brief<T: Serialize>(answer: T) -> Response {
@@ -186,8 +171,9 @@ fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, P
         return Err(Problem::new(StatusCode::NOT_FOUND, "no such records", detail).field("start"));
     }
     // The answer may have fewer records than requested if they are long.
-    let entries =
-        reader.entries(start..start.saturating_add(count)).map_err(|error| Problem::internal(&error))?;
+    let entries = reader
+        .entries_within(start..start.saturating_add(count), PAGE_BYTES)
+        .map_err(|error| Problem::internal(&error))?;
 
     let withheld = log.withheld()?;
     let mut records = Vec::new();
@@ -233,12 +219,9 @@ mod tests {
 
     #[test]
     fn who_finds_no_turn_is_asked_to_come_back() {
-        let turns = Arc::new(Semaphore::new(1));
-        let first = turn(&turns).unwrap();
-        let refused = turn(&turns).unwrap_err().into_response();
+        let busy = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "overloaded", "").retry_after(1);
+        let refused = for_simple_peers(busy).into_response();
         assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);
         assert_eq!(refused.headers()[header::RETRY_AFTER], "1");
-        drop(first);
-        assert!(turn(&turns).is_ok());
     }
 }

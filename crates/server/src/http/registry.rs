@@ -11,7 +11,10 @@ use data_encoding::BASE64;
 use jurat_api::internal::MemberSummary;
 use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError, Summary};
 use jurat_crypto::Digest;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::Entry;
 use jurat_trust::{Act, Registry, Rejection, SignedOperation};
 use serde_json::Value;
@@ -21,39 +24,30 @@ use super::{
     state::Shared,
 };
 
-/// Maximum number of concurrent queries. Each occupies a thread.
-pub(crate) const AT_ONCE: usize = 4;
-
 /// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
-pub(crate) async fn answer(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {
-    match ask(&shared, &uri).await {
-        Ok(answer) => {
-            ([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], answer).into_response()
-        }
-        Err(problem) => problem.into_response(),
-    }
+pub(crate) async fn answer(
+    State(shared): State<Arc<Shared>>,
+    reads: Reads,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    let answer = reads.run(Lane::Registry, move || ask(&shared, &uri)).await?;
+    Ok(([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], answer).into_response())
 }
 
-async fn ask(shared: &Arc<Shared>, uri: &Uri) -> Result<String, Problem> {
-    let asked = uri.path_and_query().map_or(uri.path(), |asked| asked.as_str()).to_owned();
-    let failed = |error: &dyn std::fmt::Display| Problem::internal(error);
-    let turn = shared.registry_turns.clone().acquire_owned().await.map_err(|error| failed(&error))?;
+fn ask(shared: &Shared, uri: &Uri) -> Result<String, Problem> {
+    let asked = uri.path_and_query().map_or(uri.path(), |asked| asked.as_str());
+    let member = &shared.member;
+    let seen = match KeyQuery::parse(asked) {
+        Ok(KeyQuery::Key(key)) => {
+            member.registry.read_about(&key, &member.reader).map_err(|error| Problem::internal(&error))?
+        }
+        _ => member.registry.read(),
+    };
+    let answer =
+        AsOf::new(seen.size.value(), &seen.root, &seen.registry, answer_of(shared, &seen.registry, asked)?);
+    drop(seen);
 
-    let shared = shared.clone();
-    let answered = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        let member = &shared.member;
-        let seen = match KeyQuery::parse(&asked) {
-            Ok(KeyQuery::Key(key)) => {
-                member.registry.read_about(&key, &member.reader).map_err(|error| Problem::internal(&error))?
-            }
-            _ => member.registry.read(),
-        };
-        let answer = answer_of(&shared, &seen.registry, &asked);
-        answer.map(|answer| AsOf::new(seen.size.value(), &seen.root, &seen.registry, answer))
-    });
-    let answer = answered.await.map_err(|error| failed(&error))??;
-    serde_json::to_string(&answer).map_err(|error| failed(&error))
+    serde_json::to_string(&answer).map_err(|error| Problem::internal(&error))
 }
 
 /// Answers a query from the registry, and adds the parts that only the log or the council's history has.

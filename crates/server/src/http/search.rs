@@ -9,10 +9,13 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_client::time::parse_rfc3339;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::UnixMillis;
 
-use super::state::LogView;
+use super::{PAGE_BYTES, state::LogView};
 use crate::search::{MAX_SEARCH_RESULTS, Search, search_without};
 
 const DEFAULT_LIMIT: usize = 100;
@@ -20,6 +23,7 @@ const DEFAULT_LIMIT: usize = 100;
 /// `GET /api/v1/attestations?subject=&attestor=&since=&until=&after=&limit=`: the matching attestations.
 pub(crate) async fn find(
     State(log): State<LogView>,
+    reads: Reads,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
 ) -> Response {
     let asked = query
@@ -29,14 +33,11 @@ pub(crate) async fn find(
         Ok(asked) => Search { after: asked.after.max(log.last_hidden()), ..asked },
         Err(problem) => return problem.into_response(),
     };
-    // This reads the disk.
-    match tokio::task::spawn_blocking(move || search_without(&log.reader, &asked, &*log.withheld.current()?))
-        .await
-    {
-        Ok(Ok(found)) => Json(found).into_response(),
-        Ok(Err(error)) => Problem::internal(&error).into_response(),
-        Err(error) => Problem::internal(&error).into_response(),
-    }
+    let search = move || {
+        let found = search_without(&log.reader, &asked, &*log.withheld()?, PAGE_BYTES);
+        Ok(Json(found.map_err(|error| Problem::internal(&error))?).into_response())
+    };
+    reads.run(Lane::Page, search).await.into_response()
 }
 
 fn parse(fields: &[(String, String)]) -> Result<Search, Problem> {

@@ -8,7 +8,6 @@ use jurat_engine::Handle;
 use jurat_http::{Destination, HttpStats};
 use jurat_log::TreeSize;
 use jurat_store::LogReader;
-use tokio::sync::Semaphore;
 
 use crate::{
     bulletins::Bulletins,
@@ -29,11 +28,9 @@ pub(crate) struct Shared {
     pub(crate) mirrors: Mirrors,
     /// Progress of publishing, if the node publishes its log.
     pub(crate) publishing: Option<Progress>,
-    pub(crate) registry_turns: Arc<Semaphore>,
     pub(crate) bulletins: Arc<Bulletins>,
     /// The key to which guests seal their visits.
     pub(crate) link_key: SigningKey,
-    pub(crate) bulletin_turns: Arc<Semaphore>,
     pub(crate) http_stats: Arc<HttpStats>,
     pub(crate) requests: super::request_metrics::RequestMetrics,
 }
@@ -50,8 +47,15 @@ pub(crate) struct LogView {
     /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
     pub(crate) withheld: Arc<WithheldFile>,
-    /// Limits the number of simple peers that read the log at a time.
-    pub(crate) simple_turns: Arc<Semaphore>,
+}
+
+impl LogView {
+    /// Returns alarms about whatever keeps entries from readers.
+    pub(crate) fn alarms(&self) -> impl Iterator<Item = String> {
+        let damage =
+            self.reader.first_damage().map(|damage| format!("a read of the stored log has failed: {damage}"));
+        [self.witnessed.alarm(), self.withheld.alarm(), damage].into_iter().flatten()
+    }
 }
 
 impl FromRef<Arc<Shared>> for LogView {

@@ -7,30 +7,45 @@ use axum::{
 };
 use jurat_api::log_json::ProvenSubject;
 use jurat_crypto::Digest;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::TreeSize;
 
-use super::{proof_queues, state::LogView};
+use super::state::LogView;
 use crate::subjects::{NoProof, prove_within};
+
+/// The lanes in which a proof is tried, each with its maximum work in rows of the subject map. A proof takes between
+/// microseconds and minutes, and in this way cheap ones never wait for costly ones.
+const ATTEMPTS: [(Lane, u64); 3] =
+    [(Lane::Lookup, 1 << 12), (Lane::RecentProof, 1 << 21), (Lane::OldProof, u64::MAX)];
+/// Number of later entries beyond which a checkpoint's proofs skip the lane for recent ones.
+const RECENT_ENTRIES: u64 = 20_000;
 
 /// `GET /api/v1/subjects/<SHA-256>/proof?size=`: a proof of what the log has about a file.
 pub(crate) async fn proof(
     State(log): State<LogView>,
     Path(sha256): Path<String>,
+    reads: Reads,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
 ) -> Result<Json<ProvenSubject>, Problem> {
     let (sha256, size) = parse(&sha256, query)?;
     let age = size.map_or(0, |size| log.reader.head().size.value().saturating_sub(size.value()));
 
-    for queue in proof_queues::for_age(age) {
-        let reader = log.reader.clone();
-        let rows = queue.rows;
-        let attempt = queue.run(move || prove_within(&reader, &sha256, size, rows)).await?;
-        if let Some(proven) = attempt.map_err(|error| problem(&error))? {
+    for (lane, rows) in ATTEMPTS {
+        if lane == Lane::RecentProof && age > RECENT_ENTRIES {
+            continue;
+        }
+        let (seat, reader) = (reads.seat(lane)?, log.reader.clone());
+        let attempt = seat.run(move |is_wanted| {
+            prove_within(&reader, &sha256, size, rows, is_wanted).map_err(|error| problem(&error))
+        });
+        if let Some(proven) = attempt.await? {
             return Ok(Json(proven));
         }
     }
-    Err(proof_queues::overloaded())
+    Err(Problem::internal(&"the subject map has no end"))
 }
 
 fn problem(error: &NoProof) -> Problem {

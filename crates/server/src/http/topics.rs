@@ -1,6 +1,6 @@
 //! Read access to topics, their bulletins and prices.
 
-use std::{fmt::Display, str::FromStr, sync::Arc};
+use std::{collections::BTreeSet, fmt::Display, str::FromStr, sync::Arc};
 
 use axum::{
     Json,
@@ -11,15 +11,15 @@ use axum::{
 use jurat_bulletin::{Board, ContentId, Posting, Rules, TopicId, UnixSeconds, WorkRules};
 use jurat_client::bulletin_json::{BulletinJson, PriceJson, TopicBulletinsJson, TopicJson, TopicsJson};
 use jurat_crypto::Digest;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_member::trust_of_node;
 use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};
 
 use super::state::Shared;
-
-/// Maximum number of concurrent queries. Each occupies a thread.
-pub(crate) const AT_ONCE: usize = 4;
 
 /// Maximum number of topics or bulletins in one answer.
 const MAX_LIMIT: usize = 1_000;
@@ -30,9 +30,9 @@ const ANSWER_BYTES: usize = 1 << 20;
 type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
 /// `GET /api/v1/topics?after=&limit=`: the topics that have bulletins.
-pub(crate) async fn list(State(shared): State<Arc<Shared>>, query: Fields) -> Response {
+pub(crate) async fn list(State(shared): State<Arc<Shared>>, reads: Reads, query: Fields) -> Response {
     let asked = fields(query).and_then(|fields| ListQuery::parse(&fields));
-    answer(&shared, asked, |asked, board, _| {
+    answer(&reads, &shared, asked, |asked, board, _| {
         let mut topics: Vec<TopicJson> = board
             .list(asked.after, asked.limit + 1)
             .map(|(topic, bulletins)| TopicJson { topic: topic.0.to_string(), bulletins })
@@ -49,12 +49,13 @@ pub(crate) async fn list(State(shared): State<Arc<Shared>>, query: Fields) -> Re
 /// bulletins of a topic.
 pub(crate) async fn bulletins(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     Path(topic): Path<String>,
     query: Fields,
 ) -> Response {
     let asked =
         topic_of(&topic).and_then(|topic| fields(query).and_then(|fields| TopicQuery::parse(topic, &fields)));
-    answer(&shared, asked, |asked, board, rules| asked.answer(board, rules)).await
+    answer(&reads, &shared, asked, |asked, board, rules| asked.answer(board, rules)).await
 }
 
 /// `?sender=`: the sender for whom to calculate the price.
@@ -68,6 +69,7 @@ pub(crate) struct PriceQuery {
 /// `GET /api/v1/topics/{topic}/price?sender=`: the current price of a bulletin on a topic.
 pub(crate) async fn price(
     State(shared): State<Arc<Shared>>,
+    reads: Reads,
     Path(topic): Path<String>,
     query: Result<Query<PriceQuery>, QueryRejection>,
 ) -> Response {
@@ -75,7 +77,7 @@ pub(crate) async fn price(
     let sender = sender.map_err(|error| wrong("sender", &error.body_text()));
     let asked = topic_of(&topic).and_then(|topic| sender.map(|sender| (topic, sender)));
     let node = shared.clone();
-    answer(&shared, asked, move |(topic, sender), board, rules| {
+    answer(&reads, &shared, asked, move |(topic, sender), board, rules| {
         let trust = |sender| {
             trust_of_node(&node.member.registry.read().registry, node.member.peers.own_key(), sender)
         };
@@ -88,6 +90,7 @@ pub(crate) async fn price(
 }
 
 async fn answer<Q: Send + 'static, A: Serialize + Send + 'static>(
+    reads: &Reads,
     shared: &Arc<Shared>,
     asked: Result<Q, Problem>,
     look: impl FnOnce(Q, &Board, &Rules) -> A + Send + 'static,
@@ -97,17 +100,11 @@ async fn answer<Q: Send + 'static, A: Serialize + Send + 'static>(
         Err(problem) => return problem.into_response(),
     };
     let bulletins = shared.bulletins.clone();
-    let Ok(turn) = shared.bulletin_turns.clone().acquire_owned().await else {
-        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
+    let read = move || {
+        let answer = look(asked, bulletins.read().board(), &bulletins.rules);
+        Ok(Json(answer).into_response())
     };
-    let looked = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        look(asked, bulletins.read().board(), &bulletins.rules)
-    });
-    match looked.await {
-        Ok(answer) => Json(answer).into_response(),
-        Err(error) => Problem::internal(&error).into_response(),
-    }
+    reads.run(Lane::Mail, read).await.into_response()
 }
 
 fn fields(query: Fields) -> Result<Vec<(String, String)>, Problem> {
@@ -210,8 +207,9 @@ impl TopicQuery {
 
 /// Returns the fields of a query. Fails if one is given twice.
 fn once(fields: &[(String, String)]) -> Result<impl Iterator<Item = (&str, &str)>, Problem> {
-    for (place, (name, _)) in fields.iter().enumerate() {
-        if fields[..place].iter().any(|(earlier, _)| earlier == name) {
+    let mut seen = BTreeSet::new();
+    for (name, _) in fields {
+        if !seen.insert(name) {
             return Err(wrong(name, &"it can be given only once"));
         }
     }

@@ -7,7 +7,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::Problem;
+use jurat_http::{
+    Problem,
+    internal::{Lane, Reads},
+};
 use jurat_log::MAX_ADD_CHECKPOINT_BYTES;
 
 use super::read;
@@ -48,20 +51,24 @@ pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Bod
 
 /// `GET /witness/<hex SHA-256 of the origin>/checkpoint`: the latest checkpoint of a log that this witness
 /// cosigned.
-pub(crate) async fn checkpoint(State(witness): State<NodeWitness>, Path(origin): Path<String>) -> Response {
+pub(crate) async fn checkpoint(
+    State(witness): State<NodeWitness>,
+    Path(origin): Path<String>,
+    reads: Reads,
+) -> Response {
     let not_cosigned = || {
         let detail = "this witness has cosigned no checkpoint of a log whose origin has this SHA-256 digest";
         Problem::new(StatusCode::NOT_FOUND, "nothing cosigned", detail).into_response()
     };
     let Ok(origin) = origin.parse::<Digest>() else { return not_cosigned() };
-    match tokio::task::spawn_blocking(move || witness.checkpoint(&origin)).await {
+    match reads.run(Lane::Lookup, move || Ok(witness.checkpoint(&origin))).await {
         Ok(Ok(Some(record))) => {
             let headers = [(header::CONTENT_TYPE, read::TEXT), (header::CACHE_CONTROL, read::BRIEF)];
             (headers, record).into_response()
         }
         Ok(Ok(None)) => not_cosigned(),
         Ok(Err(error)) => Problem::internal(&error).into_response(),
-        Err(error) => Problem::internal(&error).into_response(),
+        Err(problem) => problem.into_response(),
     }
 }
 

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use hyper::{StatusCode, header};
+use hyper::header;
 use jurat_client::{internal::Servers, outgoing::Outgoing};
 use jurat_log::{Note, TileCoord, TileKind, TreeSize};
 use object_store::{
@@ -20,6 +20,7 @@ use tokio::{runtime::Handle, sync::watch, task::JoinSet};
 use tracing::warn;
 
 use super::{
+    conditions::Conditions,
     keys::Keys,
     place::{File, PublishError, Writer},
     progress::Progress,
@@ -41,8 +42,8 @@ pub(crate) struct Bucket {
     /// The client of the last round with its keys. It holds on to the temporary keys of a role.
     last: Option<(Keys, AmazonS3)>,
     partial: PartialTiles,
-    /// True once the store has said that it has no conditional writes.
-    lacks_conditions: bool,
+    /// The conditions that the store honours, once they have been tried.
+    honoured: Option<Conditions>,
 }
 
 /// Partial tiles in the bucket. They are removed once the full tiles are stored.
@@ -67,7 +68,7 @@ impl Bucket {
             patience,
             last: None,
             partial: PartialTiles::default(),
-            lacks_conditions: false,
+            honoured: None,
         }
     }
 
@@ -133,6 +134,26 @@ pub(super) struct Session<'a> {
 }
 
 impl Session<'_> {
+    /// Returns the conditions that the store honours. The first call tries them.
+    fn honoured(&mut self) -> Result<Conditions, PublishError> {
+        if let Some(known) = self.bucket.honoured {
+            return Ok(known);
+        }
+
+        let name = format!("probe-{:016x}", rand::random::<u64>());
+        let found = self.wait(async {
+            let found = Conditions::probe(&self.client, &name).await;
+            if let Err(error) = self.client.clone().delete(name.clone()).await {
+                warn!(%error, "the file for trying conditional writes can't be removed");
+            }
+            found.map_err(|error| failed(&name, &error))
+        })?;
+        if !found.are_complete() {
+            warn!("the store refuses or ignores conditional writes: let only one node publish there");
+        }
+        Ok(*self.bucket.honoured.insert(found))
+    }
+
     /// Waits for requests. Fails if the node stops.
     fn wait<T>(&self, requests: impl Future<Output = Result<T, PublishError>>) -> Result<T, PublishError> {
         let mut stop = self.stop.clone();
@@ -185,28 +206,17 @@ impl Writer for Session<'_> {
     }
 
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {
-        let condition =
-            self.conditions.remove(name).filter(|_| !self.bucket.lacks_conditions).unwrap_or_default();
-        let put = async { Ok(self.client.put(name, content.clone(), condition.clone()).await) };
-        let error = match self.wait(put)? {
+        let condition = self.honoured()?.adapt(self.conditions.remove(name).unwrap_or_default());
+        match self.wait(async { Ok(self.client.put(name, content, condition).await) })? {
             Ok(next) => {
                 self.conditions.insert(name.into(), next);
-                return Ok(());
+                Ok(())
             }
-            Err(error) => error,
-        };
-
-        if matches!(error, Error::Precondition { .. } | Error::AlreadyExists { .. }) {
-            return Err(PublishError::Overtaken(name.into()));
+            Err(Error::Precondition { .. } | Error::AlreadyExists { .. }) => {
+                Err(PublishError::Overtaken(name.into()))
+            }
+            Err(error) => Err(failed(name, &error)),
         }
-        let is_unknown =
-            matches!(StoreError::of(&error), StoreError::Refused { status: StatusCode::NOT_IMPLEMENTED, .. });
-        if is_unknown && condition != PutMode::Overwrite {
-            warn!("the store has no conditional writes: let only one node publish there");
-            self.bucket.lacks_conditions = true;
-            return self.put_page(name, content);
-        }
-        Err(failed(name, &error))
     }
 
     fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), PublishError> {
@@ -238,14 +248,14 @@ fn partial_tiles(size: TreeSize) -> impl Iterator<Item = TileCoord> {
 }
 
 #[derive(Clone)]
-struct Client {
+pub(super) struct Client {
     store: AmazonS3,
     progress: Progress,
 }
 
 impl Client {
     /// Returns a file's content if it exists, and the condition that the file is still the same.
-    async fn get(&self, name: &str) -> Result<(Option<Vec<u8>>, PutMode), Error> {
+    pub(super) async fn get(&self, name: &str) -> Result<(Option<Vec<u8>>, PutMode), Error> {
         let found = match self.store.get(&name.into()).await {
             Err(Error::NotFound { .. }) => return Ok((None, PutMode::Create)),
             found => found?,
@@ -255,7 +265,7 @@ impl Client {
     }
 
     /// Stores a file, and returns the condition that it is still the same.
-    async fn put(&self, name: &str, content: Vec<u8>, mode: PutMode) -> Result<PutMode, Error> {
+    pub(super) async fn put(&self, name: &str, content: Vec<u8>, mode: PutMode) -> Result<PutMode, Error> {
         let lasts = if is_binary(name) && !name.starts_with("tile/redacted/") { FOR_EVER } else { BRIEF };
         let headers = [(Attribute::CacheControl, lasts), (Attribute::ContentType, kind_of(name))];
         let attributes = headers

@@ -1,10 +1,18 @@
 //! Progress of publishing, for the node's status and metrics.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
 
 use jurat_client::time::rfc3339;
 use jurat_engine::{PublishingStatus, unix_millis};
 use jurat_log::TreeSize;
+
+/// Time for which the published copy may lag without an alarm.
+const ALARM_AFTER: Duration = Duration::from_mins(1);
+/// Number of failed rounds in a row after which a lag raises the alarm sooner.
+const ALARM_FAILURES: u8 = 3;
 
 /// A handle to the progress. The publisher updates it, and request handlers read it.
 #[derive(Clone, Debug)]
@@ -20,19 +28,51 @@ pub(crate) struct Report {
     pub(crate) bytes: u64,
     pub(crate) retries: u64,
     pub(crate) failures: u64,
+    /// Start of the first round whose news are not published yet.
+    behind_since: Option<Instant>,
+}
+
+impl Report {
+    /// Returns the time for which the node has been trying to bring the copy up to date.
+    pub(crate) fn lag(&self) -> Option<Duration> {
+        self.behind_since.map(|since| since.elapsed())
+    }
 }
 
 impl Progress {
     pub(super) fn new(to: String) -> Self {
         let status =
             PublishingStatus { to, log_size: None, last_success: None, last_error: None, failures: 0 };
-        let report = Report { status, last_success: 0, files: 0, bytes: 0, retries: 0, failures: 0 };
+        let report = Report {
+            status,
+            last_success: 0,
+            files: 0,
+            bytes: 0,
+            retries: 0,
+            failures: 0,
+            behind_since: None,
+        };
         Self(Arc::new(Mutex::new(report)))
     }
 
     /// Returns the current progress.
     pub(crate) fn report(&self) -> Report {
         self.lock().clone()
+    }
+
+    /// Returns an alarm if readers of the copy miss entries or redactions.
+    pub(crate) fn alarm(&self) -> Option<String> {
+        let report = self.lock();
+        let lag = report
+            .lag()
+            .filter(|lag| *lag > ALARM_AFTER || report.status.failures >= ALARM_FAILURES.into())?;
+        let reason = report.status.last_error.as_deref().unwrap_or("the node is still copying");
+        Some(format!("the published log has been behind for {} s: {reason}", lag.as_secs()))
+    }
+
+    /// Records that a round has something new to publish.
+    pub(super) fn fall_behind(&self) {
+        self.lock().behind_since.get_or_insert_with(Instant::now);
     }
 
     /// Records a stored file.
@@ -50,6 +90,7 @@ impl Progress {
     /// Records that readers now find a log of this size.
     pub(super) fn reached(&self, size: TreeSize) {
         let (now, mut report) = (unix_millis(), self.lock());
+        report.behind_since = None;
         report.last_success = now / 1_000;
         report.status.log_size = Some(size.value());
         report.status.last_success = Some(rfc3339(now));

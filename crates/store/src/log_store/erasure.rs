@@ -33,10 +33,15 @@ impl Erasures {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the stand-in of an erased entry. A cached bundle may still have the entry itself.
+    /// Returns the stand-in of an erased entry. Its bundle may still have the entry itself.
     pub(super) fn stand_in(&self, index: LeafIndex) -> Option<Vec<u8>> {
         self.lock().erased.get(&index).map(Redaction::encode)
     }
+}
+
+/// Checks a tombstone whose decision this node has not copied yet. Only a refused entry has a name of its own.
+pub(super) fn is_self_consistent(tombstone: &Tombstone) -> bool {
+    tombstone.is_refused() || tombstone.name == tombstone.leaf_hash
 }
 
 impl LogEntry {

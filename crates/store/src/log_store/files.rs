@@ -12,7 +12,9 @@ use jurat_log::{
 };
 
 use super::{Damage, LogError, MAX_CHECKPOINT_BYTES, portions::Portions};
-use crate::{DataDir, DiskError, VfsFile, partial_bundles::thin_out, vfs::replace_file};
+use crate::{
+    DataDir, DiskError, VfsFile, bundle_layout::Layout, partial_bundles::thin_out, vfs::replace_file,
+};
 
 /// Maximum size of a bundle, in bytes: 256 of the longest entries, each preceded by its length in two bytes.
 pub(super) const MAX_BUNDLE_BYTES: u64 = (TILE_WIDTH * (MAX_ENTRY_BYTES + 2)) as u64;
@@ -60,6 +62,21 @@ impl LogFiles {
             Err(error) if error.is_not_found() => Err(LogError::Missing { path }),
             bytes => Ok(bytes?),
         }
+    }
+
+    /// Opens the bundle with exactly these coordinates.
+    pub(super) fn open(&self, coord: TileCoord) -> Result<Box<dyn VfsFile>, LogError> {
+        let path = self.path(coord);
+        match self.dir.vfs().open_to_read(&path) {
+            Err(error) if error.is_not_found() => Err(LogError::Missing { path }),
+            file => Ok(file?),
+        }
+    }
+
+    pub(super) fn layout(&self, coord: TileCoord, file: &dyn VfsFile) -> Result<Layout, LogError> {
+        Layout::scan(file, coord.width())?.ok_or_else(|| {
+            self.damaged(coord, Damage::Bundle(format!("it does not consist of {} entries", coord.width())))
+        })
     }
 
     pub(super) fn read_tile(&self, coord: TileCoord) -> Result<Tile, LogError> {

@@ -14,6 +14,7 @@ use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, TILE_WIDTH, push_entry};
 
 use super::LogEntry;
+use crate::bundle_layout::ItemHead;
 
 /// Size in bytes at which a piece of a bundle is sealed. A bundle may have 16 MiB, and is cloned while the memory is locked.
 const PIECE_BYTES: usize = 1 << 18;
@@ -84,6 +85,10 @@ impl Bundle {
             .pieces()
             .map_while(|(offset, piece)| piece.get(..piece.len().min(size.checked_sub(offset)?)));
         Some(pieces.collect::<Vec<_>>().concat().into())
+    }
+
+    pub(super) fn heads(&self) -> Vec<ItemHead> {
+        (0..TILE_WIDTH).map_while(|position| self.entry(position)).map(ItemHead::of).collect()
     }
 
     fn entry(&self, position: usize) -> Option<&[u8]> {

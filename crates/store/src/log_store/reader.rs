@@ -1,18 +1,16 @@
 //! Read access to the log: entries, tiles, proofs and look-ups.
 
-use std::{cell::RefCell, fmt, ops::Range, sync::Arc};
+use std::{cell::RefCell, fmt, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
     ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, TILE_WIDTH, Tile,
-    TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, internal::Redaction, leaf_hash, split_bundle,
-    tree_root,
+    TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, tree_root,
 };
 
 use super::{
-    BatchOrigin, Damage, LogError, LogHead, MAX_CHECKPOINT_BYTES, SequenceRecord,
+    BatchOrigin, LogError, LogHead, MAX_CHECKPOINT_BYTES, SequenceRecord,
     error::{from_nodes, from_prover},
-    files::encode_bundle,
     shared::Shared,
     subjects,
     upper_path::UpperPath,
@@ -53,7 +51,7 @@ impl LogReader {
         if in_memory.is_some() {
             return Ok(in_memory);
         }
-        self.0.tables().index_of(name)
+        self.0.damage.watch(self.0.tables().index_of(name))
     }
 
     /// Returns a value for each name: false if the log lacks it, and true if the log may have it. For many new names, this
@@ -90,7 +88,7 @@ impl LogReader {
         });
         let found = match in_memory {
             Some(origin) => Some(origin),
-            None => self.0.index.batch_of(leaf)?,
+            None => self.0.damage.watch(self.0.index.batch_of(leaf))?,
         };
         found.ok_or(LogError::NoSuchLeaf { index: leaf, size })
     }
@@ -122,71 +120,6 @@ impl LogReader {
         self.nodes(size).node(0, index.value()).map_err(|error| from_nodes(size, error))
     }
 
-    /// Returns one entry.
-    pub fn entry(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {
-        if let Some(entry) = self.0.memory().entry(index.value()) {
-            return Ok(entry.into());
-        }
-        let entries = self.entries(index.value()..index.value() + 1)?;
-        let size = self.head().size;
-        entries.into_iter().next().ok_or(LogError::NoSuchLeaf { index, size })
-    }
-
-    /// Returns entries from the start of a range, as far as the log has them. There may be fewer than in the
-    /// range: at most [`MAX_ENTRIES_READ`], and at most [`MAX_ENTRY_BYTES_READ`] bytes if there is more than
-    /// one.
-    pub fn entries(&self, range: Range<u64>) -> Result<Vec<Arc<[u8]>>, LogError> {
-        let end =
-            range.end.min(self.head().size.value()).min(range.start.saturating_add(MAX_ENTRIES_READ as u64));
-        let mut entries: Vec<Arc<[u8]>> = Vec::new();
-        let mut bytes = 0;
-        let mut index = range.start;
-        while index < end {
-            let found = self.0.memory().entry(index).map(Arc::from);
-            let found = match found {
-                Some(entry) => vec![entry],
-                None => self.entries_on_disk(index..end)?,
-            };
-            if found.is_empty() {
-                break;
-            }
-            index += found.len() as u64;
-            for entry in found {
-                bytes += entry.len();
-                if bytes > MAX_ENTRY_BYTES_READ && !entries.is_empty() {
-                    return Ok(entries);
-                }
-                entries.push(entry);
-            }
-        }
-        Ok(entries)
-    }
-
-    /// Returns those entries of a range that are in the bundle of the first one. The bundle must be on disk,
-    /// and is therefore full.
-    fn entries_on_disk(&self, range: Range<u64>) -> Result<Vec<Arc<[u8]>>, LogError> {
-        let size = self.head().size;
-        let Some(coord) = TileCoord::in_tree(TileKind::Entries, range.start / TILE_WIDTH as u64, size) else {
-            return Ok(Vec::new());
-        };
-        self.0.with_bundle(coord, |bundle| {
-            let all = split_bundle(coord, bundle).map_err(|error| self.0.files.bad_bundle(coord, error))?;
-            let first = coord.index() * TILE_WIDTH as u64;
-            let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
-            let mut entries = Vec::new();
-            for (index, entry) in indices.zip(all).filter(|(index, _)| range.contains(&index.value())) {
-                let stand_in = self.0.erasures.stand_in(index);
-                let entry = stand_in.as_deref().unwrap_or(entry);
-                let hash = self.leaf_hash(index)?;
-                if leaf_hash(entry) != hash && Redaction::of_leaf(entry, index.value(), &hash).is_none() {
-                    return Err(self.0.files.damaged(coord, Damage::Entry(index)));
-                }
-                entries.push(Arc::from(entry));
-            }
-            Ok(entries)
-        })
-    }
-
     /// Returns a tile of hashes, full or partial, up to the width that the log has.
     pub fn tile(&self, coord: TileCoord) -> Result<Tile, LogError> {
         let no_such_tile = || LogError::NoSuchTile { asked: coord, size: self.head().size };
@@ -194,23 +127,6 @@ impl LogReader {
         let expanded = self.0.expanded(coord)?;
         let hashes: Option<Vec<Digest>> = (0..coord.width()).map(|i| expanded.node(0, i)).collect();
         Tile::new(level, coord.index(), hashes.ok_or_else(no_such_tile)?).map_err(|_| no_such_tile())
-    }
-
-    /// Returns a bundle of entries as it is served, full or partial, up to the width that the log has.
-    pub fn bundle(&self, coord: TileCoord) -> Result<Vec<u8>, LogError> {
-        let memory = self.0.memory();
-        let size = memory.head().size;
-        if coord.kind() != TileKind::Entries || !coord.is_within(size) {
-            return Err(LogError::NoSuchTile { asked: coord, size });
-        }
-        let in_memory = memory.bundle(coord.index()).cloned();
-        drop(memory);
-        if let Some(bundle) = in_memory.as_ref().and_then(|bundle| bundle.first(coord.width())) {
-            return Ok(bundle.into_owned());
-        }
-        let first = coord.index() * TILE_WIDTH as u64;
-        let entries = self.entries_on_disk(first..first + coord.width() as u64)?;
-        encode_bundle(entries.iter().map(|entry| &**entry))
     }
 
     /// Returns a tile of hashes or a bundle of entries as it is served.
@@ -269,7 +185,9 @@ impl LogReader {
         if in_memory.is_some() {
             return Ok(in_memory);
         }
-        let Some((stored, gap)) = self.0.index.sequence(sequence)? else { return Ok(None) };
+        let Some((stored, gap)) = self.0.damage.watch(self.0.index.sequence(sequence))? else {
+            return Ok(None);
+        };
         let Some((before, after)) = gap.map(|offset| stored.record.split_at(offset)) else {
             return Ok(Some(stored));
         };
@@ -313,7 +231,7 @@ impl LogReader {
             .generations()
             .filter_map(|g| g.checkpoints.range(from..).next().map(first))
             .collect();
-        let on_disk = self.0.index.checkpoint_from(from)?;
+        let on_disk = self.0.damage.watch(self.0.index.checkpoint_from(from))?;
         // If the sizes are equal, the newer checkpoint wins, because it comes first.
         Ok(in_memory.into_iter().chain(on_disk).min_by_key(|(size, _)| *size))
     }
@@ -323,7 +241,7 @@ impl LogReader {
         let last = |(size, note): (&TreeSize, &Arc<str>)| (*size, Arc::clone(note));
         let in_memory: Vec<_> =
             self.0.memory().generations().filter_map(|g| g.checkpoints.last_key_value().map(last)).collect();
-        let on_disk = self.0.index.latest_checkpoint()?;
+        let on_disk = self.0.damage.watch(self.0.index.latest_checkpoint())?;
         let refreshed = self.0.memory().refreshed.clone();
         // If the sizes are equal, the newer checkpoint wins, because `max_by_key` returns the last one.
         Ok(on_disk

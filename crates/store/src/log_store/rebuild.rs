@@ -3,12 +3,16 @@
 //! This is also the conversion of every older index. Each step is committed, so an interrupted rebuild continues.
 
 use jurat_log::{
-    LeafIndex, SubjectBatch, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::SubjectTrie, split_bundle,
+    LeafIndex, SubjectBatch, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
+    internal::{Erasure, Redaction, SubjectTrie},
+    leaf_hash, split_bundle,
 };
 use tracing::{info, warn};
 
 use super::{
     Damage, FsckReport, LogEntry, LogError, LogHead, LogStore,
+    entries::place_of,
+    erasure::is_self_consistent,
     files::LogFiles,
     index::{Index, failed},
     subjects::{keys_of, term_rows},
@@ -75,7 +79,7 @@ pub(super) fn complete(dir: &DataDir, index: &Index, size: TreeSize) -> Result<T
     let mut rows = Vec::new();
     for bundle in TileCoord::new_entry_tiles(tables.size(), size) {
         let first = bundle.index() * TILE_WIDTH as u64;
-        let entries = read_entries(&files, bundle)?;
+        let entries = read_entries(&files, bundle, size)?;
         let keys = keys_of(first, &entries);
         let names = indices(first).zip(&entries).map(|(index, entry)| Table::Names.row(&entry.name(), index));
         let is_new = |row: &Row| !tables.size().contains(row.index);
@@ -99,22 +103,43 @@ pub(super) fn indices(first: u64) -> impl Iterator<Item = LeafIndex> {
 }
 
 /// Reads a bundle, and compares its entries with their tile of hashes.
-fn read_entries(files: &LogFiles, bundle: TileCoord) -> Result<Vec<LogEntry>, LogError> {
-    let tile = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width());
-    let tile =
-        files.read_tile(tile.map_err(|error| files.damaged(bundle, Damage::Bundle(error.to_string())))?)?;
+fn read_entries(files: &LogFiles, bundle: TileCoord, size: TreeSize) -> Result<Vec<LogEntry>, LogError> {
+    let tile = hashes_of(files, bundle)?;
     let bytes = files.read(bundle)?;
     let stored = split_bundle(bundle, &bytes).map_err(|error| files.bad_bundle(bundle, error))?;
 
     let mut entries = Vec::with_capacity(stored.len());
     for ((index, hash), entry) in indices(bundle.index() * TILE_WIDTH as u64).zip(tile.hashes()).zip(stored) {
         let entry = LogEntry::with_hash(entry, hash)?;
-        if entry.leaf_hash() != *hash {
-            return Err(files.damaged(bundle, Damage::Entry(index)));
-        }
-        entries.push(entry);
+        let entry = if entry.tombstone().is_some() { as_decided(files, entry, size)? } else { Some(entry) };
+        let entry = entry.filter(|entry| entry.leaf_hash() == *hash);
+        entries.push(entry.ok_or_else(|| files.damaged(bundle, Damage::Entry(index)))?);
     }
     Ok(entries)
+}
+
+fn hashes_of(files: &LogFiles, bundle: TileCoord) -> Result<Tile, LogError> {
+    let tile = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width());
+    files.read_tile(tile.map_err(|error| files.damaged(bundle, Damage::Bundle(error.to_string())))?)
+}
+
+/// Makes a stand-in again from its decision, or returns `None` if it is too damaged for that. No hash covers the
+/// stand-in itself, and with a wrong name in the tables, the erased entry could be logged again.
+fn as_decided(files: &LogFiles, stored: LogEntry, size: TreeSize) -> Result<Option<LogEntry>, LogError> {
+    let Some(stand_in) = Redaction::decode(stored.bytes()) else { return Ok(None) };
+    let index = stand_in.decision().filter(|index| size.contains(*index));
+    let bundle = index
+        .and_then(|index| TileCoord::in_tree(TileKind::Entries, index.value() / TILE_WIDTH as u64, size));
+    let Some((index, bundle)) = index.zip(bundle) else {
+        return Ok(is_self_consistent(&stand_in.tombstone).then_some(stored));
+    };
+
+    let file = files.open(bundle)?;
+    let item = files.layout(bundle, &*file)?.read(&*file, place_of(index), usize::MAX)?.unwrap_or_default();
+    if hashes_of(files, bundle)?.hashes().get(place_of(index)) != Some(&leaf_hash(&item)) {
+        return Err(files.damaged(bundle, Damage::Entry(index)));
+    }
+    Erasure::decode(&item).map(|decision| LogEntry::stored(decision.logged_at(index).encode())).transpose()
 }
 
 /// Hashes the stored subjects.

@@ -6,6 +6,8 @@ use jurat_log::{ExpandedTile, TILE_WIDTH, TileCoord, TileKind, TreeSize, interna
 
 use super::{
     Damage, LogError,
+    damage_record::DamageRecord,
+    entries::Layouts,
     erasure::Erasures,
     files::LogFiles,
     index::Index,
@@ -32,8 +34,8 @@ pub(super) struct Shared {
     subjects: RwLock<SubjectTrie>,
     memory: RwLock<Memory>,
     cache: Mutex<TileCache>,
-    /// The last bundle from which entries were read and verified. Neighbouring entries are usually read together.
-    last_bundle: Mutex<Option<(TileCoord, Arc<Vec<u8>>)>>,
+    pub(super) layouts: Layouts,
+    pub(super) damage: DamageRecord,
     /// The paths of the last proofs, by the number of their tile.
     upper_paths: [Mutex<Option<UpperPath>>; 8],
 }
@@ -55,7 +57,8 @@ impl Shared {
             erasures: Erasures::default(),
             tops: KeptTops::default(),
             cache: Mutex::default(),
-            last_bundle: Mutex::default(),
+            layouts: Layouts::default(),
+            damage: DamageRecord::default(),
             upper_paths: Default::default(),
         }
     }
@@ -99,21 +102,7 @@ impl Shared {
         for generation in self.memory().generations() {
             recent.extend(generation.terms.range(first..).take_while(|row| *row <= last).take(limit));
         }
-        self.tables().find(first, last, limit, recent)
-    }
-
-    /// Passes a bundle from the disk to `read`. If that succeeds, the bundle is kept for the next call.
-    pub(super) fn with_bundle<T>(
-        &self,
-        coord: TileCoord,
-        read: impl FnOnce(&[u8]) -> Result<T, LogError>,
-    ) -> Result<T, LogError> {
-        let last = || self.last_bundle.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = last().clone().filter(|(known, _)| *known == coord);
-        let bundle = known.map_or_else(|| self.files.read(coord).map(Arc::new), |(_, bundle)| Ok(bundle))?;
-        let result = read(&bundle);
-        *last() = result.is_ok().then_some((coord, bundle));
-        result
+        self.damage.watch(self.tables().find(first, last, limit, recent))
     }
 
     /// Completes a valid flush from one size to another. This is repeated when the log is opened, in case a
@@ -143,7 +132,7 @@ impl Shared {
         };
         let expanded = match in_memory {
             Some(tile) => tile.expand(),
-            None => self.load(coord)?,
+            None => self.damage.watch(self.load(coord))?,
         };
         let expanded = Arc::new(expanded);
         self.cached(|cache| cache.keep(&expanded));

@@ -47,16 +47,26 @@ impl KeptTops {
 }
 
 impl LogReader {
-    /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows.
+    /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows,
+    /// or once `is_wanted` returns false.
     #[doc(hidden)]
-    pub fn prepare_subject_proofs(&self, size: TreeSize, rows: u64) -> Result<bool, LogError> {
+    pub fn prepare_subject_proofs(
+        &self,
+        size: TreeSize,
+        rows: u64,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<bool, LogError> {
         self.check_size(size)?;
         if self.0.tops.find(size).is_some() {
             return Ok(true);
         }
 
-        let map =
-            Metered { shared: &self.0, left: Cell::new(rows), free_nodes: Cell::new(SubjectTop::NODES) };
+        let map = Metered {
+            shared: &self.0,
+            is_wanted,
+            left: Cell::new(rows),
+            free_nodes: Cell::new(SubjectTop::NODES),
+        };
         let top = SubjectTop::at(&|place| map.node(place), &map, size)?;
         if !map.is_spent() {
             self.0.tops.keep(size, top);
@@ -67,19 +77,22 @@ impl LogReader {
     /// Returns the proof of the entries about a subject, or of their absence, from the subject map at this
     /// size of the log. `size` must be the end of a batch. The older it is, the longer the proof takes.
     pub fn subject_proof(&self, subject: &Digest, size: TreeSize) -> Result<SubjectProof, LogError> {
-        self.subject_proof_within(subject, size, u64::MAX)?.ok_or(LogError::NoSubjectMap { asked: size })
+        self.subject_proof_within(subject, size, u64::MAX, &|| true)?
+            .ok_or(LogError::NoSubjectMap { asked: size })
     }
 
-    /// Like [`subject_proof`](Self::subject_proof), but returns `None` after about the work of hashing `rows` rows.
+    /// Like [`subject_proof`](Self::subject_proof), but returns `None` after about the work of hashing `rows` rows,
+    /// or once `is_wanted` returns false.
     #[doc(hidden)]
     pub fn subject_proof_within(
         &self,
         subject: &Digest,
         size: TreeSize,
         rows: u64,
+        is_wanted: &dyn Fn() -> bool,
     ) -> Result<Option<SubjectProof>, LogError> {
         let root = self.subject_root_at(size)?;
-        let map = Metered { shared: &self.0, left: Cell::new(rows), free_nodes: Cell::new(0) };
+        let map = Metered { shared: &self.0, is_wanted, left: Cell::new(rows), free_nodes: Cell::new(0) };
         let top = self.0.tops.find(size).unwrap_or_default();
         let proof = prove_subject(&|place| map.node(place), &map, &top, subject, size)?;
         if map.is_spent() {
@@ -112,6 +125,7 @@ impl LogReader {
 /// A view of the map that looks empty once its work is spent. That ends a search at once, with a worthless result.
 struct Metered<'a> {
     shared: &'a Shared,
+    is_wanted: &'a dyn Fn() -> bool,
     left: Cell<u64>,
     /// Number of further nodes that count as no work.
     free_nodes: Cell<u64>,
@@ -119,7 +133,7 @@ struct Metered<'a> {
 
 impl Metered<'_> {
     fn spend(&self, work: u64) {
-        self.left.set(self.left.get().saturating_sub(work));
+        self.left.set(if (self.is_wanted)() { self.left.get().saturating_sub(work) } else { 0 });
     }
 
     fn is_spent(&self) -> bool {

@@ -80,7 +80,7 @@ impl SubjectRows for Shared {
     }
 
     fn damaged(&self) -> LogError {
-        self.tables().damaged()
+        self.damage.note(self.tables().damaged())
     }
 }
 

@@ -93,6 +93,10 @@ impl Vfs for Patient<Arc<dyn Vfs>> {
         self.file(|| self.inner.open(path))
     }
 
+    fn open_to_read(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        self.inner.open_to_read(path)
+    }
+
     fn open_uncached(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         self.file(|| self.inner.open_uncached(path))
     }

@@ -43,6 +43,11 @@ impl Vfs for StdFs {
         Ok(Box::new(StdFile::open(path)?))
     }
 
+    fn open_to_read(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        let file = File::open(path).map_err(about("read", path))?;
+        Ok(Box::new(StdFile { file, direct: None, path: path.to_owned() }))
+    }
+
     fn open_uncached(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         Ok(Box::new(StdFile { direct: open_direct(path), ..StdFile::open(path)? }))
     }

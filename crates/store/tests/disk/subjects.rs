@@ -194,7 +194,7 @@ fn a_proof_with_limited_work_is_right_or_missing() {
         flush(&mut store, b"").unwrap();
         let latest = store.append(batch(2, 256, &subjects)).unwrap();
         let reader = store.reader();
-        let within = |size, rows| reader.subject_proof_within(&subject(1), size, rows).unwrap();
+        let within = |size, rows| reader.subject_proof_within(&subject(1), size, rows, &|| true).unwrap();
 
         assert_eq!(reader.subject_root_at(old.size).unwrap(), old.subjects);
         assert!(within(latest.size, 150).is_some());
@@ -210,16 +210,19 @@ fn proofs_at_a_prepared_size_stay_cheap_while_the_log_grows() {
     let (mut store, _) = open(&MemFs::new()).unwrap();
     let reader = store.reader();
     let early = store.append(batch(1, 0, &subjects)).unwrap();
-    assert!(reader.prepare_subject_proofs(early.size, 1).unwrap());
+    assert!(reader.prepare_subject_proofs(early.size, 1, &|| true).unwrap());
     let late = store.append(batch(2, 256, &subjects)).unwrap();
     for sequence in 3..7 {
         store.append(batch(sequence, 256 * (sequence - 1), &subjects)).unwrap();
     }
-    let cheaply = |s, size| reader.subject_proof_within(&subject(s), size, 500).unwrap();
+    let cheaply = |s, size| reader.subject_proof_within(&subject(s), size, 500, &|| true).unwrap();
 
-    assert!(!reader.prepare_subject_proofs(late.size, 500).unwrap());
+    assert!(!reader.prepare_subject_proofs(late.size, 500, &|| true).unwrap());
     assert!(cheaply(1, late.size).is_none());
-    assert!(reader.prepare_subject_proofs(late.size, u64::MAX).unwrap());
+    assert!(!reader.prepare_subject_proofs(late.size, u64::MAX, &|| false).unwrap());
+    assert!(reader.subject_proof_within(&subject(1), late.size, u64::MAX, &|| false).unwrap().is_none());
+    assert_eq!(reader.first_damage(), None);
+    assert!(reader.prepare_subject_proofs(late.size, u64::MAX, &|| true).unwrap());
     for (head, count) in [(early, 1), (late, 2)] {
         for s in 0..=255 {
             assert_eq!(cheaply(s, head.size).unwrap().verify(&head.subjects).unwrap().unwrap().count, count);

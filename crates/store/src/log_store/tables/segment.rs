@@ -31,6 +31,8 @@ pub(super) struct Segment {
     counts: [u64; 3],
     /// Rank of the first row of each block.
     ranks: Box<[u64]>,
+    /// Checksum of the block that belongs in each place. A block that the disk has misplaced is sound by itself.
+    checks: Box<[u32]>,
     /// Fingerprints of the names. Nearly all look-ups are for new entries, and end here.
     pub(super) names: Filter,
     file: Box<dyn VfsFile>,
@@ -45,6 +47,7 @@ struct Summary {
     check: u32,
     counts: [u64; 3],
     ranks: Vec<u64>,
+    checks: Vec<u32>,
     names: Vec<u64>,
 }
 
@@ -53,6 +56,7 @@ impl Summary {
         self.first = self.first.or(rows.first().copied());
         self.last = rows.last().copied();
         self.check = crc32c::crc32c_append(self.check, &block::check_of(block).to_be_bytes());
+        self.checks.push(block::check_of(block));
         self.ranks.extend(rows.first().map(Row::rank));
         for rows in rows.chunk_by(|one, other| one.table == other.table) {
             self.counts[rows[0].table as usize - 1] += rows.len() as u64;
@@ -63,7 +67,7 @@ impl Summary {
     }
 
     fn finish(self, number: u64, file: Box<dyn VfsFile>, path: PathBuf) -> Result<Segment, LogError> {
-        let Self { first: Some(first), last: Some(last), check, counts, ranks, names } = self else {
+        let Self { first: Some(first), last: Some(last), check, counts, ranks, checks, names } = self else {
             return Err(damaged(&path));
         };
         Ok(Segment {
@@ -73,6 +77,7 @@ impl Summary {
             check,
             counts,
             ranks: ranks.into(),
+            checks: checks.into(),
             names: Filter::of(&names),
             file,
             path,
@@ -121,6 +126,9 @@ impl Segment {
         mut visit: impl FnMut(Row),
     ) -> Result<(), LogError> {
         self.file.read_at(offset_of(first), buffer.as_flattened_mut())?;
+        if !buffer.iter().zip(&self.checks[first..]).all(|(block, check)| block::check_of(block) == *check) {
+            return Err(damaged(&self.path));
+        }
         buffer
             .iter()
             .try_for_each(|block| block::decode(block, &mut visit))

@@ -71,6 +71,30 @@ proptest! {
     }
 }
 
+#[test]
+fn a_sound_block_in_any_other_place_is_damage() {
+    let fs = MemFs::new();
+    let reader = fill(&dir(&fs), 3).unwrap().reader();
+    let mut blocks = Vec::new();
+    for name in fs.list(Path::new("/data/index")).unwrap() {
+        let path = Path::new("/data/index").join(name);
+        for (offset, block) in (0..).step_by(1024).zip(fs.read(&path, u64::MAX).unwrap().chunks(1024)) {
+            blocks.push((fs.open(&path).unwrap(), offset, block.to_vec()));
+        }
+    }
+
+    assert_eq!(reader.first_damage(), None);
+    for (file, offset, right) in &blocks {
+        for (.., other) in blocks.iter().filter(|(.., other)| other != right) {
+            file.write_at(*offset, other).unwrap();
+            let found: Vec<_> = (0..210).map(|index| reader.index_of(&entry(index).name())).collect();
+            assert!(found.iter().any(Result::is_err) && found.iter().flatten().all(Option::is_some));
+        }
+        file.write_at(*offset, right).unwrap();
+    }
+    assert!(reader.first_damage().unwrap().contains("search tables"));
+}
+
 fn entry(index: u64) -> LogEntry {
     LogEntry::new(index.to_be_bytes()).unwrap()
 }

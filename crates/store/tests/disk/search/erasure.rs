@@ -97,6 +97,53 @@ fn later_flushes_do_not_write_an_erased_entry_again() {
 }
 
 #[test]
+fn no_damage_to_a_stand_in_makes_a_rebuild_forget_its_entry() {
+    let (before, marked) = (decided(), entry(4711, 1, &[1]));
+    let mut store = obeying(&before);
+    store.reader().put_checkpoint(size(2), &note(2)).unwrap();
+    flush(&mut store, b"").unwrap();
+    drop(store);
+    for name in before.list(Path::new("/data/index")).unwrap() {
+        before.remove_file(&Path::new("/data/index").join(name)).unwrap();
+    }
+
+    let stand_in = decision(0, &marked).logged_at(index(1)).encode();
+    let mut healed = 0;
+    for (offset, byte) in (2..).zip(&stand_in).step_by(5) {
+        let fs = before.after_kill();
+        assert!(fs.damage(Path::new("/data/log/tile/entries/000.p/2"), offset, &[!byte]));
+        match open(&fs) {
+            Ok((mut store, _)) => {
+                store.obey_erasures().unwrap();
+                assert_eq!(store.reader().index_of(&leaf_hash(&marked)).unwrap(), Some(index(0)), "{offset}");
+                assert_eq!(*store.reader().entry(index(0)).unwrap(), stand_in);
+                healed += 1;
+            }
+            Err(error) => assert!(error.to_string().contains("entries/000.p/2"), "{error}"),
+        }
+    }
+    assert!(healed > 30, "{healed}");
+}
+
+#[test]
+fn entries_are_found_after_erasures_have_moved_them_within_the_same_length() {
+    let fs = MemFs::new();
+    let mut store = obeying(&fs);
+    let length = decision(0, b"").logged_at(index(0)).encode().len();
+    let items: Vec<_> = (0..=255).map(|place| vec![place; length - 1 + usize::from(place % 3)]).collect();
+    append(&mut store, items.clone());
+    flush(&mut store, b"").unwrap();
+    let reader = store.reader();
+    assert_eq!(*reader.entry(index(1)).unwrap(), items[1]);
+
+    append(&mut store, [decision(0, &items[0]).encode(), decision(2, &items[2]).encode()]);
+    reader.put_checkpoint(size(258), &note(258)).unwrap();
+    flush(&mut store, b"").unwrap();
+    assert_eq!(*reader.entry(index(1)).unwrap(), items[1]);
+    assert_eq!((reader.erased_count(), reader.first_damage()), (2, None));
+}
+
+#[test]
 fn a_foreign_entry_may_look_like_a_stand_in() {
     let fs = MemFs::new();
     let (mut store, _) = open(&fs).unwrap();
