@@ -9,12 +9,14 @@ use std::{
 };
 
 use data_encoding::{BASE64, HEXLOWER};
+use jurat::core::{CouncilChange, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, LeafIndex, MAX_ENTRY_BYTES, STATEMENT_PAYLOAD_TYPE, TileCoord,
     internal::{Redaction, Tombstone, WITHDRAWAL_TYPE},
     split_bundle,
 };
+use jurat_pbft::{Epoch, ReplicaId};
 use jurat_tests::{Answer, Attestor, Council, Federation, Place, jurat, leaf_hash, path, unix_seconds};
 use jurat_trust::{
     Act, ActionType, Description, Draft, Name, Operation, OrderedTime, Settings, SignedOperation,
@@ -169,14 +171,19 @@ impl Log {
         }
         assert_eq!(self.attest(&largest(255)).status, 200);
         assert_eq!(self.attest(&ana().attest("file")).status, 200);
-        assert!(self.council.stop(0).success());
+        self.restart_with_mirror();
+    }
 
-        let dir = path(&self.council.members()[0].dir);
+    fn restart_with_mirror(&self) {
         // The command adds no mirror of its own log to a node, so the copy is made beside it.
-        let copies = format!("{dir}-copies");
-        jurat(["mirror", "add", &copies, &format!("{dir}/data/log"), "--council", dir]).success();
+        let dir = path(&self.council.members()[0].dir);
+        let (copies, mirrors) = (format!("{dir}-copies"), format!("{dir}/mirrors"));
+        jurat(["mirror", "add", &copies, &self.council.url(0), "--council", dir]).success();
         jurat(["mirror", "sync", &copies]).success();
-        fs::rename(format!("{copies}/mirrors"), format!("{dir}/mirrors")).unwrap();
+
+        assert!(self.council.stop(0).success());
+        let _ = fs::remove_dir_all(&mirrors);
+        fs::rename(format!("{copies}/mirrors"), mirrors).unwrap();
         self.council.run_with(0, |node| _ = node.args(["--mirror-interval", "3600"]));
         self.council.until_answers(0);
     }
@@ -234,6 +241,7 @@ fn a_log_of_largest_entries_is_cheap_to_use() {
     every_kind_of_entry(&log);
     readers_that_take_nothing_cost_little(&log);
     a_large_bundle_hides_a_withheld_entry(&log);
+    an_erasure_reads_its_bundle_once_and_leaves_a_stand_in(&log);
     damage_raises_an_alarm(&log);
 }
 
@@ -289,8 +297,13 @@ fn every_kind_of_entry(log: &Log) {
     };
     let false_tombstone = Tombstone::of(LeafIndex::new(100).unwrap(), b"another entry").unwrap().encode();
     let record = json!({ "records": [BASE64.encode(&Entry::Attestation(largest(9)).encode())] }).to_string();
+    let change = CouncilChange::new(Epoch(0), MembershipChange::Remove(ReplicaId(0)));
+    let change = json!({ "change": BASE64.encode(&change.encode()) }).to_string();
 
     let complaints = [
+        log.measure("a change of the council", 422, 0, || {
+            log.council.http(0).post("/api/v1/council/changes", JSON, change.as_bytes()).unwrap()
+        }),
         log.measure("an attestation", 200, 0, || log.attest(&eve.attest("file"))),
         log.measure("a known writer's statement", 200, 0, || {
             log.attest(&statement(&ana(), "urn:example", ""))
@@ -374,6 +387,26 @@ fn a_large_bundle_hides_a_withheld_entry(log: &Log) {
     let coord: TileCoord = "tile/entries/000.p/40".parse().unwrap();
     let stand_in = Redaction::decode(split_bundle(coord, &redacted).unwrap()[30]).unwrap();
     assert_eq!(stand_in.to_string(), "entry 30 is withheld: libel");
+    jurat(["log", "withhold", path(&log.council.members()[0].dir), "30", "--undo"]).success();
+}
+
+fn an_erasure_reads_its_bundle_once_and_leaves_a_stand_in(log: &Log) {
+    let index = LeafIndex::new(log.attest(&largest(50)).json()["index"].as_u64().unwrap()).unwrap();
+    let tombstone = Tombstone::of(index, &Entry::Attestation(largest(50)).encode()).unwrap();
+    let file = log.council.members()[0].dir.join(format!("data/log{BUNDLE}"));
+    let length = || fs::metadata(&file).unwrap().len();
+    let erase = || {
+        let (before, answer) = (length(), log.operate(&proposal(&log.own, 3, ERASE, tombstone.encode())));
+        jurat_tests::until_true("the erasure", || answer.status != 200 || length() < before);
+        answer
+    };
+    assert_eq!(log.measure("an erasure", 200, 256, erase), None);
+
+    log.restart_with_mirror();
+    for copy in [String::new(), format!("/logs/{}", Digest::of(log.council.origin().as_bytes()))] {
+        assert_eq!(assert_problem(&log.get(&format!("{copy}{BUNDLE}")), 451)["title"], "erased");
+        assert!(log.get(&format!("{copy}/tile/redacted/000")).body == fs::read(&file).unwrap());
+    }
 }
 
 fn damage_raises_an_alarm(log: &Log) {
