@@ -24,6 +24,8 @@ use crate::{
 
 /// Maximum time for which a client may not accept any data of an answer.
 const STALL: Duration = Duration::from_secs(20);
+/// Like [`STALL`], for a download. A proxy takes megabytes at once, and then nothing until its client has read them.
+const DOWNLOAD_STALL: Duration = Duration::from_mins(5);
 
 /// Size in bytes above which an answer counts against the memory of all. The limit on connections bounds smaller ones.
 const LARGE_ANSWER: usize = 64 << 10;
@@ -42,16 +44,18 @@ pub(super) fn configure(stream: &TcpStream) {
 
 /// A stream that fails if the other end does not accept any data for too long.
 #[derive(Debug)]
-pub(super) struct Written<S> {
-    stream: S,
+pub(super) struct Written {
+    stream: TcpStream,
     place: Arc<Place>,
     /// Time limit for the other end; absent while the stream does not wait for it.
     deadline: Option<Pin<Box<Sleep>>>,
+    /// The limit to which the kernel's own is adjusted.
+    stall: Duration,
 }
 
-impl<S> Written<S> {
-    pub(super) const fn new(stream: S, place: Arc<Place>) -> Self {
-        Self { stream, place, deadline: None }
+impl Written {
+    pub(super) const fn new(stream: TcpStream, place: Arc<Place>) -> Self {
+        Self { stream, place, deadline: None, stall: STALL }
     }
 
     fn within_deadline<T>(
@@ -59,18 +63,24 @@ impl<S> Written<S> {
         written: Poll<io::Result<T>>,
         context: &mut Context<'_>,
     ) -> Poll<io::Result<T>> {
+        let stall = if self.place.is_downloading.load(Relaxed) { DOWNLOAD_STALL } else { STALL };
+        if std::mem::replace(&mut self.stall, stall) != stall {
+            #[cfg(target_os = "linux")]
+            let _ = socket2::SockRef::from(&self.stream).set_tcp_user_timeout(Some(stall + STALL));
+        }
+
         if written.is_ready() {
             if self.deadline.take().is_some() {
                 self.place.note_progress();
             }
             return written;
         }
-        let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(STALL)));
+        let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(stall)));
         deadline.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Written<S> {
+impl AsyncRead for Written {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -80,7 +90,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Written<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Written<S> {
+impl AsyncWrite for Written {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -167,6 +177,8 @@ pub(super) struct AnswerBody {
     access: Access,
     /// A reader's part of the connections.
     _admission: Option<OwnedSemaphorePermit>,
+    /// The answer's place among the downloads.
+    download: Option<Place>,
     place: Arc<Place>,
     stats: Arc<HttpStats>,
 }
@@ -195,11 +207,14 @@ impl AnswerBody {
         body: Body,
         access: Access,
         admission: Option<OwnedSemaphorePermit>,
+        download: Option<Place>,
         place: Arc<Place>,
         stats: Arc<HttpStats>,
     ) -> Self {
         place.wait();
-        Self { body, access, _admission: admission, place, stats }
+        download.iter().for_each(Place::wait);
+        place.is_downloading.store(download.is_some(), Relaxed);
+        Self { body, access, _admission: admission, download, place, stats }
     }
 
     /// Counts a large part against the memory of all answers, until it is sent.
@@ -221,10 +236,12 @@ impl HttpBody for AnswerBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = Pin::new(&mut self.body).poll_frame(context);
-        if frame.is_pending() {
-            self.place.serve();
-        } else {
-            self.place.wait();
+        for place in self.download.iter().chain([&*self.place]) {
+            if frame.is_pending() {
+                place.serve();
+            } else {
+                place.wait();
+            }
         }
         frame.map_ok(|frame| frame.map_data(|bytes| self.counted(bytes)))
     }

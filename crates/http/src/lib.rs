@@ -31,7 +31,7 @@ pub use submission::{Destination, HttpStats, Wait, submit_one};
 /// Items that only this workspace uses.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::reads::{Lane, Reads, Seat};
+    pub use crate::reads::{IsDownload, Lane, Reads, Seat};
     pub use crate::refusals::of_dropped;
     pub use crate::server::{RequestHook, serve_with};
     pub use crate::startup::Routes;

@@ -4,7 +4,7 @@ use std::{
     cmp::Reverse,
     collections::{BTreeSet, HashMap},
     net::{IpAddr, Ipv6Addr},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool},
 };
 
 use foldhash::fast::RandomState;
@@ -89,6 +89,8 @@ pub(crate) struct Place {
     displaced: Arc<Notify>,
     /// True if this connection displaced another.
     pub(crate) displaces: bool,
+    /// True if the last answer is a download.
+    pub(crate) is_downloading: AtomicBool,
 }
 
 impl Places {
@@ -99,13 +101,22 @@ impl Places {
     /// Takes a place for a connection from this address. Returns `None` if all places belong to clients that
     /// wait for the node. The new client keeps its place at least until the [first read](Place::end_first_read).
     pub(crate) fn take(&self, address: IpAddr) -> Option<Place> {
+        self.take_with(address, Arc::default())
+    }
+
+    /// Takes a place for a connection that has one elsewhere. Losing either place ends the connection.
+    pub(crate) fn take_beside(&self, address: IpAddr, other: &Place) -> Option<Place> {
+        self.take_with(address, other.displaced.clone())
+    }
+
+    fn take_with(&self, address: IpAddr, displaced: Arc<Notify>) -> Option<Place> {
         let mut table = self.lock();
         let displaces = table.taken.len() >= self.0.limit;
         if displaces {
             let slowest = table.slowest()?;
             table.remove(slowest)?.displaced.notify_one();
         }
-        let (id, displaced) = (table.next_event(), Arc::new(Notify::new()));
+        let id = table.next_event();
         let taken = Taken {
             address: owner_of(address),
             state: State::Unread,
@@ -115,7 +126,7 @@ impl Places {
         };
         table.add(id, taken);
         drop(table);
-        Some(Place { places: self.clone(), id, displaced, displaces })
+        Some(Place { places: self.clone(), id, displaced, displaces, is_downloading: AtomicBool::new(false) })
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {

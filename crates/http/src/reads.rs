@@ -4,6 +4,7 @@
 //! turn, and [`places`](crate::places) bounds the memory of the answers.
 
 use std::{
+    net::IpAddr,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
@@ -18,12 +19,15 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use crate::{HttpStats, Problem};
+use crate::{
+    HttpStats, Problem,
+    places::{Place, Places},
+};
 
 /// Maximum time for which a request waits for its turn.
 const MAX_WAIT: Duration = Duration::from_secs(8);
-/// Least number of requests for which a lane has seats. With more than 1024 connections, it has a quarter of those.
-const MIN_SEATS: usize = 256;
+/// Least number of requests for which a lane has seats. It exceeds the readers that the manual's proxy lets through.
+const MIN_SEATS: usize = 320;
 
 /// A kind of work with a queue of its own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -78,6 +82,8 @@ impl Lane {
         match self {
             // Metrics are served beyond the readers' share of the connections, so few may wait for them.
             Self::Metrics => (connections / 32).max(2),
+            // Downloads last long, so their limit is one at which the slowest gives way.
+            Self::Download => usize::MAX,
             _ => (connections / 4).max(MIN_SEATS),
         }
     }
@@ -95,10 +101,15 @@ pub struct Reads(Arc<Limits>);
 #[derive(Debug)]
 struct Limits {
     connections: Arc<Semaphore>,
+    downloads: Places,
     seats: [Arc<Semaphore>; Lane::ALL.len()],
     turns: [Arc<Semaphore>; Lane::ALL.len()],
     stats: Arc<HttpStats>,
 }
+
+/// The extension of an answer that is made in [`Lane::Download`], as its client takes it.
+#[derive(Clone, Copy, Debug)]
+pub struct IsDownload;
 
 /// A request's right to take turns in a lane.
 #[derive(Debug)]
@@ -114,6 +125,7 @@ impl Reads {
         let permits = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         Self(Arc::new(Limits {
             connections: permits((connections - connections.div_ceil(4)).max(1)),
+            downloads: Places::new(Lane::Tile.seats(connections)),
             seats: Lane::ALL.map(|lane| permits(lane.seats(connections))),
             turns: Lane::ALL.map(|lane| permits(lane.threads())),
             stats,
@@ -123,6 +135,13 @@ impl Reads {
     /// Counts a connection as a reader's until the result is dropped.
     pub(crate) fn admit(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.0.connections.clone().try_acquire_owned().map_err(|_| self.refuse())
+    }
+
+    /// Counts a connection among the downloads. If there are too many, the slowest of the greediest address gives way.
+    pub(crate) fn begin_download(&self, address: IpAddr, connection: &Place) -> Result<Place, Problem> {
+        let place = self.0.downloads.take_beside(address, connection).ok_or_else(|| self.refuse())?;
+        self.0.stats.connections_refused.fetch_add(place.displaces.into(), Relaxed);
+        Ok(place)
     }
 
     /// Takes a seat in a lane, unless the lane is full.
@@ -227,9 +246,10 @@ mod tests {
     #[test]
     fn a_full_lane_refuses_and_counts() {
         let reads = Reads::new(1024, Arc::default());
-        let held = Lane::ALL.map(|lane| std::iter::from_fn(|| reads.seat(lane).ok()).collect::<Vec<_>>());
-        assert_eq!([Lane::Page, Lane::Metrics].map(|lane| held[lane as usize].len()), [256, 32]);
-        assert_eq!(reads.0.stats.overloaded.load(Relaxed), 10);
+        let held = [Lane::Page, Lane::Metrics]
+            .map(|lane| std::iter::from_fn(|| reads.seat(lane).ok()).collect::<Vec<_>>());
+        assert_eq!(held.each_ref().map(Vec::len), [320, 32]);
+        assert_eq!(reads.0.stats.overloaded.load(Relaxed), 2);
         assert_eq!(reads.seat(Lane::Page).unwrap_err().retry_after, Some(1));
         drop(held);
         assert!(reads.seat(Lane::Page).is_ok());

@@ -40,7 +40,7 @@ use crate::{
     deprecated::with_tile_turns,
     open_files::room_for_connections,
     places::{Access, Place, Places},
-    reads::Reads,
+    reads::{IsDownload, Reads},
     startup::Routes,
 };
 
@@ -216,6 +216,10 @@ impl<H: RequestHook> Client<H> {
                 (([(header::CONNECTION, "close")], problem).into_response(), None)
             }
         };
+        let download =
+            answer.extensions().get().map(|IsDownload| self.reads.begin_download(self.address, &self.place));
+        let download =
+            download.and_then(|place| place.map_err(|problem| answer = problem.into_response()).ok());
         finish(&mut answer);
 
         let bytes = usize::try_from(answer.body().size_hint().lower()).unwrap_or_default();
@@ -223,8 +227,9 @@ impl<H: RequestHook> Client<H> {
         if displaced > 0 {
             self.stats.connections_refused.fetch_add(displaced, Ordering::Relaxed);
         }
-        Ok(answer
-            .map(|body| AnswerBody::new(body, access, admission, self.place.clone(), self.stats.clone())))
+        Ok(answer.map(|body| {
+            AnswerBody::new(body, access, admission, download, self.place.clone(), self.stats.clone())
+        }))
     }
 
     /// Decides whether a request may occupy its connection. A reader holds the result until its answer ends.
@@ -238,7 +243,8 @@ impl<H: RequestHook> Client<H> {
                 Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", detail).retry_after(1)
             );
         }
-        (access == Access::Read).then(|| self.reads.admit()).transpose()
+        // Writers ask for the checkpoint first, and its answer waits in no lane.
+        (access == Access::Read && path != "/checkpoint").then(|| self.reads.admit()).transpose()
     }
 
     async fn route(&self, mut request: Request<RequestBody>) -> Result<Response, Infallible> {

@@ -371,23 +371,26 @@ fn readers_that_take_nothing_cost_little(log: &Log) {
         assert_eq!(&status, b"HTTP/1.1 200");
         stream
     };
-    let readers: Vec<_> = (0..250).map(begin).collect();
+    let readers: Vec<_> = (0..330).map(begin).collect();
     assert_eq!(log.attest(&ana().attest("meanwhile")).status, 200);
-    // This download takes its turns behind the others, so they have all stalled when it ends.
+    // A stalled download gives way to this one, which outlasts the turns of all others.
     assert_eq!(log.get(BUNDLE).status, 200);
+    assert!(log.council.metric(0, r#"jurat_http_refused_total{reason="connection"}"#) > 0);
 
     assert!(log.counter("status", "VmRSS:") < memory + (256 << 10));
     assert!(log.counter("io", "rchar:") - read < (readers.len() as u64) << 20);
 }
 
 fn a_large_bundle_hides_a_withheld_entry(log: &Log) {
-    jurat(["log", "withhold", path(&log.council.members()[0].dir), "30", "--reason", "libel"]).success();
-    assert_problem(&log.get(BUNDLE), 451);
-    let redacted = log.get("/tile/redacted/000.p/40").body;
+    let list = log.council.members()[0].dir.join("withheld");
+    fs::write(&list, (30..256).map(|index| format!("{index} libel\n")).collect::<String>()).unwrap();
+    assert_eq!(log.measure("a withheld bundle", 451, 1, || log.get(BUNDLE)), None);
+    let redacted = raw_bytes(log.council.http(0), b"GET /tile/redacted/000.p/40 HTTP/1.0\r\n\r\n");
+    let redacted = Answer::parse(&redacted).unwrap().body;
     let coord: TileCoord = "tile/entries/000.p/40".parse().unwrap();
     let stand_in = Redaction::decode(split_bundle(coord, &redacted).unwrap()[30]).unwrap();
     assert_eq!(stand_in.to_string(), "entry 30 is withheld: libel");
-    jurat(["log", "withhold", path(&log.council.members()[0].dir), "30", "--undo"]).success();
+    fs::remove_file(list).unwrap();
 }
 
 fn an_erasure_reads_its_bundle_once_and_leaves_a_stand_in(log: &Log) {

@@ -93,7 +93,7 @@ fn a_log_with_three_publishers_only_grows() {
 
     for member in 0..3 {
         until_true("the whole log", || council.status(member).unwrap()["publishing"]["log_size"] == entries);
-        assert!(!council.log(member).contains("no conditional writes"));
+        assert!(!council.log(member).contains("let only one node publish there"));
     }
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), &url, "--council", &url]).success();

@@ -25,10 +25,12 @@ const LAST_BLOCK: [u8; 2] = [3, 0];
 /// Reads the item that is served at a place, with its meaning if it is a stand-in.
 type ReadItem = Box<dyn Fn(usize) -> Result<(Arc<[u8]>, Option<Redaction>), Problem> + Send>;
 
-/// A bundle whose length is known, and whose entries are not read yet.
+/// A bundle whose entries are not read yet.
 pub(super) struct LargeBundle {
-    /// The heads of the items as they are served.
+    /// The heads of the items as they are stored.
     heads: Vec<ItemHead>,
+    /// The places of withheld entries, whose stand-ins have unknown lengths.
+    withheld: Vec<usize>,
     read: ReadItem,
     /// Number of items that were sent.
     sent: usize,
@@ -37,26 +39,24 @@ pub(super) struct LargeBundle {
 }
 
 impl LargeBundle {
-    /// Reads the items that may be served as stand-ins, and also returns the first one that is.
+    /// Also returns the first stand-in.
     pub(super) fn new(
-        stored: &[ItemHead],
+        heads: Vec<ItemHead>,
         is_withheld: impl Fn(usize) -> bool,
         read: ReadItem,
     ) -> Result<(Self, Option<Redaction>), Problem> {
-        let (mut heads, mut first) = (stored.to_vec(), None);
-        for (place, head) in heads.iter_mut().enumerate() {
-            if head.may_be_stand_in() || is_withheld(place) {
-                let (item, redaction) = read(place)?;
-                *head = ItemHead::of(&item);
-                first = first.or(redaction);
-            }
-        }
-        Ok((Self { heads, read, sent: 0, gzip: None }, first))
+        let withheld = (0..heads.len()).filter(|place| is_withheld(*place)).collect();
+        let mut likely =
+            (0..heads.len()).filter(|place| heads[*place].may_be_stand_in() || is_withheld(*place));
+        let first =
+            likely.find_map(|place| read(place).map(|(_, redaction)| redaction).transpose()).transpose()?;
+        Ok((Self { heads, withheld, read, sent: 0, gzip: None }, first))
     }
 
     /// Returns a body that takes a turn for each piece. After an error it breaks off, which closes the connection.
     pub(super) fn into_body(self, seat: Seat, compresses: bool) -> Body {
-        let left = (!compresses).then(|| self.heads.iter().map(|head| head.stored_bytes() as u64).sum());
+        let left = (!compresses && self.withheld.is_empty())
+            .then(|| self.heads.iter().map(|head| head.stored_bytes() as u64).sum());
         Body::new(Download { next: Self { gzip: compresses.then(Crc::new), ..self }.next_piece(seat), left })
     }
 
@@ -71,15 +71,16 @@ impl LargeBundle {
     }
 
     fn read_piece(&mut self) -> Result<Vec<u8>, Problem> {
-        let (mut piece, is_first) = (Vec::new(), self.sent == 0);
-        while piece.len() < PIECE_BYTES
+        let (mut piece, mut bytes_read, is_first) = (Vec::new(), 0, self.sent == 0);
+        while bytes_read < PIECE_BYTES
             && let Some(head) = self.heads.get(self.sent)
         {
             let (item, _) = (self.read)(self.sent)?;
-            if ItemHead::of(&item) != *head {
+            if ItemHead::of(&item) != *head && !self.withheld.contains(&self.sent) {
                 return Err(Problem::internal(&"an entry was erased while its bundle was being sent"));
             }
             push_entry(&mut piece, &item).map_err(|error| Problem::internal(&error))?;
+            bytes_read += head.stored_bytes();
             self.sent += 1;
         }
 
@@ -109,7 +110,7 @@ type NextPiece = BoxFuture<Result<(Vec<u8>, LargeBundle, Seat), Problem>>;
 
 struct Download {
     next: Option<NextPiece>,
-    /// Number of bytes that remain, unless they are compressed.
+    /// Number of bytes that remain, if it is known.
     left: Option<u64>,
 }
 
@@ -154,9 +155,12 @@ mod tests {
             push_entry(&mut whole, item).unwrap();
         }
         let heads = items.each_ref().map(|item| ItemHead::of(item));
-        let (mut bundle, _) =
-            LargeBundle::new(&heads, |_| false, Box::new(move |place| Ok((items[place].clone(), None))))
-                .unwrap();
+        let (mut bundle, _) = LargeBundle::new(
+            heads.into(),
+            |_| false,
+            Box::new(move |place| Ok((items[place].clone(), None))),
+        )
+        .unwrap();
         bundle.gzip = Some(Crc::new());
 
         let (mut sent, mut received) = (Vec::new(), Vec::new());

@@ -5,6 +5,7 @@
 use std::io::Write as _;
 
 use axum::{
+    Extension,
     body::Body,
     extract::{Path, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
@@ -14,7 +15,7 @@ use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::Digest;
 use jurat_http::{
     Problem,
-    internal::{Lane, Reads},
+    internal::{IsDownload, Lane, Reads},
 };
 use jurat_log::{LeafIndex, TILE_WIDTH, TileCoord, TileError, TileKind, internal::Redaction};
 use jurat_store::LogError;
@@ -85,7 +86,7 @@ fn read_own(log: LogView, coord: TileCoord) -> Result<Found, Problem> {
     let list = withheld.clone();
     let is_withheld = |place| list.0.contains_key(&index_in(coord, place));
     let (bundle, redaction) = LargeBundle::new(
-        &heads,
+        heads,
         is_withheld,
         Box::new(move |place| {
             let index = index_in(coord, place);
@@ -108,7 +109,7 @@ fn read_mirrored(mirrors: &Mirrors, origin: &Digest, coord: TileCoord) -> Result
 
     let heads = file.heads().to_vec();
     let (bundle, redaction) = LargeBundle::new(
-        &heads,
+        heads,
         |_| false,
         Box::new(move |place| {
             let item = file.item(place).map_err(failed)?;
@@ -144,7 +145,9 @@ async fn serve(
     let compresses = is_entries && accepts_gzip(headers);
     let seat = reads.seat(Lane::Tile)?;
     let answer = seat.run(move |_| {
-        let body = match read()? {
+        let found = read()?;
+        let download = matches!(found.0, Content::Large(_)).then_some(Extension(IsDownload));
+        let body = match found {
             (_, Some(redaction)) if !takes_redacted => {
                 return Ok(([(header::CACHE_CONTROL, BRIEF)], hidden::unavailable_bundle(coord, &redaction))
                     .into_response());
@@ -161,7 +164,8 @@ async fn serve(
             (header::CACHE_CONTROL, if takes_redacted { BRIEF } else { FOR_EVER }),
         ];
         let vary = is_entries.then_some([(header::VARY, HeaderValue::from_static("accept-encoding"))]);
-        Ok((kind, vary, compresses.then_some([(header::CONTENT_ENCODING, "gzip")]), body).into_response())
+        Ok((download, kind, vary, compresses.then_some([(header::CONTENT_ENCODING, "gzip")]), body)
+            .into_response())
     });
     answer.await
 }

@@ -11,6 +11,8 @@ use super::{bucket::Client, transport::StoreError};
 const CONTENT: &[u8] = b"A Jurat node tries conditional writes with this file. It can be removed.\n";
 /// A well-formed tag of other content.
 const OTHER_TAG: &str = "\"00000000000000000000000000000000\"";
+/// The codes with which stores refuse a header as a bad request.
+const UNKNOWN_CONDITION: [&str; 3] = ["NotImplemented", "InvalidArgument", "InvalidRequest"];
 
 /// The result of a trial.
 #[derive(Clone, Copy, Debug)]
@@ -81,7 +83,11 @@ async fn is_stored(client: &Client, name: &str, condition: PutMode) -> Result<bo
         Ok(_) => Ok(true),
         Err(Error::Precondition { .. } | Error::AlreadyExists { .. }) => Ok(false),
         Err(error) => match StoreError::of(&error) {
-            StoreError::Refused { status: StatusCode::NOT_IMPLEMENTED | StatusCode::BAD_REQUEST, .. } => {
+            StoreError::Refused { status: StatusCode::NOT_IMPLEMENTED, .. } => Ok(false),
+            // An expired token and a broken upload have this status too, and say nothing about the condition.
+            StoreError::Refused { status: StatusCode::BAD_REQUEST, reason, .. }
+                if UNKNOWN_CONDITION.iter().any(|code| reason.contains(code)) =>
+            {
                 Ok(false)
             }
             _ => Err(error),
