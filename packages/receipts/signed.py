@@ -192,7 +192,8 @@ def proof_case(dice: Random, alter: Alter) -> Case:
 
 def comparable(verdict: dict[str, object]) -> dict[str, object]:
     """All fields but paths, and reasons, which are for people."""
-    return {name: value for name, value in verdict.items() if name not in ("file", "path", "receipt", "reason")}
+    skipped = ("file", "path", "receipt", "reason", "outcome_reason", "decisive")
+    return {name: value for name, value in verdict.items() if name not in skipped}
 
 
 def judge(jurat: str, case: Case) -> dict[str, object]:

@@ -1,7 +1,7 @@
 // Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch.
 
-import { toBytes } from "./bytes.js";
-import { Failure, Unreadable } from "./failure.js";
+import { hash, toBytes } from "./bytes.js";
+import { Failure, Unreadable, Unrelated } from "./failure.js";
 import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory } from "./history.js";
 import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
@@ -27,6 +27,8 @@ export class Anchor {
     if (bytes.length > MAX_HISTORY_BYTES) throw new Unreadable("policy", "the policy or history is too long");
     /** @type {History | null} */
     this.history = bytes.find((byte) => !PADDING.includes(byte)) === BRACE ? parseSaved(bytes, readHistory) : null;
+    /** A source usually serves the same history, which then needs no second check. */
+    this.digest = hash(bytes);
     this.network = this.history?.network ?? null;
     this.epoch = this.history ? this.history.epochs.length - 1 : null;
 
@@ -54,7 +56,8 @@ export class Anchor {
     const epoch = epochOf(history, checkpoint);
     return (/** @type {Note} */ note) => {
       try {
-        return { ...endorse(note, checkpoint, policyOf(history, epoch)), council: { epoch, network: history.network } };
+        const policy = epoch === this.epoch ? this.policy : policyOf(history, epoch);
+        return { ...endorse(note, checkpoint, policy), council: { epoch, network: history.network } };
       } catch (error) {
         if (!(error instanceof TooFewSigners) || claimed <= epoch) throw error;
         const problem = `the checkpoint claims epoch ${claimed}, and this history ends with epoch ${epoch}`;
@@ -73,7 +76,7 @@ export function readAnchor(given, { network } = {}) {
   return anchor;
 }
 
-/** @type {typeof api.updateAnchor} */
+/** @param {api.Text | api.Anchor} anchor @param {api.Text | api.Anchor} history */
 export function updateAnchor(anchor, history) {
   const known = readAnchor(anchor);
   const offered = readAnchor(history, { network: known.network ?? undefined });
@@ -98,7 +101,7 @@ export function describePolicy(anchor) {
  */
 function endorse(note, { origin, size, batch }, policy, hint = "") {
   if (!policy.logs.some(({ name }) => name === origin)) {
-    throw new Failure("log-signature", `the policy lists no log ${origin}`);
+    throw new Unrelated("log-signature", `the policy lists no log ${origin}`);
   }
   const outside = policy.witnesses.filter(({ name }) => !name.startsWith(`${origin}/`));
   const logs = [...signers(note, policy.logs, refusal("log-signature")).keys()];

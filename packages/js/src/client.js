@@ -1,27 +1,31 @@
-// Attesting, withdrawing and finding at a node, whose answers are checked against the caller's anchor.
+// Attesting and withdrawing at a node, whose answers are checked against the caller's anchor.
 
 import { readAnchor } from "./anchor.js";
-import { parseHexHash, toBytes, utf8 } from "./bytes.js";
+import { toBytes, utf8 } from "./bytes.js";
+import { nameOf } from "./claim.js";
 import { digest } from "./digest.js";
-import { Failure, reportOf } from "./failure.js";
+import { Failure } from "./failure.js";
 import { fieldsOf } from "./json.js";
 import { Lookup, receiptIn } from "./lookup.js";
-import { UNPROVEN } from "./proof.js";
+import { PLAIN_TYPE } from "./nature.js";
 import { readReceipt } from "./receipt.js";
 import { Source } from "./source.js";
 import { submitAndPay } from "./stamp.js";
-import { leafHash, parseAttestation, STATEMENT_TYPE, signedMessage, writeEnvelope } from "./statement.js";
-import { nameOf, verify } from "./verify.js";
+import {
+  leafHash,
+  parseAttestation,
+  STATEMENT_TYPE,
+  signedMessage,
+  withdrawalSubject,
+  writeEnvelope,
+} from "./statement.js";
+import { verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
-import { mayWithdraw, WITHDRAWAL_TYPE, withdrawalSubject } from "./withdrawal.js";
+import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 
 /** @import * as api from "./index.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
-const DEFAULT_TYPE = "urn:jurat:attestation:v1";
-const DEFAULT_LIMIT = 100;
-/** The results that a genuine receipt can have. With a damaged one, a node would hide a statement. */
-const GENUINE = [null, "attestor", "type", "withdrawn", "withdrawal"];
 /** Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI. */
 const SECRETS = [
   /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+/,
@@ -38,15 +42,19 @@ export async function attest(file, key, node, anchor, options = {}) {
   // A statement that the log would refuse is not sent.
   const leaf = leafHash(parseAttestation(utf8(envelope)));
 
-  const answer = await submitAndPay(new Source(node, options.signal), envelope, leaf);
+  const source = new Source(node, options.signal);
+  const answer = await submitAndPay(source, envelope, leaf);
   const receipt = receiptIn(answer, utf8(envelope));
-  const verdict = await verify({ sha256 }, receipt, trusted, { attestors: [key.vkey] });
+  /** @param {api.Anchor} history */
+  const check = (history) => verify({ sha256 }, receipt, history, { attestors: [key.vkey] });
+  let verdict = await check(trusted);
+  if (verdict.failed === "epoch") verdict = await check((await Lookup.updated(source, trusted)).anchor);
   if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
   return { receipt, verdict };
 }
 
 /** @param {object} subject @param {api.Key} key @param {api.AttestOptions} options */
-function sign(subject, key, { type = DEFAULT_TYPE, predicate = {} }) {
+function sign(subject, key, { type = PLAIN_TYPE, predicate = {} }) {
   if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
   const statement = JSON.stringify({
     _type: STATEMENT_TYPE,
@@ -64,7 +72,8 @@ function sign(subject, key, { type = DEFAULT_TYPE, predicate = {} }) {
 
 /** @type {typeof api.withdraw} */
 export async function withdraw(receipt, reason, key, node, anchor, { network, signal } = {}) {
-  const trusted = readAnchor(anchor, { network });
+  const lookup = await Lookup.updated(new Source(node, signal), readAnchor(anchor, { network }));
+  const trusted = lookup.anchor;
   const { extra } = readReceipt(toBytes(receipt));
   const attestation = parseAttestation(extra);
   const { attestor, statement } = attestation;
@@ -72,36 +81,10 @@ export async function withdraw(receipt, reason, key, node, anchor, { network, si
   const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, trusted);
   if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
 
-  const lookup = new Lookup(new Source(node, signal), trusted);
   const own = parseVkey(key.vkey);
   if (!own || !(await mayWithdraw(lookup, own, attestor, await lookup.standing(attestor)))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
   const options = { type: WITHDRAWAL_TYPE, predicate: { reason }, signal };
   return attest({ sha256: withdrawalSubject(attestation) }, key, node, trusted, options);
-}
-
-/** @type {typeof api.find} */
-export async function find(file, node, anchor, options = {}) {
-  const sha256 = await digest(file, options);
-  if (!parseHexHash(sha256)) throw new TypeError("a digest has 64 lower-case hex digits");
-  const demands = { ...options, node, name: nameOf(file, options) };
-  try {
-    const lookup = new Lookup(new Source(node, options.signal), readAnchor(anchor, options));
-    const search = await lookup.open(sha256);
-    const { entries, redacted, complete: areAll } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
-
-    const attestations = [];
-    for (const entry of entries) {
-      const receipt = await lookup.receipt(search, entry);
-      attestations.push({ receipt, verdict: await verify({ sha256 }, receipt, lookup.anchor, demands) });
-    }
-    const complete = areAll && attestations.every(({ verdict }) => GENUINE.includes(verdict.failed));
-    const lists = { complete, attestations, redacted };
-    return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, ...lists };
-  } catch (error) {
-    const { failed, reason } = reportOf(error);
-    const lists = { complete: false, attestations: [], redacted: [] };
-    return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, ...lists };
-  }
 }

@@ -12,6 +12,9 @@ export class Failure extends Error {
 /** The receipt or the policy can't be read as one, so that nothing is known about the file. */
 export class Unreadable extends Failure {}
 
+/** The evidence may be genuine, but it is about other content, or of another log. */
+export class Unrelated extends Failure {}
+
 /** The fields by which a verdict reports a failure. Any other error is thrown again. @param {unknown} error */
 export function reportOf(error) {
   if (!(error instanceof Failure)) throw error;

@@ -20,37 +20,91 @@ function publicKey(text) {
   return key;
 }
 
+/** @param {Uint8Array} key */
+export const fingerprintOf = (key) => hex(hash(key).subarray(0, 16)).replace(/.{4}(?=.)/g, "$& ");
+
 /** @type {typeof api.fingerprint} */
-export const fingerprint = (key) => hex(hash(publicKey(key)).subarray(0, 16)).replace(/.{4}(?=.)/g, "$& ");
+export const fingerprint = (key) => fingerprintOf(publicKey(key));
 
-/**
- * Compares a signer with the pins, by public key: anyone can choose any name. An empty list of pins accepts nobody.
- * @param {Vkey} signer
- * @param {api.Demands} demands
- * @returns {{ pinned: boolean, standing?: api.DatedStanding }}
- */
-export function identify(signer, { attestors, federations, strangers }) {
-  const wanted = hex(signer.key);
+/** The keys that a caller trusts, by fingerprint: anyone can choose any name. */
+export class Pins {
+  /** @param {api.Demands & { standings?: api.Standing[] }} demands A page knows the `standings` of its attestors. */
+  constructor({ attestors, federations, strangers, standings = [] }) {
+    /** A pin's term is a range of the log. @type {Map<string, { from?: number, to?: number, standing?: api.DatedStanding }>} */
+    this.keys = new Map();
+    for (const { keys, as_of = null, log_size = null } of federations ?? []) {
+      for (const pin of keys) {
+        if (typeof pin === "string") this.pinForEver(pin);
+        else {
+          const term = { from: pin.enrolled_index ?? undefined, to: pin.retired_index ?? undefined };
+          this.keys.set(fingerprint(pin.key), { ...term, standing: { ...pin, as_of, log_size } });
+        }
+      }
+    }
+    for (const pin of [...(attestors ?? []), ...standings]) this.pinForEver(pin);
+
+    this.isEmpty = !attestors?.length && !federations?.length;
+    /** An empty list of pins accepts nobody. */
+    this.refusesStrangers = Boolean(attestors || federations) && strangers !== "accept";
+  }
+
   /** @param {string | api.Standing} pin */
-  const isSigner = (pin) => (typeof pin === "string" ? hex(publicKey(pin)) : pin.key) === wanted;
+  pinForEver(pin) {
+    const signer = fingerprint(typeof pin === "string" ? pin : pin.key);
+    const standing = typeof pin === "string" ? undefined : { as_of: null, log_size: null, ...pin };
+    this.keys.set(signer, { from: 0, standing: this.keys.get(signer)?.standing ?? standing });
+  }
 
-  for (const { keys, as_of = null, log_size = null } of federations ?? []) {
-    const pin = keys.find(isSigner);
-    if (pin) return { pinned: true, standing: typeof pin === "string" ? undefined : { ...pin, as_of, log_size } };
+  /** Whether a key is trusted for an entry, as far as its term is known. @param {string} signer @param {number} index */
+  trusts(signer, index) {
+    const pin = this.keys.get(signer);
+    return pin !== undefined && (pin.from ?? 0) <= index && index < (pin.to ?? Infinity);
   }
-  const pinned = attestors?.some(isSigner) ?? false;
-  if (!pinned && (attestors || federations) && strangers !== "accept") {
-    const key = `a key that calls itself ${signer.name} (${fingerprint(wanted)})`;
-    throw new Failure("attestor", `the file was attested by ${key}, not by an attestor that you asked for`);
+
+  /** A node's list of a federation's keys doesn't say when they were enrolled. @param {string} signer */
+  knowsTerm(signer) {
+    return this.keys.get(signer)?.from !== undefined;
   }
-  return { pinned };
+
+  /** @param {Vkey} vkey @param {number} index */
+  identify({ name, key }, index) {
+    const signer = fingerprintOf(key);
+    const pinned = this.trusts(signer, index);
+    const problem = this.keys.has(signer)
+      ? "outside its time in the federation"
+      : "not by an attestor that you asked for";
+    const reason = `the file was attested by a key that calls itself ${name} (${signer}), ${problem}`;
+    const unwanted = !pinned && this.refusesStrangers ? new Failure("attestor", reason) : undefined;
+    return { pinned, standing: this.keys.get(signer)?.standing, unwanted };
+  }
 }
 
-/** @param {api.Valid} verdict @param {api.DatedStanding} [standing] @returns {api.Valid} */
+/** An unknown time is before no other. @param {string | null} time @param {string | null} other */
+const isBefore = (time, other) => Date.parse(time ?? "") < Date.parse(other ?? "");
+
+/**
+ * Whether a thief may have signed something. A key that revoked itself without a date may have been stolen at any time.
+ * @param {api.Standing | undefined} standing
+ * @param {string | null} time by which the signature existed
+ */
+export const mayBeStolen = (standing, time) =>
+  standing?.stolen_since ? !isBefore(time, standing.stolen_since) : standing?.revoked_by === "itself";
+
+/**
+ * Whether a key may have been stolen or retired by some time. The log takes a retired key's entries only in its grace.
+ * @param {api.Standing | undefined} standing
+ * @param {string | null} time
+ */
+export function isSuspect(standing, time) {
+  const retired = standing?.revoked_at;
+  const hadGrace = retired && isBefore(retired, standing.grace_until);
+  return mayBeStolen(standing, time) || Boolean(hadGrace && !isBefore(time, retired));
+}
+
+/** @template {api.Verdict} T @param {T} verdict @param {api.DatedStanding} [standing] @returns {T} */
 export function withStanding(verdict, standing) {
   if (!standing) return verdict;
-  const signed = verdict.no_later_than;
-  const isLater = !!standing.stolen_since && !(Date.parse(signed ?? "") <= Date.parse(standing.stolen_since));
+  const isLater = mayBeStolen(standing, verdict.no_later_than);
   return { ...verdict, attestor_key: { ...standing, proven: false, signed_after_theft: isLater } };
 }
 

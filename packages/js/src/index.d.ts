@@ -32,7 +32,54 @@ export interface Cosignature {
   time: string | null;
 }
 
-interface Result {
+/** The one answer about a file. The first that applies is given. */
+export type Outcome =
+  // The file has changed, or its evidence is forged or from another history.
+  | "invalid"
+  // A standing statement by a pinned key is a finding.
+  | "disputed"
+  // Pinned keys made statements, and none stands. Without pins, this is judged for the receipt's signer.
+  | "stolen"
+  | "withdrawn"
+  // Evidence is missing or in doubt, or the log's answer is incomplete, unproven or over an hour old.
+  | "unchecked"
+  // A pinned key's statement stands. This says who signed, not what they said.
+  | "trusted"
+  // The evidence holds, but none of it is by a pinned key and of the type that you asked for.
+  | "unknown-signer";
+
+/** Why an outcome is `unchecked`. The first that applies is given, so the last means that no other does. */
+export type Doubt = "no-evidence" | "incomplete" | "voided-finding" | "erased" | "stale" | "key-unproven";
+
+/** What all statements about a file add up to. */
+export interface Judgement {
+  outcome: Outcome;
+  /** Why, for people. */
+  outcome_reason: string;
+  doubt: Doubt | null;
+  /** If `false`, the outcome rests on the evidence at hand. */
+  log_asked: boolean;
+  /** The time of the log's oldest answer (RFC 3339, UTC). Nothing is known about later entries. */
+  as_of: string | null;
+  /** Number of statements that are not by a pinned key, or not of the type that you asked for. */
+  strangers: number;
+}
+
+/** A receipt, with its manifest if it is a manifest's. */
+export interface Evidence {
+  receipt: Text;
+  manifest?: Text | Blob;
+}
+
+export interface Ruling extends Judgement {
+  /** The verdict on the receipt that decides, such as that of a finding. */
+  decisive: Verdict | null;
+  /** The decisive verdict, then those of pinned keys, then the others. Strangers' entries in the log are only counted. */
+  verdicts: Verdict[];
+}
+
+/** `outcome` and its companions are about the file; the other fields are about one receipt. */
+interface Result extends Judgement {
   /** Name, key id and public key of the attestor: a vkey. */
   attestor: string | null;
   /** 128 bits of the key's hash, for people to compare. */
@@ -43,6 +90,10 @@ interface Result {
   predicate_type: string | null;
   /** What the attestor said about the file. */
   predicate: Predicate;
+  /** Whether the statement only vouches for the file: it has the default type, and at most a caption. */
+  plain: boolean;
+  /** Whether the predicate has a member `finding`. */
+  finding: boolean;
   /** What the statement calls the file. */
   subject_name: string | null;
   /** Whether the file has another name than in the statement. */
@@ -137,6 +188,10 @@ export interface Standing {
   /** The revoker's claim. It invalidates no receipt. */
   stolen_since: string | null;
   successor: string | null;
+  /** A federation's key is trusted from this entry on. If that is unknown, its statements are `unchecked`. */
+  enrolled_index?: number | null;
+  /** The first entry for which the federation's key is not trusted. */
+  retired_index?: number | null;
 }
 
 export interface DatedStanding extends Standing {
@@ -205,12 +260,14 @@ export interface Demands extends NetworkOptions {
   type?: string;
   /** The file's present name; by default that of a `File`. */
   name?: string | null;
+  /** The time against which the age of the log's answer is measured; by default the present. */
+  now?: Date;
 }
 
 export interface VerifyOptions extends Demands {
   /** The manifest that lists the file. The receipt is then the manifest's. */
   manifest?: Text | Blob;
-  /** Has this node prove that the receipt is of its history, and that the statement was not withdrawn. */
+  /** Asks this node or published log for findings, withdrawals and thefts, and whether the receipt is of its history. */
   node?: string | URL;
 }
 
@@ -255,12 +312,12 @@ export interface Redacted {
   fingerprint: string | null;
 }
 
-export interface Found extends Proven {
+export interface Found extends Proven, Judgement {
   /** The proof, for `verifyProof` or `jurat verify --proof`. A published log gives none. */
   proof: string | null;
   /** Whether `attestations` is proven to have all that the council has not erased. */
   complete: boolean;
-  /** The oldest first. */
+  /** The oldest first. If `limit` cuts the list, strangers are left out before pinned keys. */
   attestations: { receipt: string; verdict: Verdict }[];
   /** The erased and withheld statements. Show them beside the others. */
   redacted: Redacted[];
@@ -280,6 +337,14 @@ export interface Key {
  */
 export function verify(file: Content, receipt: Text, anchor: Text | Anchor, options?: VerifyOptions): Promise<Verdict>;
 
+/** Gives the outcome for a file with any number of receipts, and returns the statement that decides. */
+export function judge(
+  file: Content,
+  evidence: Iterable<Evidence>,
+  anchor: Text | Anchor,
+  options?: Omit<VerifyOptions, "manifest" | "strangers">,
+): Promise<Ruling>;
+
 /** Like `verify`, for everything in a folder. */
 export function verifyFolder(
   entries: Iterable<FolderEntry>,
@@ -297,7 +362,7 @@ export function verifyProof(
   options?: NetworkOptions,
 ): Promise<ProofVerdict>;
 
-/** Finds and verifies a file's attestations at a node or in a published log, by default up to 100. */
+/** Finds and verifies a file's attestations at a node or in a published log. It judges up to 10 000, and by default returns 100. */
 export function find(
   file: Content,
   log: string | URL,

@@ -1,7 +1,7 @@
 export { describePolicy, readAnchor, updateAnchor } from "./anchor.js";
-export { attest, find, withdraw } from "./client.js";
+export { attest, withdraw } from "./client.js";
 export { digest } from "./digest.js";
 export { fetchFederation, fingerprint } from "./identity.js";
 export { generateKey, readKey } from "./key.js";
 export { verifyProof } from "./proof.js";
-export { verify, verifyFolder } from "./verify.js";
+export { find, judge, verify, verifyFolder } from "./verify.js";

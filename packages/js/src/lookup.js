@@ -1,27 +1,31 @@
 // The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven.
 
-import { equal, fromUtf8, hex, toBase64, utf8 } from "./bytes.js";
+import { updateAnchor } from "./anchor.js";
+import { equal, fromUtf8, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { Failure } from "./failure.js";
+import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
 import { checkProof, UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { redactionAbout } from "./redaction.js";
+import { restoreText } from "./saved.js";
 import { objectIn, unusable } from "./source.js";
 import { envelopeOf, leafHash, parseAttestation } from "./statement.js";
 import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
-/** @import { Redacted } from "./index.js" */
+/** @import { DatedStanding, Redacted } from "./index.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
 /** @typedef {{ index: bigint, envelope: Uint8Array, attestation: Attestation, hashes: Uint8Array[] }} Entry */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
+/** A longer list is not read to its end, and so counts as incomplete. */
+const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
 const RUN_ENTRIES = 65536n;
 const RECORD_BYTES = 6;
@@ -34,6 +38,25 @@ export class Lookup {
   constructor(source, anchor) {
     this.source = source;
     this.anchor = anchor;
+    /** The tiles of the last checkpoint, which the next search usually shares. @type {Tiles | null} */
+    this.tiles = null;
+    /** Each key is asked about once, so the node can't change its word. @type {Map<string, DatedStanding | undefined>} */
+    this.standings = new Map();
+  }
+
+  /**
+   * Continues a history with the source's, which needs no trust. Throws only if the two conflict.
+   * @param {Source} source
+   * @param {Anchor} anchor
+   */
+  static async updated(source, anchor) {
+    try {
+      const history = anchor.network && (await source.file("api/v1/council"));
+      if (history && !equal(hash(history), anchor.digest)) return new Lookup(source, updateAnchor(anchor, history));
+    } catch (error) {
+      if (reportOf(error).failed === "history") throw error;
+    }
+    return new Lookup(source, anchor);
   }
 
   /**
@@ -43,8 +66,13 @@ export class Lookup {
   async open(sha256) {
     const answer = await this.source.file(`api/v1/subjects/${sha256}/proof`);
     const proof = answer && textOf(objectIn(answer).proof);
-    const head = proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: null };
-    return { ...head, sha256, proof, tiles: new Tiles(this.source, head.checkpoint) };
+    const head =
+      proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
+
+    const { size, root } = head.checkpoint;
+    if (this.tiles?.size !== size || !equal(this.tiles.root, root))
+      this.tiles = new Tiles(this.source, head.checkpoint);
+    return { ...head, sha256, proof, tiles: this.tiles };
   }
 
   async latest() {
@@ -57,35 +85,6 @@ export class Lookup {
 
     const { fields, asOf } = this.anchor.ruleFor(checkpoint)(signed);
     return { checkpoint, note, chain: null, proven: { ...UNPROVEN, log_size: fields.log_size, as_of: asOf } };
-  }
-
-  /**
-   * Returns the oldest entries and stand-ins, and whether they are proven to be all, with none withheld.
-   * @param {Search} search
-   * @param {number} limit
-   * @param {Vkey} [attestor] narrows a node's list
-   */
-  async entries(search, limit, attestor) {
-    const { sha256, tiles, chain, checkpoint } = search;
-    /** @type {Entry[]} */
-    const entries = [];
-    /** @type {Redacted[]} */
-    const redacted = [];
-    const indexes = [];
-    for await (const index of chain ? this.listed(search, attestor) : this.scanned(search)) {
-      if (indexes.length >= limit) break;
-      const bytes = await tiles.entry(index);
-      const missing = checkpoint.batch && (await redactionAbout(sha256, index, bytes, tiles));
-      const found = attestationAbout(sha256, bytes);
-      if (missing) redacted.push(missing);
-      else if (found) entries.push({ ...found, index, hashes: await tiles.prove(index, bytes) });
-      else if (chain) throw unusable(`the node lists entry ${index}, which is about something else`);
-      else continue;
-      indexes.push(index);
-    }
-
-    const withheld = redacted.find(({ decision }) => decision === null);
-    return { entries, redacted, withheld, complete: !withheld && chain !== null && equal(chainOf(indexes), chain) };
   }
 
   /** @param {Search} search @param {Vkey} [attestor] */
@@ -133,24 +132,81 @@ export class Lookup {
     return indexesIn(rows).slice(0, MAX_SCANNED_ERASED);
   }
 
-  /**
-   * Returns an entry's receipt: a node's, which has the earliest time, or one made from tiles.
-   * @param {Search} search
-   * @param {Entry} entry
-   */
-  async receipt({ note }, { index, envelope, attestation, hashes }) {
-    if (note) {
-      const head = ["c2sp.org/tlog-proof@v1", `extra ${toBase64(envelope)}`, `index ${index}`];
-      return [...head, ...hashes.map(toBase64), "", note].join("\n");
-    }
+  /** Returns a node's receipt for an entry, unchecked. @param {Entry} entry */
+  async receipt({ envelope, attestation }) {
     return receiptIn(await this.source.json(`api/v1/receipts/${hex(leafHash(attestation))}`), envelope);
   }
 
   /** Returns a node's word on a key, if it has this route. @param {{ key: Uint8Array }} vkey */
   async standing({ key }) {
-    const file = await this.source.file(`api/v1/registry/keys/${hex(key)}`);
-    return file ? { ...readStanding(objectIn(file)), ...dateOf(objectIn(file)) } : undefined;
+    const name = hex(key);
+    if (!this.standings.has(name)) {
+      const file = await this.source.file(`api/v1/registry/keys/${name}`);
+      this.standings.set(name, file ? { ...readStanding(objectIn(file)), ...dateOf(objectIn(file)) } : undefined);
+    }
+    return this.standings.get(name);
   }
+}
+
+/** One pass over the proven entries about a digest, the oldest first. Strangers can log many, so none is kept. */
+export class Listing {
+  /** @param {Lookup} lookup @param {Search} search @param {Vkey} [attestor] narrows a node's list */
+  constructor(lookup, search, attestor) {
+    this.lookup = lookup;
+    this.search = search;
+    this.attestor = attestor;
+    /** @type {bigint[]} */
+    this.indexes = [];
+    /** @type {Redacted[]} */
+    this.redacted = [];
+    this.isCutShort = false;
+  }
+
+  /** @returns {AsyncGenerator<Entry>} */
+  async *[Symbol.asyncIterator]() {
+    const { lookup, search } = this;
+    const { sha256, tiles, chain, checkpoint } = search;
+    for await (const index of chain ? lookup.listed(search, this.attestor) : lookup.scanned(search)) {
+      this.isCutShort = this.indexes.length >= MAX_LISTED_ENTRIES;
+      if (this.isCutShort) return;
+
+      const bytes = await tiles.entry(index);
+      const missing = checkpoint.batch && (await redactionAbout(sha256, index, bytes, tiles));
+      const found = attestationAbout(sha256, bytes);
+      if (missing) this.redacted.push(missing);
+      else if (found) yield { ...found, index, hashes: await tiles.prove(index, bytes) };
+      else if (chain) throw unusable(`the node lists entry ${index}, which is about something else`);
+      else continue;
+      this.indexes.push(index);
+    }
+  }
+
+  get withheld() {
+    return this.redacted.find(({ decision }) => decision === null);
+  }
+
+  /** Whether the pass is known to have missed an entry. */
+  get isBroken() {
+    const { chain } = this.search;
+    return this.isCutShort || Boolean(this.withheld) || (chain !== null && !equal(chainOf(this.indexes), chain));
+  }
+
+  /** Whether the pass is proven to have missed no entry. */
+  get isComplete() {
+    return this.search.chain !== null && !this.isBroken;
+  }
+}
+
+/** Returns the signed checkpoint at the end of a verified proof. @param {string} proof */
+function noteIn(proof) {
+  const text = fromUtf8(restoreText(utf8(proof))) ?? "";
+  return text.slice(text.indexOf("\n\n") + 2);
+}
+
+/** Such a receipt has the time of the latest checkpoint. @param {Search} search @param {Entry} entry */
+export function receiptFromTiles({ note }, { index, envelope, hashes }) {
+  const head = ["c2sp.org/tlog-proof@v1", `extra ${toBase64(envelope)}`, `index ${index}`];
+  return [...head, ...hashes.map(toBase64), "", note].join("\n");
 }
 
 /** @param {Record<string, unknown>} answer @param {Uint8Array} envelope */

@@ -4,7 +4,7 @@ import { fromUtf8, toOctets, utf8 } from "./bytes.js";
 import { digest } from "./digest.js";
 import { excludedPart, isPattern } from "./exclusion.js";
 import { Failure } from "./failure.js";
-import { children, itemsOf, parseJson, valueOrText } from "./json.js";
+import { children, fieldsOf, itemsOf, parseJson, textOf, valueOrText } from "./json.js";
 import { STATEMENT_TYPE } from "./statement.js";
 
 /** @import * as api from "./index.js" */
@@ -56,7 +56,8 @@ export function parseManifest(bytes) {
     predicate: isShown ? valueOrText(predicate) : null,
     exclude: parsePatterns(exclude ?? "[]"),
   };
-  return { subjects: exclude ? sorted(subjects, ({ name }) => name ?? "") : subjects, summary };
+  const source = textOf(fieldsOf(parseJson(annotations)).source);
+  return { subjects: exclude ? sorted(subjects, ({ name }) => name ?? "") : subjects, summary, predicate, source };
 }
 
 /** Returns the texts of an object's known fields. @param {string | null} text @param {string[]} known */
@@ -103,6 +104,25 @@ function checkNames(names) {
     demand(isPlain && name === name.normalize(), "a name is not a path inside the folder, in normal form C");
   }
   demand(new Set(names.map((name) => name.toLowerCase())).size === names.length, "two names differ at most in case");
+}
+
+/**
+ * Returns the subjects that share the most trailing parts with a path. Only these can vouch for the file there.
+ * @template {{ name?: string | null }} T
+ * @param {T[]} subjects
+ * @param {string} path
+ */
+export function ownSubjects(subjects, path) {
+  /** @type {T[]} */
+  let own = [];
+  let tail = "";
+  for (const part of path.normalize().split("/").reverse()) {
+    tail = `/${part}${tail}`;
+    const closer = (own.length > 0 ? own : subjects).filter(({ name }) => `/${name}`.endsWith(tail));
+    if (closer.length === 0) break;
+    own = closer;
+  }
+  return own;
 }
 
 /**

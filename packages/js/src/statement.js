@@ -1,6 +1,6 @@
 // Attestations: an in-toto Statement in a DSSE envelope, signed with Ed25519.
 
-import { concat, fromBase64, fromUtf8, hash, toBase64, utf8 } from "./bytes.js";
+import { concat, fromBase64, fromUtf8, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { Failure } from "./failure.js";
 import { children, parseJson, punctuation } from "./json.js";
 import { Reader } from "./reader.js";
@@ -68,6 +68,10 @@ export function parseAttestation(bytes) {
 /** What the attestor signs: DSSE's pre-authentication encoding. */
 export const signedMessage = ({ payloadType, payload }) =>
   concat(utf8(`DSSEv1 ${utf8(payloadType).length} ${payloadType} ${payload.length} `), payload);
+
+/** The key's name is left out, so that a copy under another name is withdrawn too. @param {Attestation} attestation */
+export const withdrawalSubject = (attestation) =>
+  hex(hash(utf8("jurat/v1/withdrawal\n"), attestation.attestor.key, hash(signedMessage(attestation))));
 
 /** The hash of the attestation as a leaf of the log. */
 export const leafHash = (attestation) => hash([0], entry(attestation));

@@ -25,6 +25,8 @@ export class Tiles {
     this.fetched = new Map();
     /** @type {{ number: bigint, entries: Uint8Array[] } | null} */
     this.bundle = null;
+    /** The siblings in the last proof, most of which the next entry of a list shares. @type {Map<string, Uint8Array>} */
+    this.siblings = new Map();
   }
 
   /** Returns the root that the tree had at an earlier size, above 0. @param {bigint} size */
@@ -36,15 +38,21 @@ export class Tiles {
 
   /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */
   async prove(index, entry) {
-    const hashes = [];
+    /** @type {Map<string, Uint8Array>} */
+    const siblings = new Map();
     let from = 0n;
     let to = this.size;
     while (to - from > 1n) {
       const middle = from + leftSize(to - from);
-      hashes.unshift(await (index < middle ? this.subtree(middle, to) : this.subtree(from, middle)));
+      const [start, end] = index < middle ? [middle, to] : [from, middle];
+      const range = `${start}-${end}`;
+      siblings.set(range, this.siblings.get(range) ?? (await this.subtree(start, end)));
       if (index < middle) to = middle;
       else from = middle;
     }
+    this.siblings = siblings;
+
+    const hashes = [...siblings.values()].reverse();
     if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
     return hashes;
   }

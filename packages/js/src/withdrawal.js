@@ -1,28 +1,25 @@
 // What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn.
 
-import { equal, hash, hex, utf8 } from "./bytes.js";
+import { equal } from "./bytes.js";
+import { checkLogged, failed } from "./claim.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf } from "./failure.js";
-import { withStanding } from "./identity.js";
+import { isSuspect, withStanding } from "./identity.js";
 import { fieldsOf, valueOrText } from "./json.js";
+import { Listing } from "./lookup.js";
 import { unusable } from "./source.js";
 import { signedMessage } from "./statement.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import * as api from "./index.js" */
-/** @import { Lookup, Search } from "./lookup.js" */
-/** @import { Attestation } from "./statement.js" */
+/** @import { Entry, Lookup, Search } from "./lookup.js" */
+/** @import { Claim, Genuine } from "./claim.js" */
 /** @import { Vkey } from "./vkey.js" */
 
 export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
 /** The reason for "unknown" if a published log shows no withdrawal at all. */
 export const ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node";
-const MAX_CLAIMS = 1000;
-const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by: null, federation: null, reason: null };
-
-/** The key's name is left out, so that a copy under another name is withdrawn too. @param {Attestation} attestation */
-export const withdrawalSubject = (attestation) =>
-  hex(hash(utf8("jurat/v1/withdrawal\n"), attestation.attestor.key, hash(signedMessage(attestation))));
+export const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by: null, federation: null, reason: null };
 
 /**
  * Decides whether a key may withdraw a signer's statements. Returns `null` if the log doesn't say.
@@ -40,33 +37,39 @@ export async function mayWithdraw(lookup, key, signer, standing) {
 
 /**
  * @param {Lookup} lookup
- * @param {{ verdict: api.Valid, attestation: Attestation, checkpoint: Checkpoint }} checked
- * @returns {Promise<api.Verdict>}
+ * @param {Genuine} claim
+ * @param {boolean} isAtHand False if the source supplied the receipt, which then can't refute the file.
+ * @returns {Promise<Claim>}
  */
-export async function consult(lookup, { verdict, attestation, checkpoint }) {
-  let known = verdict;
+export async function consult(lookup, claim, isAtHand) {
+  const { id, attestation, checkpoint } = claim.signed;
+  let known = claim;
   try {
-    const search = await lookup.open(withdrawalSubject(attestation));
+    const search = await lookup.open(id);
     await checkHistory(search, checkpoint);
-    const standing = credible(await lookup.standing(attestation.attestor), verdict.attestor_key);
-    known = withStanding(verdict, standing);
-
-    const withdrawal = await findWithdrawal(lookup, search, attestation.attestor, standing);
-    if (withdrawal.status === "not-withdrawn") return { ...known, withdrawal };
-    const reason = `the statement was withdrawn by ${withdrawal.federation ?? "its signer"} in entry ${withdrawal.index}`;
-    return { ...known, withdrawal, valid: false, failed: "withdrawn", reason };
+    const standing = credible(await lookup.standing(attestation.attestor), claim.verdict.attestor_key);
+    known = { ...claim, verdict: withStanding(claim.verdict, standing) };
+    return await findWithdrawal(lookup, search, known, standing);
   } catch (error) {
-    const { failed, reason } = reportOf(error);
-    if (failed === "history") throw error;
-    return {
-      ...known,
-      valid: false,
-      checked: false,
-      failed: "withdrawal",
-      reason: `can't tell whether the statement was withdrawn: ${reason}`,
-      withdrawal: { ...BLANK, status: "unknown", reason },
-    };
+    const report = reportOf(error);
+    if (report.failed === "history" && isAtHand) return failed(claim, error);
+    return withWithdrawal(known, { ...BLANK, status: "unknown", reason: report.reason });
   }
+}
+
+/** @param {Genuine} claim @param {api.Withdrawal} withdrawal @returns {Genuine} */
+export function withWithdrawal(claim, withdrawal) {
+  const verdict = { ...claim.verdict, withdrawal };
+  if (withdrawal.status === "not-withdrawn") return { ...claim, verdict };
+
+  const checked = withdrawal.status === "withdrawn";
+  const reason = checked
+    ? `the statement was withdrawn by ${withdrawal.federation ?? "its signer"} in entry ${withdrawal.index}`
+    : `can't tell whether the statement was withdrawn: ${withdrawal.reason}`;
+  return {
+    ...claim,
+    verdict: { ...verdict, valid: false, checked, failed: checked ? "withdrawn" : "withdrawal", reason },
+  };
 }
 
 /**
@@ -81,7 +84,7 @@ function credible(said, pinned) {
 }
 
 /** @param {Search} search @param {Checkpoint} receipt */
-async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
+export async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
   if (checkpoint.origin !== origin) throw unusable(`the log is ${checkpoint.origin}, and the receipt is of ${origin}`);
   if (checkpoint.size < size) throw unusable(`the log ends at size ${checkpoint.size}, before the receipt's ${size}`);
   if (!equal(await tiles.rootAt(size), root)) {
@@ -92,44 +95,64 @@ async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
 /**
  * @param {Lookup} lookup
  * @param {Search} search
- * @param {Vkey} signer
+ * @param {Genuine} claim
  * @param {api.Standing} [standing] of the signer
- * @returns {Promise<api.Withdrawal>}
+ * @returns {Promise<Genuine>}
  */
-async function findWithdrawal(lookup, search, signer, standing) {
-  const { as_of, log_size } = search.proven;
-  const found = await lookup.entries(search, MAX_CLAIMS);
-  const { entries, redacted, withheld, complete } = found;
-  const claims = [...claimsIn(found)];
-  // Strangers can fill the list, but that must not hide the signer's own withdrawal.
-  if (entries.length + redacted.length === MAX_CLAIMS) {
-    claims.push(...claimsIn(await lookup.entries(search, MAX_CLAIMS, signer)));
-  }
+async function findWithdrawal(lookup, search, claim, standing) {
+  const signer = claim.signed.attestation.attestor;
+  const known = { ...BLANK, as_of: search.proven.as_of, log_size: search.proven.log_size };
+  const listing = new Listing(lookup, search);
 
   let areRolesKnown = true;
-  for (const { key, attestation, ...claim } of claims.sort((one, other) => one.index - other.index)) {
-    const counts = await mayWithdraw(lookup, { key }, signer, standing);
+  let ignored = 0;
+  let suspected = null;
+  for await (const entry of withOwn(listing, signer)) {
+    const { attestor, statement, signature } = entry.attestation;
+    if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
+    const counts = await mayWithdraw(lookup, attestor, signer, standing);
     areRolesKnown &&= counts !== null;
-    if (!counts || !holds(attestation.signature, signedMessage(attestation), key)) continue;
+    if (!counts || !holds(signature, signedMessage(entry.attestation), attestor.key)) {
+      ignored += 1;
+      continue;
+    }
 
-    const federation = equal(key, signer.key) ? null : (standing?.federation?.id ?? null);
-    return { ...BLANK, status: "withdrawn", as_of, log_size, federation, ...claim };
+    const isOwn = equal(attestor.key, signer.key);
+    const given = fieldsOf(valueOrText(statement.predicate ?? "{}")).reason;
+    const withdrawn = withWithdrawal(claim, {
+      ...known,
+      status: "withdrawn",
+      index: Number(entry.index),
+      by: attestor.text,
+      federation: isOwn ? null : (standing?.federation?.id ?? null),
+      reason: typeof given === "string" ? given : null,
+    });
+    if (!claim.verdict.finding) return withdrawn;
+
+    // A thief must not clear a finding.
+    const withdrawer = isOwn ? standing : await lookup.standing(attestor);
+    const { verdict } = await checkLogged(lookup, search, entry, {});
+    if (withdrawer && !isSuspect(withdrawer, verdict.no_later_than)) return withdrawn;
+    suspected ??= { ...withdrawn, isWithdrawnBySuspect: true };
   }
+  if (suspected) return suspected;
 
+  // A council never erases a withdrawal, so only a withheld entry leaves the question open.
+  const { withheld } = listing;
   if (withheld) throw unusable(`entry ${withheld.index} is ${withheld.reason}`);
   if (!areRolesKnown) throw unusable("the log doesn't say whose key signed a withdrawal");
-  if (!search.proof) throw unusable(ONLY_A_COPY);
-  if (!complete) throw unusable("the list of withdrawals is incomplete");
-  return { ...BLANK, status: "not-withdrawn", as_of, log_size, ignored: claims.length };
+  if (listing.isBroken) throw unusable("the list of withdrawals is incomplete");
+  if (!listing.isComplete) throw unusable(ONLY_A_COPY);
+  return withWithdrawal(claim, { ...known, status: "not-withdrawn", ignored });
 }
 
-/** Yields the withdrawals. A council never erases one. @param {Awaited<ReturnType<Lookup["entries"]>>} found */
-function* claimsIn({ entries }) {
-  for (const { index, attestation } of entries) {
-    const { attestor, statement } = attestation;
-    if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
-    const given = fieldsOf(valueOrText(statement.predicate ?? "{}")).reason;
-    const reason = typeof given === "string" ? given : null;
-    yield { key: attestor.key, attestation, index: Number(index), by: attestor.text, reason };
-  }
+/**
+ * Strangers can fill a list, but that must not hide the signer's own withdrawal.
+ * @param {Listing} listing
+ * @param {Vkey} signer
+ * @returns {AsyncGenerator<Entry>}
+ */
+async function* withOwn(listing, signer) {
+  yield* listing;
+  if (listing.isCutShort) yield* new Listing(listing.lookup, listing.search, signer);
 }

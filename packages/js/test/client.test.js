@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { attest, fetchFederation, find, generateKey, readKey, verify, verifyFolder, withdraw } from "../src/index.js";
 import { readReceipt } from "../src/receipt.js";
-import { parseAttestation } from "../src/statement.js";
-import { WITHDRAWAL_TYPE, withdrawalSubject } from "../src/withdrawal.js";
+import { parseAttestation, withdrawalSubject } from "../src/statement.js";
+import { WITHDRAWAL_TYPE } from "../src/withdrawal.js";
 import { Log, skip } from "./log.js";
 
 const desk = generateKey("paper.example/desk");
@@ -38,7 +38,7 @@ describe("with a node", { skip }, () => {
   /** Returns the program's verdict, without what is worded differently or changes with time. */
   function programSays(line, code) {
     const verdict = log.run(`verify ${line} --council council.json`, code);
-    const varying = ["file", "path", "receipt", "reason", "as_of"];
+    const varying = ["file", "path", "receipt", "reason", "as_of", "outcome_reason", "decisive"];
     return JSON.parse(JSON.stringify(verdict, (name, value) => (varying.includes(name) ? undefined : value)));
   }
 
@@ -112,7 +112,11 @@ describe("with a node", { skip }, () => {
     assertHas(await find("photo", log.url, log.anchor, { limit: 1 }), cut);
     assertHas(await find("photo", await log.proxy(t, /subject=/, emptyList), log.anchor), cut);
     const damaging = await log.proxy(t, /receipts/, (body) => String(body).replace(/index \d+/, "index 0"));
-    assertHas(await find("photo", damaging, log.anchor), cut);
+    const mended = {
+      complete: true,
+      attestations: { 0: { verdict: { valid: true } }, 1: { verdict: { valid: true } } },
+    };
+    assertHas(await find("photo", damaging, log.anchor), mended);
   });
 
   test("absence needs a proof about that file", async (t) => {

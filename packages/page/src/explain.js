@@ -1,5 +1,7 @@
 // One verdict in plain words: who signed, what they said, and what happened since.
 
+import { mayBeStolen } from "../../js/src/identity.js";
+import { isStale } from "../../js/src/outcome.js";
 import {
   code,
   definitions,
@@ -12,14 +14,15 @@ import {
   receiptLink,
   span,
 } from "./dom.js";
-import { isStale, outcomeOf, signed } from "./outcome.js";
-import { describeFederation, describeRevocation, isSignedBefore, nameIn, signerOf } from "./signer.js";
+import { signed } from "./headline.js";
+import { describeFederation, describeRevocation, nameIn, signerOf } from "./signer.js";
 import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
 import { count } from "./text.js";
 
 /** @import { Manifest, Valid, Verdict } from "jurat" */
 /** @import { Child } from "./dom.js" */
-/** @import { Claim, Outcome } from "./outcome.js" */
+/** @import { Claim } from "../../js/src/claim.js" */
+/** @import { Headline } from "./headline.js" */
 /** @import { Signer } from "./signer.js" */
 
 /** @param {Child[]} children */
@@ -31,7 +34,7 @@ export const named = (text) => element("strong", {}, isolated(text));
 /** @param {string} title @param {Child[]} children */
 export const details = (title, ...children) => element("details", {}, element("summary", {}, title), ...children);
 
-/** @param {Outcome} outcome @param {Child[]} children */
+/** @param {Headline} headline @param {Child[]} children */
 export const card = ({ tone, title, advice }, ...children) =>
   element(
     "article",
@@ -43,15 +46,19 @@ export const card = ({ tone, title, advice }, ...children) =>
 /** The time up to which a proof holds. A node could replay an old one. @param {string | null} time */
 export function asOf(time) {
   if (time === null) return span("as of an unknown time");
-  return span("as of ", localTime(time), isStale(time) && named(" (over an hour ago: newer entries may be missing)"));
+  return span(
+    "as of ",
+    localTime(time),
+    isStale(time, Date.now()) && named(" (over an hour ago: newer entries may be missing)"),
+  );
 }
 
-/** @param {Claim} claim @param {string} path */
-export function explain(claim, path) {
+/** @param {Claim} claim @param {Headline} headline @param {string} path */
+export function explain(claim, headline, path) {
   const { verdict, receipt } = claim;
   const sound = signed(verdict);
   const link = sound && typeof receipt === "string" && receiptLink(receipt, path);
-  return card(outcomeOf(claim), ...(sound ? confirmation(sound, path) : refusal(verdict, path)), link);
+  return card(headline, ...(sound ? confirmation(sound, path) : refusal(verdict, path)), link);
 }
 
 /** @param {Verdict} verdict @param {string} path */
@@ -80,6 +87,9 @@ function confirmation(verdict, path) {
   return [
     withdrawal(verdict),
     revocation(verdict, signer),
+    !pinned &&
+      signer.federation &&
+      notice("The key did not belong to ", named(signer.federation.id), " when this was logged."),
     !pinned && stranger(verdict, signer),
     formerName && notice("The file was signed under another name: ", named(formerName)),
     showStatement(statementOf(verdict), pinned ? "The signer's words" : "The unknown key's words"),
@@ -88,7 +98,7 @@ function confirmation(verdict, path) {
     definitions([
       ["Signed as", name && isolated(name)],
       ["Manifest", manifest && `${manifest.private ? "Private; lists" : "Lists"} ${count(manifest.subjects, "file")}`],
-      ["Federation", federation(signer)],
+      ["Federation", (pinned || !signer.federation) && federation(signer)],
       ["On record", time ? span("no later than ", localTime(time)) : "The receipt proves no time"],
       ["Record kept by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
       ["Fingerprint", pinned && code(verdict.fingerprint)],
@@ -124,13 +134,15 @@ function federation({ federation: pinned, standing }) {
 }
 
 /** @param {Valid} verdict @param {Signer} signer */
-function revocation(verdict, { standing, isRevoked }) {
+function revocation(verdict, { standing }) {
   if (!standing?.revoked_at) return null;
-  if (!isRevoked) return hint(describeRevocation(standing));
+  if (!mayBeStolen(standing, verdict.no_later_than)) {
+    return hint(describeRevocation(standing), standing.stolen_since && " This statement was on record before that.");
+  }
 
-  const order = isSignedBefore(verdict, standing.stolen_since ?? standing.revoked_at)
-    ? "This statement was on record before that."
-    : "This statement may have been signed after that.";
+  const order = standing.stolen_since
+    ? "This statement may have been signed after that."
+    : "No date of a theft is known, so a thief may have signed at any time.";
   return element("figure", {}, describeRevocation(standing), " ", named(order));
 }
 

@@ -14,7 +14,7 @@ const MIB = 1024 * 1024;
 export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1);
 
 /** Whether a file is hidden inside a folder, or was put there by a file manager. @param {Picked} picked */
-export const isHidden = ({ path }) => /\/(\.|Thumbs\.db$|desktop\.ini$)/.test(path);
+export const isHidden = ({ path }) => /\/(\.|Thumbs\.db$|desktop\.ini$|System Volume Information\/)/.test(path);
 
 /** Sets aside hidden files, and receipts that come with other files. @param {Picked[]} picked */
 export function withoutClutter(picked) {

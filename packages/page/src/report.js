@@ -3,26 +3,28 @@
 import { code, definitions, element, hint, isolated, longList, paragraph, saveLink, span } from "./dom.js";
 import { asOf, card, details, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { caveat, outcomeOf, ranked, signed, TONES, unchecked } from "./outcome.js";
+import { caveat, headlineFor, headlineOf, signed, TONES } from "./headline.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
 import { count } from "./text.js";
 import { council } from "./trust.js";
 
-/** @import { Found, Redacted } from "jurat" */
-/** @import { Claim, Outcome, Result, Tone } from "./outcome.js" */
-/** @typedef {Result & { outcome: Outcome }} Judged */
+/** @import { Redacted } from "jurat" */
+/** @import { Claim } from "../../js/src/claim.js" */
+/** @import { List, Ruling } from "../../js/src/inquiry.js" */
+/** @import { Headline, Result, Tone } from "./headline.js" */
+/** @typedef {Result & { headline: Headline, claims: Claim[], found?: List }} Judged */
 
 const ORDER = /** @type {Tone[]} */ (Object.keys(TONES));
 
 /** @param {Result[]} results @param {string[]} skipped Paths that were not checked. */
 export function report(results, skipped = []) {
-  const judged = results.map(judge);
+  const judged = results.map(withHeadline);
   return element(
     "div",
     {},
     conflict(),
-    judged.length === 1 && inFull(judged[0]),
+    judged.length === 1 && labelled(inFull(judged[0]), judged[0]),
     judged.length > 1 && summary(judged),
     skipped.length > 0 &&
       details(`Not checked: ${count(skipped.length, "hidden or unneeded file")}`, longList(skipped, isolated)),
@@ -37,23 +39,18 @@ export function conflict() {
 }
 
 /** @param {Result} result @returns {Judged} */
-function judge(result) {
-  const { found } = result;
-  const isPartial = found && (!found.checked || (found.proof !== null && !found.complete));
-  const claims = ranked(
-    result.claims.map((claim) => ({
-      ...claim,
-      isPartial: claim.isPartial || isPartial || mayBeCorrected(claim, found),
-    })),
-  );
-  return { ...result, claims, outcome: claims.length > 0 ? outcomeOf(claims[0]) : withoutClaim(result) };
-}
+const withHeadline = (result) => ({
+  ...result,
+  headline: headlineOf(result),
+  claims: result.ruling?.claims ?? [],
+  found: result.ruling?.list,
+});
 
-/** A withheld statement can be anybody's, but a stranger's erased one corrects nothing. @param {Claim} claim @param {Found} [found] */
-const mayBeCorrected = ({ verdict }, found) =>
-  found?.redacted.some(
-    ({ index, decision, fingerprint }) => decision === null || (index > (verdict.index ?? 0) && isKnown(fingerprint)),
-  );
+/** Scripts find a file's outcome by these attributes. @param {HTMLElement} shown @param {Result} result */
+function labelled(shown, { path, ruling }) {
+  Object.assign(shown.dataset, { path, outcome: ruling?.outcome ?? "unchecked" });
+  return shown;
+}
 
 /** @param {Redacted} redacted */
 const missing = ({ index, decision, reason, fingerprint }) =>
@@ -64,30 +61,20 @@ const missing = ({ index, decision, reason, fingerprint }) =>
     isolated(reason),
   );
 
-/** @param {Result} result */
-function withoutClaim({ instead, found }) {
-  if (instead) return instead;
-  if (!found) return unchecked("No receipt for this file", "Add its receipt, whose name ends with .jurat.");
-  if (found.redacted.length > 0) {
-    const fate = found.redacted.some(({ decision }) => decision === null) ? "is withheld" : "was erased";
-    return unchecked(`Not confirmed: a statement ${fate}`, "It may have confirmed this file, or disputed it.");
-  }
-  if (found.absent)
-    return unchecked("This log has nothing about this file", "An edited or resized copy is another file.");
-  return unchecked(
-    "Can't tell whether this file was attested",
-    "The log gave no receipt, and no proof that it has none.",
-  );
+/** A further receipt is green only if the file is. @param {Claim} claim @param {Ruling} ruling */
+function furtherHeadline(claim, { alone, outcome }) {
+  const own = alone.get(claim) ?? "unchecked";
+  return headlineFor(claim.verdict, own === "trusted" && outcome !== "trusted" ? "unchecked" : own);
 }
 
 /** @param {Judged} judged */
-function inFull({ path, claims, outcome, found }) {
-  const scope = found && coverage(found, path);
+function inFull({ path, claims, headline, found, ruling, note }) {
+  const scope = found && coverage(found, claims, path);
   const gaps = found?.redacted.map(missing) ?? [];
-  if (claims.length === 0) {
+  if (!ruling?.decisive) {
     const isArchive = /\.zip$/i.test(path);
     return card(
-      outcome,
+      headline,
       paragraph(named(path)),
       ...gaps,
       isArchive && hint("To check the files inside, unpack it first."),
@@ -97,24 +84,26 @@ function inFull({ path, claims, outcome, found }) {
   return element(
     "div",
     {},
-    claims.length > 1 && notice(`This file has ${claims.length} receipts. Read all of them.`),
+    claims.length > 1 && notice(`${claims.length} receipts of this file are shown. The first decides.`),
     ...gaps,
-    ...claims.map((claim) => explain(claim, path)),
+    ...claims.map((claim, at) => explain(claim, at === 0 ? headline : furtherHeadline(claim, ruling), path)),
+    note && notice(note),
     scope,
   );
 }
 
-/** Says how much of the log's answer is proven. @param {Found} found @param {string} path */
-function coverage({ checked, reason = "", proof, complete, entries, attestations, as_of: time, sha256 }, path) {
+/** Says how much of the log's answer is proven. @param {List} found @param {Claim[]} claims @param {string} path */
+function coverage({ checked, reason = "", proof, complete, entries, redacted, as_of: time, sha256 }, claims, path) {
   if (!checked) return notice("The log's answer can't be checked: ", isolated(reason), ".");
   if (proof === null) return hint("A published log can't prove that it has nothing else about a file. A node can.");
 
   const proven = `The log has ${count(entries ?? 0, "statement")} about this file`;
-  const shown = attestations.filter(({ verdict }) => signed(verdict)).length;
+  const shown = claims.filter(({ verdict }) => signed(verdict) && !verdict.manifest).length;
   if (!complete) return notice(`${proven}, but only ${shown} could be shown. Use jurat find for the rest.`);
   return element(
     "div",
     {},
+    shown + redacted.length < (entries ?? 0) && hint("Further statements by unknown keys, and copies, are not shown."),
     hint(
       `${proven}, proven `,
       asOf(time),
@@ -126,7 +115,7 @@ function coverage({ checked, reason = "", proof, complete, entries, attestations
 
 /** The summary has the colour of the most alarming line, and those lines come first. @param {Judged[]} judged */
 function summary(judged) {
-  const groups = ORDER.map((tone) => ({ tone, members: judged.filter(({ outcome }) => outcome.tone === tone) }));
+  const groups = ORDER.map((tone) => ({ tone, members: judged.filter(({ headline }) => headline.tone === tone) }));
   const [worst, ...others] = groups.filter(({ members }) => members.length > 0);
 
   const share = others.length === 0 ? "All" : `${worst.members.length} of`;
@@ -161,12 +150,12 @@ function warnings({ path, claims, found }) {
 
 /** @param {Judged} judged */
 function row(judged) {
-  const { path, claims, outcome } = judged;
+  const { path, claims, headline } = judged;
   const verdict = claims[0] && signed(claims[0].verdict);
   const said = verdict && gist(statementOf(verdict));
   const line = span(
     named(path),
-    element("small", {}, outcome.title),
+    element("small", {}, headline.title),
     verdict &&
       !verdict.pinned &&
       element(
@@ -181,7 +170,7 @@ function row(judged) {
     ...warnings(judged).map((warning) => element("small", { className: "warning" }, warning)),
   );
 
-  const made = element("details", { className: `row ${outcome.tone}` }, element("summary", {}, line));
+  const made = element("details", { className: `row ${headline.tone}` }, element("summary", {}, line));
   made.addEventListener("toggle", () => made.append(inFull(judged)), { once: true });
-  return made;
+  return labelled(made, judged);
 }

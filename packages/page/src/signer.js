@@ -15,11 +15,15 @@ export const nameIn = (vkey) => vkey.split("+")[0];
 /** @param {string} vkey */
 export const publicKeyIn = (vkey) => hex(parseVkey(vkey)?.key ?? []);
 
-/** The options that make a verdict say whether this page knows the signer. @returns {import("jurat").Demands} */
+/** Strangers can log any number of statements about a file. All are counted, but each shown one costs requests. */
+const SHOWN_STATEMENTS = 10;
+
+/** The options that tell the package whom this page trusts. */
 export const pins = () => ({
   attestors: settings.attestors.map(({ key }) => key),
+  standings: settings.attestors.flatMap(({ standing }) => standing ?? []),
   federations: settings.federations,
-  strangers: "accept",
+  limit: SHOWN_STATEMENTS,
 });
 
 /** Whether this page knows the key with this fingerprint. @param {string | null} wanted */
@@ -34,28 +38,18 @@ export function signerOf(verdict) {
   const pin = settings.attestors.find((pin) => pin.key === key);
   const federation = settings.federations.find(({ keys }) => keys.some((one) => one.key === key));
 
-  // A node can't take back a revocation that the page was built with.
-  const reports = [verdict.attestor_key, pin?.standing, federation?.keys.find((one) => one.key === key)];
-  const standing =
-    reports.find((one) => one?.revoked_by) ?? reports.find((one) => one?.revoked_at) ?? reports.find(Boolean);
-  const end = standing?.grace_until ?? standing?.revoked_at;
-
   // Anyone can resubmit a signature under another name, so a known key goes by the name in its pin.
   const pinnedName = pin?.label ?? (pin?.vkey ? nameIn(pin.vkey) : null);
   const federationName = federation && `${federation.name} (${federation.id})`;
   return {
     name: verdict.pinned ? (pinnedName ?? federationName ?? "a key that this page knows") : "an unknown key",
     federation,
-    standing,
-    isRevoked: Boolean(standing?.revoked_by || (end && !isSignedBefore(verdict, end))),
+    standing: verdict.attestor_key,
     isNamesake: !verdict.pinned && knownNames().includes(nameIn(verdict.attestor)),
   };
 }
 
 const knownNames = () => settings.attestors.flatMap(({ label, vkey }) => [label, vkey && nameIn(vkey)]);
-
-/** Whether a statement is proven to be older than a time. @param {Valid} verdict @param {string} time */
-export const isSignedBefore = (verdict, time) => Date.parse(verdict.no_later_than ?? "") <= Date.parse(time);
 
 /** @param {{ id: string, name?: string, admitted?: boolean, status?: string }} federation */
 export const describeFederation = ({ id, name = id, admitted, status = "active" }) =>

@@ -1,13 +1,13 @@
 // What a signer said about a file.
 
 import { children, textOf } from "../../js/src/json.js";
+import { PLAIN_TYPE } from "../../js/src/nature.js";
 import { code, element, hint, isolated, lines } from "./dom.js";
 import { baseName } from "./files.js";
 
 /** @import { Valid, Verdict } from "jurat" */
 /** @typedef {ReturnType<typeof statementOf>} Statement */
 
-const PLAIN_TYPE = "urn:jurat:attestation:v1";
 const BRIEF_CHARACTERS = 60;
 const FOLDED_CHARACTERS = 600;
 
@@ -21,7 +21,13 @@ export function otherName(verdict, path) {
 }
 
 /** @param {Valid} verdict */
-export function statementOf({ attestor, manifest, predicate_type: loggedType, predicate_text: loggedText }) {
+export function statementOf({
+  attestor,
+  manifest,
+  plain: isPlain,
+  predicate_type: loggedType,
+  predicate_text: loggedText,
+}) {
   const type = manifest?.predicate_type ?? loggedType;
   const text = manifest ? textOf(manifest.predicate) || null : loggedText;
 
@@ -31,9 +37,7 @@ export function statementOf({ attestor, manifest, predicate_type: loggedType, pr
     .flatMap((name, at) => (at % 2 === 0 ? [{ name, value: parts[at + 1] }] : []))
     .filter(({ name, value }) => name !== "attestor" || value !== attestor);
 
-  // Any other type or field may say that the file is false, so it must not look like an endorsement.
   const isOmitted = manifest !== undefined && text === null;
-  const isPlain = type === PLAIN_TYPE && !isOmitted && fields.every(({ name }) => name === "caption");
   const isBrief = fields.length === 1 && fields[0].value.length <= BRIEF_CHARACTERS;
   const finding = isBrief && fields[0].name === "finding" ? fields[0].value : null;
   return { type, fields, finding, isBrief, isPlain, isOmitted };

@@ -1,15 +1,19 @@
 // Whom a page trusts: the council and the signers that it was built with.
 
-import { readAnchor, updateAnchor } from "jurat";
+import { readAnchor, updateAnchor } from "../../js/src/anchor.js";
 import { equal, fromOctets, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
 import { parseCheckpoint } from "../../js/src/checkpoint.js";
-import { Failure } from "../../js/src/failure.js";
+import { failed } from "../../js/src/claim.js";
+import { Failure, Unreadable } from "../../js/src/failure.js";
+import { Lookup } from "../../js/src/lookup.js";
 import { readReceipt } from "../../js/src/receipt.js";
 import { decodeUtf16 } from "../../js/src/saved.js";
 import { Source } from "../../js/src/source.js";
 import { messageOf } from "./dom.js";
 
-/** @import { Anchor, Federation, Standing, Text, Verdict } from "jurat" */
+/** @import { Federation, Standing, Text } from "jurat" */
+/** @import { Anchor } from "../../js/src/anchor.js" */
+/** @import { Claim } from "../../js/src/claim.js" */
 
 /** @typedef {{ key: string, vkey?: string | null, label?: string | null, standing?: Standing | null }} Pin */
 /**
@@ -91,11 +95,14 @@ export async function refreshHistory(log, signal) {
   }
 }
 
+/** @param {string} log @param {AbortSignal} signal */
+export const lookupAt = (log, signal) => new Lookup(new Source(log, signal), anchor());
+
 /**
  * Runs a check under the anchor for a receipt.
  * @param {Text} receipt
- * @param {(anchor: Text | Anchor) => Promise<Verdict>} check
- * @returns {Promise<Verdict>}
+ * @param {(anchor: Anchor) => Promise<Claim>} check
+ * @returns {Promise<Claim>}
  */
 export async function underAnchor(receipt, check) {
   const checkpoint = !settings.history && epochs.length > 1 && checkpointOf(receipt);
@@ -104,7 +111,8 @@ export async function underAnchor(receipt, check) {
   const { size, root, batch } = checkpoint;
   const at = epochs.slice(0, -1).filter((epoch) => epoch.size !== null && epoch.size < size).length;
   const { policy, ...end } = epochs[at];
-  const verdict = await check(policy);
+  const claim = await check(readAnchor(policy));
+  const { verdict } = claim;
   const claimed = batch ? Number(batch.epoch) : at;
 
   const isLater = end.size === null && claimed > at;
@@ -112,7 +120,7 @@ export async function underAnchor(receipt, check) {
     ? verdict.failed === "quorum" || verdict.failed === "log-signature"
     : claimed !== at || (size === end.size && !equal(root, end.root));
   const reason = `the checkpoint claims epoch ${claimed}, and does not fit the epochs that this page knows`;
-  return isRefused ? { ...verdict, valid: false, checked: !isLater, failed: "epoch", reason } : verdict;
+  return isRefused ? failed(claim, new (isLater ? Unreadable : Failure)("epoch", reason)) : claim;
 }
 
 /** @param {Text} receipt */

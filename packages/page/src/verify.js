@@ -1,6 +1,6 @@
 // The page that checks files against their receipts.
 
-import { readAnchor } from "jurat";
+import { readAnchor } from "../../js/src/anchor.js";
 import { MAX_HISTORY_BYTES } from "../../js/src/history.js";
 import { button, byId, element, field, hint, messageOf, paragraph, problem, reveal } from "./dom.js";
 import { onChoice, onDrop, Task } from "./files.js";

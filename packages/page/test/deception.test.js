@@ -49,15 +49,14 @@ test("a node that holds back a finding gets no green", async () => {
   await ask(page, "debunked");
   await expectVerdict(page, "stated", /fake/);
 
-  for (const [paths, change] of [
-    [/subject=/, ({ attestations }) => ({ attestations: attestations.slice(0, 1) })],
-    [RegExp(leaf_hash), () => 500],
-    [RegExp(leaf_hash), ({ receipt }) => ({ receipt: receipt.replace(/index \d+/, "index 0") })],
-  ]) {
-    await lie(page, paths, change);
+  for (const change of [() => 500, ({ receipt }) => ({ receipt: receipt.replace(/index \d+/, "index 0") })]) {
+    await lie(page, RegExp(leaf_hash), change);
     await ask(page, "debunked", "debunked.jurat");
-    await expectVerdict(page, "unchecked", /what else was said/);
+    await expectVerdict(page, "stated", /fake/);
   }
+  await lie(page, /subject=/, ({ attestations }) => ({ attestations: attestations.slice(0, 1) }));
+  await ask(page, "debunked", "debunked.jurat");
+  await expectVerdict(page, "unchecked", /what else was said/);
   await picture(page, "phone-held-back", false);
 });
 

@@ -123,7 +123,7 @@ test("real, namesake, debunked, withdrawn and revoked differ in colour, sign and
   await picture(page, "phone-empty", false);
   const looks = [];
   for (const [name, tone, ...words] of [
-    ["real", "good", /Signed by The Paper, photo desk/, /Not withdrawn as of/],
+    ["real", "unchecked", /Signed by The Paper, photo desk; not confirmed/, /Not withdrawn as of/],
     ["namesake", "unsure", /a key that calls itself “paper.example\/desk”/, /not the key that this page knows/],
     ["debunked", "stated", /fabricated/, /paper.example\/fact-check/],
     ["withdrawn", "withdrawn", /It shows an earlier storm/],
@@ -160,7 +160,7 @@ test("a withdrawal shows on the node's page and from its receipt, and a node tha
   council.submit("withdraw mistake.jpg.jurat --reason 'Wrong place' --key desk.key -o withdrawal.jurat");
   const { page } = await open(browser, council.url);
   await page.getByLabel("Look up files").setInputFiles(council.path("mistake.jpg"));
-  await expectVerdict(page, "withdrawn", /Wrong place/);
+  await expectVerdict(page, "unsure", /statement was withdrawn/, /Wrong place/);
 
   await page.goto(council.page(`${PINNED} --lookup ${council.url}`));
   await choose(page, "mistake.jpg", "mistake.jpg.jurat", "withdrawal.jurat");
@@ -186,7 +186,7 @@ test("a page holds a federation's keys and revocations as of its making", async 
   await expectVerdict(page, "good", /Signed by The Wire \(fed:wire\)/, /has not admitted it/, /its keys as of/);
   await picture(page, "verify-federation");
   await check(page, "former.txt");
-  await expectVerdict(page, "revoked", /fed:wire revoked the key/);
+  await expectVerdict(page, "good", /fed:wire revoked the key/);
   await check(page, "desk.txt");
   await expectVerdict(page, "unsure");
   assert.deepEqual(surprises, []);
@@ -244,7 +244,7 @@ test("asking the log about a private attestation doesn't reveal the file's diges
   const { page, surprises: requests } = await open(browser, council.page(`${PINNED} --lookup ${council.url}`));
   await choose(page, "memo.txt", "memo.txt.jurat.json", "memo.txt.jurat.json.jurat");
   await ask(page);
-  await expectVerdict(page, "good", /Private/, /Not withdrawn/);
+  await expectVerdict(page, "unchecked", /shows nothing against it/, /Private/, /Not withdrawn/);
   assert.ok(requests.length > 0 && !requests.join().includes(digest.sha256));
 });
 
@@ -263,7 +263,7 @@ test("a published log gives a reader the receipt, but proves no absence", async 
   const { page } = await open(browser, `${site}/verify.html`);
   await choose(page, "published.jpg");
   await ask(page);
-  await expectVerdict(page, "good", /Can't check whether the statement was withdrawn/);
+  await expectVerdict(page, "unchecked", /Signed by The Paper/, /Can't check whether the statement was withdrawn/);
   await save(page.getByRole("link", { name: "Save published.jpg.jurat" }), council.path("published.jpg.jurat"));
   council.run("verify published.jpg --council council.json --attestor desk.pub");
   await drop(page, [["unknown.jpg", "unknown"]]);

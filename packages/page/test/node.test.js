@@ -97,7 +97,7 @@ test("a file is attested in the browser, and the receipt holds for the program",
   assert.deepEqual(surprises, []);
 });
 
-test("a node that lies about a receipt, or has none, convinces nobody", async () => {
+test("a node that lies about a receipt, or has none, neither hides nor changes the statement", async () => {
   const { page } = await open(browser, url);
   writeFileSync(join(folder, "other.txt"), "another file");
   jurat("attest", "other.txt", "--key", "press.key", "--node", url);
@@ -105,10 +105,10 @@ test("a node that lies about a receipt, or has none, convinces nobody", async ()
   await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ json: { receipt } }));
   const choose = () => page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
   await choose();
-  await expectVerdict(page, "unchecked", /Can't tell/, /another entry's receipt/);
+  await expectVerdict(page, "unsure", /another name: known.txt/);
   await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ status: 500, json: {} }));
   await choose();
-  await expectVerdict(page, "unchecked", /Can't tell/, /answers 500/);
+  await expectVerdict(page, "unsure", /another name: known.txt/);
 });
 
 test("an empty list, or the proof about another file, is not taken for absence", async () => {

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { Log } from "../../js/test/log.js";
 import { expectVerdict, launch, open } from "./browser.js";
 
-test("a missing statement is named, and only a stranger's erased one leaves a file green", async (t) => {
+test("a missing statement is named, and only a stranger's erased one raises no doubt", async (t) => {
   const log = new Log();
   await log.start();
   t.after(() => log.remove());
@@ -32,7 +32,7 @@ test("a missing statement is named, and only a stranger's erased one leaves a fi
   t.after(() => browser.close());
   const { page } = await open(browser, pathToFileURL(log.path("verify.html")).href);
   for (const [file, tone, headline, words] of [
-    ["sound", "good", /Signed by/, `erased by decision ${decisions[0]}`],
+    ["sound", "unchecked", /shows nothing against it/, `erased by decision ${decisions[0]}`],
     ["corrected", "unchecked", /what else was said/, `erased by decision ${decisions[1]}`],
     ["gone", "unchecked", /a statement was erased/, `erased by decision ${decisions[2]}`],
     ["disputed", "unchecked", /what else was said/, "withheld: order"],

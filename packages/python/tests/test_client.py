@@ -4,12 +4,14 @@ import json
 import os
 import shutil
 import unittest
+from unittest import mock
 
 import jurat
 from jurat._client import sign
+from jurat._lookup import PAGE_ENTRIES
 from jurat._receipt import read_receipt
-from jurat._statement import parse_attestation
-from jurat._withdrawal import MAX_CLAIMS, WITHDRAWAL_TYPE, withdrawal_subject
+from jurat._statement import parse_attestation, withdrawal_subject
+from jurat._withdrawal import WITHDRAWAL_TYPE
 from real_log import Log, project
 
 DESK = jurat.generate_key("paper.example/desk")
@@ -18,7 +20,8 @@ NAMESAKE = jurat.generate_key("paper.example/desk")
 
 def steady(fields):
     """Leaves out what is worded differently, or changes with time."""
-    return {name: value for name, value in fields.items() if name not in ("file", "path", "receipt", "reason", "as_of")}
+    varying = ("file", "path", "receipt", "reason", "as_of", "outcome_reason", "decisive")
+    return {name: value for name, value in fields.items() if name not in varying}
 
 
 @unittest.skipUnless(os.environ.keys() & {"JURAT_BIN", "JURAT_NO_SKIPPING"}, "JURAT_BIN names no program")
@@ -91,7 +94,8 @@ class Client(unittest.TestCase):
         for cut in (self.find(self.photo, limit=1), self.find(self.photo, self.log.proxy("subject=", lambda _: b"{}"))):
             self.assert_has(cut, entries=2, complete=False, absent=False)
         damaging = self.log.proxy("receipts", lambda body: body.replace(b"index 1", b"index 0"))
-        self.assert_has(self.find(self.photo, damaging), entries=2, complete=False)
+        mended = self.find(self.photo, damaging)
+        self.assertEqual((mended.complete, [bool(each) for each in mended.attestations]), (True, [True, True]))
 
     def test_absence_needs_a_proof_about_that_file(self):
         nothing = self.find(b"never attested")
@@ -124,14 +128,16 @@ class Client(unittest.TestCase):
         with self.assertRaisesRegex(jurat.Failure, "only the signer"):
             jurat.withdraw(self.receipt, "no", NAMESAKE, self.log.url, self.log.anchor)
         subject = withdrawal_subject(parse_attestation(read_receipt(self.receipt.read_bytes()).extra))
-        first, *flood = (sign(subject, None, NAMESAKE, WITHDRAWAL_TYPE, {"n": n}) for n in range(MAX_CLAIMS + 1))
+        first, *flood = (sign(subject, None, NAMESAKE, WITHDRAWAL_TYPE, {"n": n}) for n in range(PAGE_ENTRIES + 1))
         self.log.ask("/api/v1/attestations?wait=receipt", first)
         self.assert_has(self.online(), valid=True, withdrawal={"status": "not-withdrawn", "ignored": 1})
 
         self.log.ask("/api/v1/attestations?wait=receipt", b"\n".join(flood), "application/x-ndjson")
-        self.assert_has(self.online(), checked=False, failed="withdrawal")
-        jurat.withdraw(self.receipt, "mistaken", DESK, self.log.url, self.log.anchor)
-        self.assert_has(self.online(), failed="withdrawn")
+        self.assert_has(self.online(), valid=True, withdrawal={"ignored": PAGE_ENTRIES + 1})
+        with mock.patch("jurat._lookup.MAX_LISTED_ENTRIES", 10):
+            self.assert_has(self.online(), checked=False, failed="withdrawal", outcome="unchecked", doubt="incomplete")
+            jurat.withdraw(self.receipt, "mistaken", DESK, self.log.url, self.log.anchor)
+            self.assert_has(self.online(), failed="withdrawn")
 
     def test_a_federation_is_pinned_its_key_is_revoked_and_its_admin_withdraws(self):
         admin = jurat.generate_key("admin")

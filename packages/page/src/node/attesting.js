@@ -1,6 +1,8 @@
 // Attesting files: whatever becomes public is shown before anything is sent.
 
-import { attest, verify } from "jurat";
+import { attest } from "jurat";
+import { checkFile } from "../../../js/src/claim.js";
+import { inquire } from "../../../js/src/inquiry.js";
 import {
   byId,
   code,
@@ -18,18 +20,18 @@ import {
 } from "../dom.js";
 import { notice } from "../explain.js";
 import { baseName, onChoice, onDrop, Task, withoutClutter } from "../files.js";
-import { unchecked } from "../outcome.js";
+import { unchecked } from "../headline.js";
 import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
-import { anchor, refreshHistory, settings } from "../trust.js";
+import { anchor, lookupAt, refreshHistory, settings } from "../trust.js";
 import { download } from "./download.js";
 import { ownKey, showKey } from "./key.js";
 
 /** @import { Key } from "jurat" */
 /** @import { Picked } from "../files.js" */
-/** @import { Result } from "../outcome.js" */
+/** @import { Result } from "../headline.js" */
 
 /** A node that refuses this many files in a row won't take the rest either. */
 const MAX_FAILURES_IN_A_ROW = 3;
@@ -162,13 +164,11 @@ async function attestAll(key, signal) {
         predicate: predicate(),
         signal,
       });
-      // The log answers a repeated statement with its first receipt, even if it was withdrawn since.
-      const verdict = await verify({ sha256 }, receipt, anchor(), { attestors: [key.vkey], node: ".", signal });
-      results.push({ path, claims: [{ receipt: new TextEncoder().encode(receipt), verdict }] });
+      results.push({ path, ruling: await ruleOnOwn(sha256, receipt, key, signal) });
       attested.push({ path, file, receipt });
       failures = 0;
     } catch (error) {
-      results.push({ path, claims: [], instead: unchecked("No receipt", messageOf(error)) });
+      results.push({ path, instead: unchecked("No receipt", messageOf(error)) });
       failures += 1;
     }
   }
@@ -183,4 +183,20 @@ async function attestAll(key, signal) {
     attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
     report(results),
   );
+}
+
+/**
+ * The log answers a repeated statement with its first receipt, even if it was withdrawn since, so it is asked. If all
+ * that it leaves open is the signer's own key, the page shows what a reader of the receipt will see.
+ * @param {string} sha256
+ * @param {string} receipt
+ * @param {Key} key
+ * @param {AbortSignal} signal
+ */
+async function ruleOnOwn(sha256, receipt, key, signal) {
+  const options = { attestors: [key.vkey] };
+  const claims = [await checkFile({ sha256 }, { receipt: new TextEncoder().encode(receipt) }, anchor(), options)];
+  const ruling = await inquire({ sha256, claims }, lookupAt(".", signal), options);
+  const isSound = ruling.doubt === "key-unproven" && ruling.decisive === ruling.atHand[0];
+  return isSound ? inquire({ sha256, claims }, null, options) : ruling;
 }

@@ -1,13 +1,13 @@
 // Who attested a file. Files are hashed here, and each of the node's answers is checked here.
 
-import { find } from "jurat";
+import { inquire } from "../../../js/src/inquiry.js";
 import { byId, element, field, problem, reveal } from "../dom.js";
 import { onChoice, onDrop, Task, withoutClutter } from "../files.js";
-import { NOT_LOOKED_UP, UNREADABLE } from "../outcome.js";
+import { NOT_LOOKED_UP, UNREADABLE } from "../headline.js";
 import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
 import { pins } from "../signer.js";
-import { anchor, refreshHistory } from "../trust.js";
+import { lookupAt, refreshHistory } from "../trust.js";
 import { offerWithdrawal } from "./withdrawal.js";
 
 /** @import { Picked } from "../files.js" */
@@ -38,15 +38,16 @@ async function lookUp(picked, signal) {
   const isPrivate = await privacyOf(picked.filter(isNamedAsManifest));
   await refreshHistory(".", signal);
 
+  const lookup = lookupAt(".", signal);
   const results = [];
   for (const { path, sha256 } of files) {
     await task.step(signal, "Looking up", results.length, files.length);
     if (isPrivate({ path, sha256 })) {
-      results.push({ path, claims: [], instead: NOT_LOOKED_UP });
+      results.push({ path, instead: NOT_LOOKED_UP });
       continue;
     }
-    const found = sha256 && (await find({ sha256 }, ".", anchor(), { ...pins(), name: path, signal }));
-    results.push(found ? { path, found, claims: found.attestations } : { path, claims: [], instead: UNREADABLE });
+    const ruling = sha256 && (await inquire({ sha256, claims: [] }, lookup, { ...pins(), name: path }));
+    results.push(ruling ? { path, ruling } : { path, instead: UNREADABLE });
   }
   const withdrawal = offerWithdrawal(results, () => search(Promise.resolve(picked)));
   return element("div", {}, report(results, skipped), withdrawal);

@@ -3,21 +3,21 @@
 import { fingerprint, withdraw } from "jurat";
 import { element, problem } from "../dom.js";
 import { details } from "../explain.js";
-import { signed } from "../outcome.js";
+import { signed } from "../headline.js";
 import { count } from "../text.js";
 import { anchor } from "../trust.js";
 import { ownKey } from "./key.js";
 
 /**
  * Returns a form if the reader's key has statements among the results.
- * @param {import("../outcome.js").Result[]} results
+ * @param {import("../headline.js").Result[]} results
  * @param {() => void} done
  */
 export function offerWithdrawal(results, done) {
   const key = ownKey();
   if (!key) return null;
   const own = results
-    .flatMap(({ claims }) => claims)
+    .flatMap(({ ruling }) => ruling?.claims ?? [])
     .filter(({ verdict }) => signed(verdict)?.fingerprint === fingerprint(key.vkey) && verdict.failed !== "withdrawn");
   if (own.length === 0) return null;
 

@@ -1,4 +1,4 @@
-// Which receipts belong to which file or folder. Content decides; names only tell a changed file from an unknown one.
+// Which receipts belong to which file or folder. A file's own evidence decides, and content only if it has none.
 
 import { digest } from "jurat";
 import { MANIFEST_TYPE, MAX_MANIFEST_BYTES, parseManifest, unedited } from "../../../js/src/manifest.js";
@@ -12,10 +12,12 @@ import { beginning, isDocument, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./select
  * @typedef {object} Evidence A receipt, with its manifest if it has one.
  * @property {Chosen} source
  * @property {string} target The path that its name points to.
+ * @property {boolean} isSetAside Whether the program hid it when the file was attested again.
  * @property {{ name?: string | null, sha256: string | null }[]} subjects
  * @property {Uint8Array} receipt
  * @property {Uint8Array} [manifest]
  * @property {boolean} [isFolder]
+ * @property {string} [origin] Where its folder was, if the manifest is stored elsewhere.
  */
 
 /**
@@ -24,7 +26,11 @@ import { beginning, isDocument, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./select
  * @property {Evidence[]} evidence
  * @property {string | null} [sha256] A file's digest.
  * @property {Chosen[]} [contents] A folder's files.
+ * @property {Evidence} [foreign] Another name's evidence for the content of a file that has changed.
  */
+
+/** `.NAME.ID.jurat`, `.NAME.ID.jurat.json` and `.NAME.jurat.ID`. */
+const SET_ASIDE = /(^|\/)\.([^/]+)(\.[0-9a-f]{8}\.jurat(\.json)?|\.jurat\.[0-9a-f]{8})$/i;
 
 /** @template T @param {T[]} items @param {(item: T) => (string | null)[]} keysOf */
 function indexBy(items, keysOf) {
@@ -44,33 +50,43 @@ function indexBy(items, keysOf) {
  * @param {Chosen[]} chosen
  */
 export async function match(chosen) {
-  const evidence = await gatherEvidence(chosen);
+  const { evidence, unsent } = await gatherEvidence(chosen);
   const byDigest = indexBy(evidence, ({ subjects }) => subjects.map(({ sha256 }) => sha256));
-  const byName = indexBy(evidence, namesOf);
+  const byTarget = indexBy(evidence, ({ target }) => [target.normalize()]);
   const folders = matchFolders(chosen, evidence);
+  const ownOf = ownership(chosen, evidence, folders);
+  const byListedName = indexBy(evidence, listedNames);
   const covered = new Set(folders.flatMap(({ contents }) => contents));
   const sources = new Set(evidence.map(({ source }) => source));
+  const present = new Set(chosen.map(({ path }) => path));
+  /** A receipt that is named after no chosen file may be a finding about an unchanged one. @param {Evidence} one */
+  const isStray = ({ target, isFolder }) => !isFolder && !present.has(target);
 
   /** @type {Match[]} */
   const matches = [...folders];
   const skipped = [];
   for (const file of chosen.filter(({ isLeftOver }) => !isLeftOver)) {
     const { path, sha256 } = file;
-    const own = byDigest.get(sha256)?.filter(({ isFolder }) => !isFolder || !covered.has(file)) ?? [];
-    const named = byName.get(path) ?? byName.get(baseName(path)) ?? [];
-    const needsReceipt = isDocument(file) || file.isDisguised || file.kind === "manifest" || byName.has(path);
+    const isNamed = byTarget.has(path.normalize());
+    const own = ownOf(path);
+    const alike = byDigest.get(sha256) ?? [];
+    const isUnchanged = own.some((one) => alike.includes(one));
+    const needsReceipt = isDocument(file) || file.isDisguised || file.kind === "manifest" || isNamed;
 
-    if (own.length > 0) matches.push({ path, sha256, evidence: own });
-    else if (covered.has(file) || sources.has(file) || !needsReceipt) continue;
-    else if (isHidden(file) && named.length === 0) skipped.push(path);
-    else matches.push({ path, sha256, evidence: named });
+    if (covered.has(file) && !isNamed) continue;
+    if (own.length === 0 && alike.length > 0) matches.push({ path, sha256, evidence: alike });
+    else if (!isUnchanged && (sources.has(file) || !needsReceipt)) continue;
+    else if (isUnchanged) matches.push({ path, sha256, evidence: [...new Set([...own, ...alike.filter(isStray)])] });
+    else if (own.length > 0) matches.push({ path, sha256, evidence: own, foreign: alike[0] });
+    else if (isHidden(file) || byTarget.has(unsent.get(file)?.normalize())) skipped.push(path);
+    else matches.push({ path, sha256, evidence: byListedName.get(baseName(path).normalize()) ?? [] });
   }
 
   const used = new Set(matches.flatMap((found) => found.evidence));
   const paths = new Set(matches.map(({ path }) => path));
   const spare = evidence.filter((one) => !used.has(one) && !one.source.isLeftOver && !covered.has(one.source));
   /** An outdated receipt doesn't count against a file that has a matching one. @param {Evidence} one */
-  const isIgnored = ({ source, target }) => isHidden(source) || paths.has(target);
+  const isIgnored = ({ source, target, isSetAside }) => isSetAside || isHidden(source) || paths.has(target);
   return {
     matches,
     manifests: chosen.filter((one) => one.kind === "manifest" || (sources.has(one) && !one.receipt)),
@@ -80,15 +96,59 @@ export async function match(chosen) {
 }
 
 /** @param {Evidence} evidence */
-const namesOf = ({ target, subjects }) => [target, ...subjects.map(({ name }) => (name ? baseName(name) : null))];
+const listedNames = ({ subjects }) => subjects.map(({ name }) => (name ? baseName(name) : null));
 
-/** @param {Chosen[]} chosen @returns {Promise<Evidence[]>} */
+/**
+ * Returns the look-up of a file's own evidence: what is named after it, and the folders' manifests that list it.
+ * @param {Chosen[]} chosen
+ * @param {Evidence[]} evidence
+ * @param {Match[]} folders
+ * @returns {(path: string) => Evidence[]}
+ */
+function ownership(chosen, evidence, folders) {
+  const present = new Set(chosen.map(({ path }) => path));
+  const places = new Map(folders.flatMap(({ path, evidence }) => evidence.map((one) => [one, path])));
+  const byPath = indexBy(evidence, (one) => {
+    const paths = places.has(one) ? one.subjects.map(({ name }) => `${places.get(one)}${name}`) : [one.target];
+    return paths.map((path) => path.normalize());
+  });
+  // Evidence that was chosen apart from its file or folder has no path to go by.
+  const loose = evidence.filter((one) => !places.has(one) && !present.has(one.target));
+  const byName = indexBy(loose, (one) => (one.isFolder ? listedNames(one) : [one.target.normalize()]));
+
+  return (path) => [
+    ...new Set([...(byPath.get(path.normalize()) ?? []), ...(byName.get(baseName(path).normalize()) ?? [])]),
+  ];
+}
+
+/**
+ * Returns the path that a receipt or manifest is named after. A date in a file's name looks like a receipt's id.
+ * @param {Chosen} source
+ * @param {Set<string>} present The paths of all chosen files and folders.
+ */
+function targetOf({ path, receipt }, present) {
+  const whole = path.replace(/\.jurat(\.json)?$/i, "");
+  const isSignedName = receipt?.names?.some((name) => name && baseName(name) === baseName(whole));
+  if (whole !== path && (present.has(whole) || isSignedName)) return { target: whole, isSetAside: false };
+
+  const target = path.replace(receipt ? RECEIPT_SUFFIX : MANIFEST_SUFFIX, "");
+  const isSetAside = SET_ASIDE.test(path) && (target === path || !present.has(target));
+  return { target: isSetAside ? path.replace(SET_ASIDE, "$1$2") : target, isSetAside };
+}
+
+/** Also returns the targets of manifests without a receipt, which are no evidence. @param {Chosen[]} chosen */
 async function gatherEvidence(chosen) {
+  const present = new Set(
+    chosen.flatMap(({ path }) => Array.from(path.matchAll(/\/|$/g), ({ index }) => path.slice(0, index))),
+  );
   const receipts = chosen.flatMap((source) => (source.receipt ? [{ source, ...source.receipt }] : []));
   const byDigest = indexBy(receipts, ({ digests }) => digests);
   const byName = indexBy(receipts, ({ source }) => [source.path.replace(RECEIPT_SUFFIX, "")]);
   const plain = new Set(receipts);
+  /** @type {Evidence[]} */
   const evidence = [];
+  /** @type {Map<Chosen, string>} */
+  const unsent = new Map();
 
   for (const source of chosen) {
     const isManifest =
@@ -98,7 +158,8 @@ async function gatherEvidence(chosen) {
     const manifest = await beginning(source.file, MAX_MANIFEST_BYTES + 1);
     const own =
       byDigest.get(source.sha256) ?? byDigest.get(await digest(unedited(manifest))) ?? byName.get(source.path);
-    const described = { source, manifest, target: source.path.replace(MANIFEST_SUFFIX, ""), ...describe(manifest) };
+    const described = { source, manifest, ...targetOf(source, present), ...describe(manifest) };
+    if (!own && described.subjects.length > 0) unsent.set(source, described.target);
     for (const receipt of own ?? []) {
       evidence.push({ ...described, receipt: receipt.bytes });
       plain.delete(receipt);
@@ -108,16 +169,16 @@ async function gatherEvidence(chosen) {
   for (const { source, bytes, digests, type } of plain) {
     if (type === WITHDRAWAL_TYPE) continue;
     const subjects = digests.map((sha256) => ({ sha256 }));
-    evidence.push({ source, target: source.path.replace(RECEIPT_SUFFIX, ""), subjects, receipt: bytes });
+    evidence.push({ source, ...targetOf(source, present), subjects, receipt: bytes });
   }
-  return evidence;
+  return { evidence, unsent };
 }
 
 /** @param {Uint8Array} manifest */
 function describe(manifest) {
   try {
-    const { subjects, summary } = parseManifest(unedited(manifest));
-    return { subjects, isFolder: summary.folder };
+    const { subjects, summary, source } = parseManifest(unedited(manifest));
+    return { subjects, isFolder: summary.folder, origin: source };
   } catch {
     // The verdict says what is wrong with it.
     return { subjects: [], isFolder: true };

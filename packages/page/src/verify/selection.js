@@ -5,6 +5,7 @@ import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
 
+/** @import { StandIn } from "../../../js/src/packed.js" */
 /** @import { Picked } from "../files.js" */
 
 /**
@@ -16,12 +17,12 @@ import { parseAttestation } from "../../../js/src/statement.js";
  * @property {boolean} [isLeftOver] Whether it was chosen for earlier documents.
  */
 /** @typedef {Picked & Sorting} Chosen */
-/** @typedef {NonNullable<ReturnType<typeof readStandIn>>} StandIn */
 /**
  * @typedef {object} Receipt What a receipt claims, unchecked.
  * @property {Uint8Array} bytes
  * @property {string | null} type
  * @property {string[]} digests
+ * @property {(string | null)[]} [names]
  * @property {StandIn} [standIn] Set if a pack has this in place of an erased or withheld entry.
  */
 
@@ -67,7 +68,8 @@ function describe(bytes) {
     if (standIn) return { bytes, type: null, digests: [], standIn };
 
     const { subjects, predicateType } = parseAttestation(extra).statement;
-    return { bytes, type: predicateType, digests: subjects.flatMap(({ sha256 }) => sha256 ?? []) };
+    const names = subjects.map(({ name }) => name);
+    return { bytes, names, type: predicateType, digests: subjects.flatMap(({ sha256 }) => sha256 ?? []) };
   } catch {
     // The verdict says what is wrong with it.
     return { bytes, type: null, digests: [] };

@@ -5,23 +5,29 @@ from ._client import Attested, Found, attest, find, withdraw
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
+from ._outcome import Doubt, Outcome
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
 from ._text import Failure
-from ._verdict import Cosignature, Verdict, Withdrawal
-from ._verify import verify
+from ._verdict import Cosignature, Judgement, Verdict, Withdrawal
+from ._verify import Evidence, Ruling, judge, verify
 
 __all__ = [
     "Anchor",
     "Attested",
     "Cosignature",
+    "Doubt",
+    "Evidence",
     "Failure",
     "Federation",
     "Found",
+    "Judgement",
     "Key",
     "Manifest",
+    "Outcome",
     "ProofVerdict",
     "Redacted",
+    "Ruling",
     "Standing",
     "Verdict",
     "Voucher",
@@ -31,6 +37,7 @@ __all__ = [
     "find",
     "fingerprint",
     "generate_key",
+    "judge",
     "read_anchor",
     "read_key",
     "update_anchor",

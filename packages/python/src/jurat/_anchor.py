@@ -9,7 +9,7 @@ from ._history import MAX_HISTORY_BYTES, read_history
 from ._note import Note, signers
 from ._policy import Policy, read_policy
 from ._saved import parse_saved
-from ._text import Failure, Unreadable
+from ._text import Failure, Unreadable, Unrelated
 from ._time import format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
@@ -96,7 +96,7 @@ def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy, hint: str = "")
     """Checks that the log and a quorum of the policy's witnesses have signed."""
     origin = checkpoint.origin
     if not any(log.name == origin for log in policy.logs):
-        raise Failure("log-signature", f"the policy lists no log {origin}")
+        raise Unrelated("log-signature", f"the policy lists no log {origin}")
     outside = [witness for witness in policy.witnesses if not witness.name.startswith(f"{origin}/")]
     logs = signers(note, policy.logs, _refusal("log-signature"))
     cosigned = signers(note, list(policy.witnesses), _refusal("quorum"), outside)

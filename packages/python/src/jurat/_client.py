@@ -1,30 +1,32 @@
 """Attesting, withdrawing and finding at a node, whose answers are checked against the caller's anchor."""
 
+import datetime
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from types import EllipsisType
 
 from ._anchor import Anchor, read_anchor
+from ._claim import Checker, Genuine, failed
 from ._content import SECRET, Content, digest, name_of, read
-from ._identity import Federation
+from ._identity import Federation, Pins
+from ._inquiry import Inquiry
 from ._json import without_nulls
 from ._key import Key
-from ._lookup import Entry, Search, receipt_in
+from ._lookup import Listing, Lookup, receipt_in
+from ._nature import PLAIN_TYPE
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
 from ._source import Source
 from ._stamp import submit_and_pay
-from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, write_envelope
+from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
 from ._text import Failure
-from ._verdict import Verdict
-from ._verify import Demands
-from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw, standing_of, withdrawal_subject
+from ._verdict import Judgement, Verdict, judged
+from ._verify import Question
+from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
-# The results that a genuine receipt can have. With a damaged one, a node would hide a statement.
-GENUINE = (None, "attestor", "type", "withdrawn", "withdrawal")
 
 
 @dataclass(frozen=True)
@@ -39,15 +41,15 @@ class Attested:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found(Proven):
-    """A file's attestations. It is true only if one of them is valid."""
+class Found(Proven, Judgement):
+    """A file's attestations. It is true only if one of them is valid; `outcome` is the answer about the file."""
 
     proof: bytes | None = None
     """The proof, for `verify_proof` or `jurat verify --proof`. A published log gives none."""
     complete: bool = False
     """Whether `attestations` is proven to have all that the council has not erased."""
     attestations: tuple[Attested, ...] = ()
-    """The oldest first."""
+    """The oldest first. If `limit` cuts the list, strangers are left out before pinned keys."""
     redacted: tuple[Redacted, ...] = ()
     """The erased and withheld statements. Show them beside the others."""
 
@@ -62,7 +64,7 @@ def attest(
     anchor: Content | Anchor,
     *,
     name: str | EllipsisType | None = ...,
-    type: str = "urn:jurat:attestation:v1",
+    type: str = PLAIN_TYPE,
     predicate: Mapping[str, object] | None = None,
 ) -> Attested:
     """Signs a statement and has it logged.
@@ -73,25 +75,25 @@ def attest(
     trusted = read_anchor(anchor)
     sha256 = digest(file)
     envelope = sign(sha256, name_of(file) if isinstance(name, EllipsisType) else name, key, type, predicate or {})
-    return _submit(envelope, sha256, Source(node), Demands(trusted, [key.vkey]))
+    return _submit(envelope, sha256, Source(node), Checker(trusted, Pins([key.vkey])))
 
 
 def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content | Anchor) -> Attested:
     """Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation."""
-    trusted = read_anchor(anchor)
+    lookup = Lookup(Source(node), read_anchor(anchor))
+    trusted = lookup.anchor
     data = read(receipt, MAX_RECEIPT_BYTES)
     attestation = parse_attestation(read_receipt(data).extra)
     if attestation.statement.predicate_type == WITHDRAWAL_TYPE:
         raise Failure("type", "a withdrawal is final")
-    _accept(data, attestation.statement.subjects[0][0] or "", Demands(trusted))
+    _accept(data, attestation.statement.subjects[0][0] or "", Checker(trusted))
 
     subject = withdrawal_subject(attestation)
     envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
-    source = Source(node)
     signer = attestation.attestor.key
-    if not may_withdraw(source, parse_attestation(envelope).attestor.key, signer, standing_of(source, signer)):
+    if not may_withdraw(lookup, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
-    return _submit(envelope, subject, source, Demands(trusted, [key.vkey]))
+    return _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
 
 
 def find(
@@ -103,22 +105,29 @@ def find(
     federations: Sequence[Federation] | None = None,
     type: str | None = None,
     limit: int = 100,
+    now: datetime.datetime | None = None,
 ) -> Found:
-    """Finds a file's attestations at a node or in a published log, and checks each as `verify` does with a node."""
-    sha256 = digest(file)
-    try:
-        demands = Demands(read_anchor(anchor), attestors, federations, type, log)
-        search = Search(Source(log), demands.anchor, sha256)
-        entries = search.entries(limit)
-        receipts = [search.receipt(entry) for entry in entries if isinstance(entry, Entry)]
-    except Failure as failure:
-        return Found(sha256=sha256, checked=False, failed=failure.check, reason=str(failure))
+    """Finds a file's attestations at a node or in a published log. It judges up to 10 000, and returns `limit`."""
+    question = Question(file, None, Pins(attestors, federations), type)
+    sha256 = question.sha256()
+    inquiry = question.inquire([], anchor, None, log, limit=limit)
+    conclusion = inquiry.conclude(now)
+    judgement = conclusion.judgement
 
-    found = tuple(Attested(receipt, demands.judge(lambda: sha256, name_of(file), receipt)) for receipt in receipts)
-    proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven)}
-    complete = search.are_all(entries) and all(each.verdict.failed in GENUINE for each in found)
-    redacted = tuple(entry for entry in entries if isinstance(entry, Redacted))
-    return Found(**proven, proof=search.proof, complete=complete, attestations=found, redacted=redacted)
+    shown = [claim for claim in conclusion.claims if isinstance(claim, Genuine)][:limit]
+    shown.sort(key=lambda claim: claim.index)
+    attestations = tuple(Attested(claim.receipt, judged(claim.demanded, judgement)) for claim in shown)
+    found = Found(sha256=sha256, attestations=attestations, **vars(judgement))
+
+    answer = inquiry.answer
+    if not isinstance(answer, Listing):
+        refusal = (failed(answer) if answer else inquiry.at_hand[0]).verdict
+        return replace(found, checked=False, failed=refusal.failed, reason=refusal.reason)
+
+    search = answer.search
+    proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven) if field.name != "as_of"}
+    complete = answer.is_complete and len(shown) + len(answer.redacted) == search.proven.entries
+    return replace(found, **proven, proof=search.proof, complete=complete, redacted=tuple(answer.redacted))
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
@@ -139,12 +148,19 @@ def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate
     return envelope
 
 
-def _submit(envelope: bytes, sha256: str, source: Source, demands: Demands) -> Attested:
-    return _accept(receipt_in(submit_and_pay(source, envelope), envelope), sha256, demands)
+def _submit(envelope: bytes, sha256: str, source: Source, checker: Checker) -> Attested:
+    receipt = receipt_in(submit_and_pay(source, envelope), envelope)
+    try:
+        return _accept(receipt, sha256, checker)
+    except Failure as failure:
+        if failure.check != "epoch":
+            raise
+    return _accept(receipt, sha256, replace(checker, anchor=Lookup(source, checker.anchor).anchor))
 
 
-def _accept(receipt: bytes, sha256: str, demands: Demands) -> Attested:
-    verdict = demands.judge(lambda: sha256, None, receipt)
+def _accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:
+    claim = checker.file(lambda: sha256, None, receipt)
+    verdict = judged(claim.demanded, Inquiry([claim], checker.pins, None).conclude().judgement)
     if verdict.failed:
         raise Failure(verdict.failed, f"the receipt can't be accepted: {verdict.reason}")
     return Attested(receipt, verdict)

@@ -45,6 +45,13 @@ def name_of(file: Content) -> str | None:
     return os.fsencode(os.path.basename(file)).decode(errors="replace")
 
 
+def path_of(file: Content) -> str | None:
+    """A file's whole path, with `/` as in a manifest."""
+    if isinstance(file, bytes | bytearray | memoryview):
+        return None
+    return os.fsencode(os.path.abspath(file)).decode(errors="replace").replace(os.sep, "/")
+
+
 def _open(path: Path) -> BinaryIO:
     try:
         return open(path, "rb")

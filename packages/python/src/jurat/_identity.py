@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from ._json import fields_of, items_of, text_of
 from ._source import Source, unusable
 from ._text import Failure, parse_hex_hash, sha256
+from ._time import is_before
 from ._vkey import LOG, Vkey, parse_vkey
 
 STANDINGS = ("unknown", "in-use", "in-grace", "revoked")
@@ -43,7 +44,11 @@ class Standing:
     as_of: str | None
     proven: bool = False
     signed_after_theft: bool = False
-    """Whether the statement of this verdict may be later than `stolen_since`."""
+    """Whether a thief may have signed the statement of this verdict."""
+    enrolled_index: int | None = None
+    """A federation's key is trusted from this entry on. If that is unknown, its statements are `unchecked`."""
+    retired_index: int | None = None
+    """The first entry for which the federation's key is not trusted."""
 
 
 @dataclass(frozen=True)
@@ -65,20 +70,68 @@ def _public_key(text: str) -> bytes:
 
 def fingerprint(key: str) -> str:
     """The fingerprint of a vkey, or of a public key in hex."""
-    return sha256(_public_key(key))[:16].hex(" ", 2)
+    return fingerprint_of(_public_key(key))
 
 
-def identify(
-    signer: Vkey, attestors: Sequence[str] | None, federations: Sequence[Federation] | None
-) -> str | Standing | None:
-    """Returns the pin with the signer's public key. An empty list of pins accepts nobody."""
-    if attestors is None and federations is None:
-        return None
-    for pin in (*(key for federation in federations or () for key in federation.keys), *(attestors or ())):
-        if _public_key(pin if isinstance(pin, str) else pin.key) == signer.key:
-            return pin
-    key = f"a key that calls itself {signer.name} ({fingerprint(signer.text)})"
-    raise Failure("attestor", f"the file was attested by {key}, not by an attestor that you asked for")
+def fingerprint_of(key: bytes) -> str:
+    return sha256(key)[:16].hex(" ", 2)
+
+
+class Pins:
+    """The keys that a caller trusts, by fingerprint: anyone can choose any name."""
+
+    def __init__(self, attestors: Sequence[str] | None = None, federations: Sequence[Federation] | None = None) -> None:
+        pins = [*(key for federation in federations or () for key in federation.keys), *(attestors or ())]
+        self._for_ever = {fingerprint(pin) for pin in pins if isinstance(pin, str)}
+        self._standings = {fingerprint(pin.key): pin for pin in pins if isinstance(pin, Standing)}
+        self.is_empty = not attestors and not federations
+        # An empty list of pins accepts nobody.
+        self._refuses_strangers = attestors is not None or federations is not None
+
+    def standing(self, signer: str | None) -> Standing | None:
+        return self._standings.get(signer or "")
+
+    def trusts(self, signer: str | None, index: int) -> bool:
+        """Whether a key is trusted for an entry, as far as its term is known."""
+        if signer in self._for_ever:
+            return True
+        pin = self.standing(signer)
+        if not pin or index < (pin.enrolled_index or 0):
+            return False
+        return pin.retired_index is None or index < pin.retired_index
+
+    def knows_term(self, signer: str | None) -> bool:
+        """A node's list of a federation's keys doesn't say when they were enrolled."""
+        pin = self.standing(signer)
+        return signer in self._for_ever or (pin is not None and pin.enrolled_index is not None)
+
+    def refusal(self, vkey: Vkey, index: int) -> Failure | None:
+        signer = fingerprint_of(vkey.key)
+        if self.trusts(signer, index) or not self._refuses_strangers:
+            return None
+        key = f"a key that calls itself {vkey.name} ({signer})"
+        if signer in self._standings:
+            return Failure("attestor", f"the file was attested by {key}, outside its time in the federation")
+        return Failure("attestor", f"the file was attested by {key}, not by an attestor that you asked for")
+
+
+def may_be_stolen(standing: Standing | None, time: str | None) -> bool:
+    """Whether a thief may have made a signature that existed by this time.
+
+    A key that revoked itself without a date may have been stolen at any time.
+    """
+    if not standing:
+        return False
+    return not is_before(time, standing.stolen_since) if standing.stolen_since else standing.revoked_by == "itself"
+
+
+def is_suspect(standing: Standing | None, time: str | None) -> bool:
+    """Whether a key may have been stolen or retired by then. A retired key can log entries only in its grace."""
+    if may_be_stolen(standing, time):
+        return True
+    if not standing or not standing.revoked_at:
+        return False
+    return is_before(standing.revoked_at, standing.grace_until) and not is_before(time, standing.revoked_at)
 
 
 def read_standing(fields: dict[str, object]) -> Standing:

@@ -5,13 +5,15 @@ import urllib.parse
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from ._anchor import Anchor, rule_for
-from ._checkpoint import parse_checkpoint
+from ._anchor import Anchor, rule_for, update_anchor
+from ._checkpoint import Checkpoint, parse_checkpoint
+from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
 from ._note import parse_note
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
 from ._redaction import Redacted, redaction_about
+from ._saved import restore_text
 from ._source import Source, unusable
 from ._statement import Attestation, envelope_of, parse_attestation
 from ._subject_map import chain_of, read_proof
@@ -19,6 +21,8 @@ from ._text import Failure, from_utf8, to_base64
 from ._tiles import WIDTH, Tiles
 from ._vkey import Vkey
 
+# A longer list is not read to its end, and so counts as incomplete.
+MAX_LISTED_ENTRIES = 10_000
 PAGE_ENTRIES = 1000
 RUN_ENTRIES = 65536
 RECORD = struct.Struct(">4sH")
@@ -35,28 +39,61 @@ class Entry:
     hashes: list[bytes]
 
 
+class Lookup:
+    """A source, with the newest history that it shows. Raises `Failure` only if that conflicts with the known one."""
+
+    def __init__(self, source: Source, anchor: Anchor) -> None:
+        self.source = source
+        self.anchor = anchor
+        # Each key is asked about once, so the node can't change its word.
+        self._standings: dict[bytes, Standing | None] = {}
+        self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
+        try:
+            if anchor.network and (history := source.file("api/v1/council")):
+                self.anchor = update_anchor(anchor, history)
+        except Failure as failure:
+            if failure.check == "history":
+                raise
+
+    def standing(self, key: bytes) -> Standing | None:
+        """A node's word on a key, if it has this route."""
+        if key not in self._standings:
+            file = self.source.file(f"api/v1/registry/keys/{key.hex()}")
+            self._standings[key] = None if file is None else read_standing(object_in(file))
+        return self._standings[key]
+
+    def tiles(self, checkpoint: Checkpoint) -> Tiles:
+        tree = (checkpoint.size, checkpoint.root)
+        if tree not in self._last_tiles:
+            self._last_tiles = {tree: Tiles(self.source, checkpoint)}
+        return self._last_tiles[tree]
+
+
 class Search:
     """A verified checkpoint, with a proof about a digest unless the log is only published."""
 
-    def __init__(self, source: Source, anchor: Anchor, sha256: str) -> None:
-        self.source = source
+    def __init__(self, lookup: Lookup, sha256: str) -> None:
+        self.lookup = lookup
+        self.source = lookup.source
         self.sha256 = sha256
-        self._chain: bytes | None = None
-        self._note: str | None = None
+        self.chain: bytes | None = None
+        self._note = ""
 
-        answer = source.file(f"api/v1/subjects/{sha256}/proof")
+        anchor = lookup.anchor
+        answer = self.source.file(f"api/v1/subjects/{sha256}/proof")
         self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
-        self.tiles = Tiles(source, self.checkpoint)
+        self.tiles = lookup.tiles(self.checkpoint)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
+        self._note = (from_utf8(restore_text(data)) or "").partition("\n\n")[2]
         self.checkpoint = proof.checkpoint
-        self._chain = proof.entries.chain if proof.entries else chain_of(())
+        self.chain = proof.entries.chain if proof.entries else chain_of(())
         return check_proof(self.sha256, proof, anchor)
 
     def _read_latest(self, anchor: Anchor) -> Proven:
-        self._note = from_utf8(self.source.file("checkpoint") or b"")
+        self._note = from_utf8(self.source.file("checkpoint") or b"") or ""
         if not self._note:
             raise unusable("there is no log at this URL")
         note = parse_note(self._note)
@@ -67,33 +104,16 @@ class Search:
         endorsement = rule_for(anchor, self.checkpoint)(note)
         return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
 
-    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry | Redacted]:
-        """The oldest entries and stand-ins. An attestor narrows a node's list."""
-        entries: list[Entry | Redacted] = []
-        is_of_council = self.checkpoint.batch_time is not None
-        for index in self._listed(attestor) if self.proof else self._scanned():
-            if len(entries) >= limit:
-                break
-            data = self.tiles.entry(index)
-            if found := _attestation_about(self.sha256, data):
-                entries.append(Entry(index, *found, self.tiles.prove(index, data)))
-            elif is_of_council and (gap := redaction_about(self.sha256, index, data, self.tiles, self.checkpoint.size)):
-                entries.append(gap)
-            elif self.proof:
-                raise unusable(f"the node lists entry {index}, which is about something else")
-        return entries
-
-    def are_all(self, entries: list[Entry | Redacted]) -> bool:
-        return not first_withheld(entries) and chain_of(entry.index for entry in entries) == self._chain
+    def receipt_from_tiles(self, entry: Entry) -> bytes:
+        """Such a receipt has the time of the latest checkpoint."""
+        head = (HEADER, f"extra {to_base64(entry.envelope)}", f"index {entry.index}")
+        return "\n".join((*head, *map(to_base64, entry.hashes), "", self._note)).encode()
 
     def receipt(self, entry: Entry) -> bytes:
-        """An entry's receipt: a node's, which has the earliest time, or one made from tiles."""
-        if self._note:
-            head = (HEADER, f"extra {to_base64(entry.envelope)}", f"index {entry.index}")
-            return "\n".join((*head, *map(to_base64, entry.hashes), "", self._note)).encode()
+        """A node's receipt for an entry, unchecked."""
         return receipt_in(self.source.json(f"api/v1/receipts/{entry.attestation.leaf_hash().hex()}"), entry.envelope)
 
-    def _listed(self, attestor: Vkey | None) -> Iterator[int]:
+    def listed(self, attestor: Vkey | None) -> Iterator[int]:
         query = {"subject": self.sha256, "limit": PAGE_ENTRIES}
         if attestor:
             query["attestor"] = attestor.text
@@ -110,7 +130,7 @@ class Search:
             has_more = bool(indexes) and "next" in page
             query["after"] = last
 
-    def _scanned(self) -> Iterator[int]:
+    def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
         bundles = set()
         erased = self._erased() if self.checkpoint.size >= RUN_ENTRIES else []
@@ -130,8 +150,50 @@ class Search:
         return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
 
 
-def first_withheld(entries: list[Entry | Redacted]) -> Redacted | None:
-    return next((each for each in entries if isinstance(each, Redacted) and each.decision is None), None)
+class Listing:
+    """One pass over the proven entries about a digest, the oldest first. Strangers can log many, so none is kept."""
+
+    def __init__(self, search: Search, attestor: Vkey | None = None) -> None:
+        """An attestor narrows a node's list."""
+        self.search = search
+        self.redacted: list[Redacted] = []
+        self.is_cut_short = False
+        self._attestor = attestor
+        self._indexes: list[int] = []
+
+    def __iter__(self) -> Iterator[Entry]:
+        search = self.search
+        tiles = search.tiles
+        is_of_council = search.checkpoint.batch_time is not None
+        for index in search.listed(self._attestor) if search.proof else search.scanned():
+            self.is_cut_short = len(self._indexes) >= MAX_LISTED_ENTRIES
+            if self.is_cut_short:
+                return
+
+            data = tiles.entry(index)
+            if found := _attestation_about(search.sha256, data):
+                yield Entry(index, *found, tiles.prove(index, data))
+            elif is_of_council and (gap := redaction_about(search.sha256, index, data, tiles, search.checkpoint.size)):
+                self.redacted.append(gap)
+            elif search.proof:
+                raise unusable(f"the node lists entry {index}, which is about something else")
+            else:
+                continue
+            self._indexes.append(index)
+
+    @property
+    def withheld(self) -> Redacted | None:
+        return next((gap for gap in self.redacted if gap.decision is None), None)
+
+    @property
+    def is_broken(self) -> bool:
+        """Whether the pass is known to have missed an entry."""
+        return self.is_cut_short or bool(self.withheld) or self.search.chain not in (None, chain_of(self._indexes))
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the pass is proven to have missed no entry."""
+        return self.search.chain is not None and not self.is_broken
 
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:

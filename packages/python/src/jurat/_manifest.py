@@ -64,7 +64,8 @@ def unedited(data: bytes) -> bytes:
     return data.removeprefix(UTF8_MARK).rstrip(b" \t\n\f\r")
 
 
-def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject]]:
+def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject], str | None]:
+    """Also returns the whole predicate, as it was signed."""
     try:
         text = unedited(data).decode()
         statement = parse_pairs(text)
@@ -95,7 +96,20 @@ def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject]]:
         predicate=value_or_text(written) if written and len(written.encode()) <= MAX_SHOWN_PREDICATE_BYTES else None,
         exclude=() if exclude is None else _parse_patterns(exclude),
     )
-    return manifest, subjects
+    return manifest, subjects, written
+
+
+def own_subjects(subjects: list[Subject], path: str) -> list[Subject]:
+    """The subjects that share the most trailing parts with a path. Only these can vouch for the file there."""
+    own: list[Subject] = []
+    tail = ""
+    for part in reversed(normal(path).split("/")):
+        tail = f"/{part}{tail}"
+        closer = [subject for subject in own or subjects if f"/{subject.name}".endswith(tail)]
+        if not closer:
+            break
+        own = closer
+    return own
 
 
 def _fields(value: object, *known: str) -> list[object]:

@@ -76,6 +76,11 @@ def _entry(attestor: Vkey, signature: bytes, payload_type: str, payload: bytes) 
     return bytes([1, 1, len(name)]) + name + key + signature + bytes([len(kind)]) + kind + payload
 
 
+def withdrawal_subject(attestation: Attestation) -> str:
+    """The key's name is left out, so that a copy under another name is withdrawn too."""
+    return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
+
+
 def parse_attestation(data: bytes) -> Attestation:
     """Reads the envelope of a receipt, which has one spelling, and the statement in it."""
     text = from_utf8(data) if len(data) <= MAX_ENVELOPE_BYTES else None

@@ -14,6 +14,10 @@ class Failure(Exception):
         self.check = check
 
 
+class Unrelated(Failure):
+    """The evidence may be genuine, but it is about other content, or of another log."""
+
+
 class Unreadable(Failure):
     """The receipt or the policy can't be read as one, so that nothing is known about the file."""
 

@@ -23,6 +23,8 @@ class Tiles:
         # Each tile is fetched once, so the log can't change a hash between two uses.
         self._fetched: dict[tuple[int, int], bytes] = {}
         self._last_bundle: dict[int, list[bytes]] = {}
+        # The siblings in the last proof, most of which the next entry of a list shares.
+        self._siblings: dict[tuple[int, int], bytes] = {}
 
     def root_at(self, size: int) -> bytes:
         """The root that the tree had at an earlier size, above 0."""
@@ -34,13 +36,17 @@ class Tiles:
 
     def prove(self, index: int, entry: bytes) -> list[bytes]:
         """The inclusion proof of an entry."""
-        hashes: list[bytes] = []
+        siblings = {}
         start = 0
         end = self._size
         while end - start > 1:
             middle = start + _left_size(end - start)
-            hashes.insert(0, self._subtree(middle, end) if index < middle else self._subtree(start, middle))
+            span = (middle, end) if index < middle else (start, middle)
+            siblings[span] = self._siblings.get(span) or self._subtree(*span)
             start, end = (start, middle) if index < middle else (middle, end)
+        self._siblings = siblings
+
+        hashes = list(reversed(siblings.values()))
         if not is_included(sha256(b"\0", entry), index, self._size, self._root, hashes):
             raise unusable(MISMATCH)
         return hashes

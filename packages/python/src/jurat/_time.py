@@ -9,6 +9,7 @@ from ._vkey import Vkey
 LAST_DATE = 253402207200
 # The program keeps proven times as milliseconds in 64 bits.
 MAX_SECONDS = 2**64 // 1000
+STALE_AFTER = datetime.timedelta(hours=1)
 
 
 def format_seconds(seconds: int) -> str:
@@ -22,13 +23,21 @@ def format_milliseconds(millis: int) -> str:
     return f"{millis} ms" if millis > LAST_DATE * 1000 else f"{format_seconds(seconds)[:-1]}.{fraction:03}Z"
 
 
-def may_be_later(time: str | None, other: str) -> bool:
-    """Compares two times in RFC 3339. An unknown time may be later."""
+def is_before(time: str | None, other: str | None) -> bool:
+    """Compares two times in RFC 3339. An unknown time is before no other."""
     try:
-        first, second = (datetime.datetime.fromisoformat(text.replace("Z", "+00:00")) for text in (time or "", other))
-        return first > second
+        first, second = (
+            datetime.datetime.fromisoformat(text.replace("Z", "+00:00")) for text in (time or "", other or "")
+        )
+        return first < second
     except (ValueError, TypeError):
-        return True
+        return False
+
+
+def is_stale(time: str | None, now: datetime.datetime | None) -> bool:
+    """An answer without a time may be of any age."""
+    present = (now or datetime.datetime.now(datetime.timezone.utc)).astimezone(datetime.timezone.utc)
+    return time is None or is_before(time, (present - STALE_AFTER).isoformat())
 
 
 def proven_times(

@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass, field, replace
 
-from ._identity import Standing
+from ._identity import Standing, may_be_stolen
 from ._json import Predicate
 from ._manifest import Manifest
-from ._time import may_be_later
+from ._outcome import Doubt, Outcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,9 +36,30 @@ class Cosignature:
     """When the tree was the largest that it had seen, as it says (RFC 3339, UTC); `None` if it gives no date."""
 
 
+@dataclass(frozen=True, kw_only=True)
+class Judgement:
+    """What all statements about a file add up to."""
+
+    outcome: Outcome = "unchecked"
+    """The one answer about the file. `trusted` says who signed, not what they said."""
+    outcome_reason: str = ""
+    """Why, for people."""
+    doubt: Doubt | None = None
+    """Why the outcome is `unchecked`. The first that applies is given, so `key-unproven` means that no other does."""
+    log_asked: bool = False
+    """If `False`, the outcome rests on the evidence at hand."""
+    as_of: str | None = None
+    """The time of the log's oldest answer (RFC 3339, UTC). Nothing is known about later entries."""
+    strangers: int = 0
+    """Number of statements that are not by a pinned key, or not of the type that you asked for."""
+
+
 @dataclass(frozen=True)
-class Verdict:
-    """What `jurat verify --json` prints, and more about a receipt that holds. It is true only if it is valid."""
+class Verdict(Judgement):
+    """What `jurat verify --json` prints, and more about a receipt that holds.
+
+    It is true if this receipt is valid, even if the file is disputed. `outcome` is the answer about the file.
+    """
 
     valid: bool
     """Whether the receipt holds for the file under the policy."""
@@ -86,6 +107,10 @@ class Verdict:
     manifest: Manifest | None = field(default=None, hash=False)
     erased_by: int | None = None
     """Index of the council's proven decision to erase the entry. The receipt stays genuine."""
+    plain: bool = False
+    """Whether the statement only vouches for the file: it has the default type, and at most a caption."""
+    finding: bool = False
+    """Whether the predicate has a member `finding`."""
 
     def __bool__(self) -> bool:
         return self.valid
@@ -96,8 +121,11 @@ class Verdict:
         return [cosignature.name for cosignature in self.cosignatures]
 
 
+def judged(verdict: Verdict, judgement: Judgement) -> Verdict:
+    return replace(verdict, **vars(judgement))
+
+
 def with_standing(verdict: Verdict, standing: Standing | None) -> Verdict:
-    if standing and standing.stolen_since:
-        is_later = may_be_later(verdict.no_later_than, standing.stolen_since)
-        standing = replace(standing, signed_after_theft=is_later)
+    if standing:
+        standing = replace(standing, signed_after_theft=may_be_stolen(standing, verdict.no_later_than))
     return replace(verdict, attestor_key=standing or verdict.attestor_key)

@@ -1,67 +1,56 @@
 """What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn."""
 
+from collections.abc import Iterator
 from dataclasses import replace
 
-from ._anchor import Anchor
 from ._checkpoint import Checkpoint
+from ._claim import Checker, Claim, Genuine, failed
 from ._ed25519 import holds
-from ._identity import Standing, read_standing
-from ._json import fields_of, object_in, value_or_text
-from ._lookup import Entry, Search, first_withheld
+from ._identity import Standing, is_suspect
+from ._json import fields_of, value_or_text
+from ._lookup import Entry, Listing, Lookup, Search
 from ._redaction import redaction_about
-from ._source import Source, unusable
+from ._source import unusable
 from ._statement import Attestation
-from ._text import Failure, sha256
-from ._verdict import Verdict, Withdrawal, with_standing
+from ._text import Failure
+from ._verdict import Withdrawal, with_standing
 from ._vkey import Vkey
 
 WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1"
-MAX_CLAIMS = 1000
+# The reason for "unknown" if a published log shows no withdrawal at all.
+ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node"
 
 
-def withdrawal_subject(attestation: Attestation) -> str:
-    """The key's name is left out, so that a copy under another name is withdrawn too."""
-    return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
-
-
-def standing_of(source: Source, key: bytes) -> Standing | None:
-    """A node's word on a key, if it has this route."""
-    file = source.file(f"api/v1/registry/keys/{key.hex()}")
-    return None if file is None else read_standing(object_in(file))
-
-
-def may_withdraw(source: Source, key: bytes, signer: bytes, standing: Standing | None) -> bool | None:
+def may_withdraw(lookup: Lookup, key: bytes, signer: bytes, standing: Standing | None) -> bool | None:
     """Whether a key may withdraw the statements of a signer with this standing; `None` if the log doesn't say."""
     if key == signer:
         return True
     if not standing or not standing.federation:
         return False if standing else None
-    other = standing_of(source, key)
+    other = lookup.standing(key)
     if not other:
         return None
     return other.role == "admin" and other.federation is not None and other.federation.id == standing.federation.id
 
 
-def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attestation, receipt: Checkpoint) -> Verdict:
+def consult(lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
+    """A receipt that is not at hand was supplied by the source, and so can't refute the file."""
+    if not isinstance(claim, Genuine):
+        return claim
+    known = claim
     try:
-        search = Search(source, anchor, withdrawal_subject(attestation))
-        _check_history(search, receipt)
-        verdict = replace(verdict, erased_by=_erased_by(search, verdict.index, attestation))
-        standing = _credible(standing_of(source, attestation.attestor.key), verdict.attestor_key)
-        verdict = with_standing(verdict, standing)
-        withdrawal = _find_withdrawal(search, attestation.attestor, standing)
+        search = Search(lookup, claim.id)
+        check_history(search, claim.checkpoint)
+        verdict = replace(claim.verdict, erased_by=_erased_by(search, claim.index, claim.attestation))
+        standing = _credible(lookup.standing(claim.attestation.attestor.key), verdict.attestor_key)
+        known = replace(claim, verdict=with_standing(verdict, standing))
+        return _find_withdrawal(search, known, standing)
     except Failure as failure:
-        if failure.check == "history":
-            raise
+        if failure.check == "history" and is_at_hand:
+            return failed(failure, claim)
         reason = f"can't tell whether the statement was withdrawn: {failure}"
-        withdrawal = Withdrawal(status="unknown", reason=str(failure))
-        return replace(verdict, valid=False, checked=False, failed="withdrawal", reason=reason, withdrawal=withdrawal)
-
-    withdrawal = replace(withdrawal, as_of=search.proven.as_of, log_size=search.proven.log_size)
-    if withdrawal.status == "not-withdrawn":
-        return replace(verdict, withdrawal=withdrawal)
-    reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {withdrawal.index}"
-    return replace(verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+        verdict = replace(known.verdict, withdrawal=Withdrawal(status="unknown", reason=str(failure)))
+        return replace(known, verdict=replace(verdict, valid=False, checked=False, failed="withdrawal", reason=reason))
 
 
 def _erased_by(search: Search, index: int | None, attestation: Attestation) -> int | None:
@@ -85,7 +74,7 @@ def _credible(said: Standing | None, pinned: Standing | None) -> Standing | None
     return None if denies_federation or denies_revocation else said
 
 
-def _check_history(search: Search, receipt: Checkpoint) -> None:
+def check_history(search: Search, receipt: Checkpoint) -> None:
     log = search.checkpoint
     size = receipt.size
     if log.origin != receipt.origin:
@@ -96,40 +85,63 @@ def _check_history(search: Search, receipt: Checkpoint) -> None:
         raise Failure("history", f"the log has another root at size {size}: keep the receipt as evidence of a fork")
 
 
-def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) -> Withdrawal:
-    entries = search.entries(MAX_CLAIMS)
-    # Strangers can fill the list, but that must not hide the signer's own withdrawal.
-    own = search.entries(MAX_CLAIMS, signer) if len(entries) == MAX_CLAIMS else []
-    # A council never erases a withdrawal.
-    readable = [entry for entry in entries + own if isinstance(entry, Entry)]
-    claims = [entry for entry in readable if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE]
+def _find_withdrawal(search: Search, claim: Genuine, standing: Standing | None) -> Genuine:
+    lookup = search.lookup
+    signer = claim.attestation.attestor
+    known = Withdrawal(status="not-withdrawn", as_of=search.proven.as_of, log_size=search.proven.log_size)
+    listing = Listing(search)
 
     are_roles_known = True
-    for entry in claims:
-        key = entry.attestation.attestor.key
-        counts = may_withdraw(search.source, key, signer.key, standing)
+    ignored = 0
+    suspected = None
+    for entry in _with_own(listing, signer):
+        logged = entry.attestation
+        if logged.statement.predicate_type != WITHDRAWAL_TYPE:
+            continue
+        key = logged.attestor.key
+        counts = may_withdraw(lookup, key, signer.key, standing)
         are_roles_known &= counts is not None
-        if counts and (withdrawal := _withdrawn(entry)):
-            federation = standing.federation if standing and key != signer.key else None
-            return replace(withdrawal, federation=federation.id if federation else None)
+        if not counts or not holds(logged.signature, logged.signed_message(), key):
+            ignored += 1
+            continue
 
-    if withheld := first_withheld(entries):
+        federation = standing.federation if standing and key != signer.key else None
+        withdrawn = _withdrawn(claim, entry, replace(known, federation=federation.id if federation else None))
+        if not claim.verdict.finding:
+            return withdrawn
+
+        # A thief must not clear a finding.
+        withdrawer = standing if key == signer.key else lookup.standing(key)
+        if withdrawer and not is_suspect(
+            withdrawer, Checker(lookup.anchor).logged(search, entry).verdict.no_later_than
+        ):
+            return withdrawn
+        suspected = suspected or replace(withdrawn, withdrawn="by-suspect")
+    if suspected:
+        return suspected
+
+    # A council never erases a withdrawal, so only a withheld entry leaves the question open.
+    if withheld := listing.withheld:
         raise unusable(f"entry {withheld.index} is {withheld.reason}")
     if not are_roles_known:
         raise unusable("the log doesn't say whose key signed a withdrawal")
-    if not search.proof:
-        raise unusable("this copy of the log gives no proofs of absence; ask a node")
-    if not search.are_all(entries):
-        raise unusable("the list of withdrawals is incomplete")
-    return Withdrawal(status="not-withdrawn", ignored=len(claims))
+    if not listing.is_complete:
+        raise unusable("the list of withdrawals is incomplete" if listing.is_broken else ONLY_A_COPY)
+    return replace(claim, verdict=replace(claim.verdict, withdrawal=replace(known, ignored=ignored)))
 
 
-def _withdrawn(entry: Entry) -> Withdrawal | None:
-    """The effect of a rightful withdrawal, unless its signature is false."""
-    claim = entry.attestation
-    if not holds(claim.signature, claim.signed_message(), claim.attestor.key):
-        return None
+def _with_own(listing: Listing, signer: Vkey) -> Iterator[Entry]:
+    """Strangers can fill a list, but that must not hide the signer's own withdrawal."""
+    yield from listing
+    if listing.is_cut_short:
+        yield from Listing(listing.search, signer)
 
-    given = fields_of(value_or_text(claim.statement.predicate)).get("reason")
-    reason = given if isinstance(given, str) else None
-    return Withdrawal(status="withdrawn", index=entry.index, by=claim.attestor.text, reason=reason)
+
+def _withdrawn(claim: Genuine, entry: Entry, known: Withdrawal) -> Genuine:
+    given = fields_of(value_or_text(entry.attestation.statement.predicate)).get("reason")
+    words = given if isinstance(given, str) else None
+    withdrawal = replace(known, status="withdrawn", index=entry.index, by=entry.attestation.attestor.text, reason=words)
+
+    reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {entry.index}"
+    verdict = replace(claim.verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+    return replace(claim, verdict=verdict, withdrawn="yes")

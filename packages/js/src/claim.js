@@ -1,0 +1,264 @@
+// One receipt, checked: everything between a file's content and the signatures of a log's members.
+
+import { toBytes } from "./bytes.js";
+import { parseCheckpoint } from "./checkpoint.js";
+import { digest } from "./digest.js";
+import { holds } from "./ed25519.js";
+import { Failure, reportOf, Unreadable, Unrelated } from "./failure.js";
+import { fingerprint, Pins, withStanding } from "./identity.js";
+import { fieldsOf, textOf, valueOrText } from "./json.js";
+import { receiptFromTiles } from "./lookup.js";
+import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, ownSubjects, parseManifest, unedited } from "./manifest.js";
+import { natureOf } from "./nature.js";
+import { readReceipt } from "./receipt.js";
+import { leafHash, parseAttestation, signedMessage, withdrawalSubject } from "./statement.js";
+import { isIncluded } from "./tree.js";
+
+/** @import { Anchor } from "./anchor.js" */
+/** @import * as api from "./index.js" */
+/** @import { Checkpoint } from "./checkpoint.js" */
+/** @import { Entry, Lookup, Search } from "./lookup.js" */
+/** @import { Attestation } from "./statement.js" */
+
+/** @typedef {{ id: string, index: number, attestation: Attestation, checkpoint: Checkpoint }} Signed */
+/**
+ * @typedef {object} Claim A receipt with its verdict, whoever signed it.
+ * @property {api.Text} receipt A string if it came from the log.
+ * @property {api.Verdict} verdict
+ * @property {Signed} [signed] Set if the receipt is genuine, and about this file.
+ * @property {string} [sha256] The file's digest, if the receipt is about it.
+ * @property {{ index: number, pinned: boolean }} [logged] Set if a folder's manifest is genuine, even if it differs.
+ * @property {Failure} [unwanted] Set if the caller asked for another signer or type.
+ * @property {boolean} [isUnrelated] Whether it fails because it is about other content, or of another log.
+ * @property {boolean} [isPrivate] Whether its manifest may be private, so that the file's digest must not be sent.
+ * @property {boolean} [isWithdrawnBySuspect]
+ */
+/** @typedef {Claim & { signed: Signed }} Genuine */
+
+/** One receipt doesn't decide a file's outcome. These values stand in until the rules do. @type {api.Judgement} */
+const UNJUDGED = { outcome: "unchecked", outcome_reason: "", doubt: null, log_asked: false, as_of: null, strangers: 0 };
+
+/**
+ * @param {api.Content} file
+ * @param {api.Evidence} evidence
+ * @param {Anchor} anchor
+ * @param {api.Demands} options
+ * @returns {Promise<Claim>}
+ */
+export async function checkFile(file, { receipt, manifest }, anchor, options) {
+  if (manifest === undefined) {
+    return checkReceipt(file, receipt, anchor, options).then(
+      (claim) => withType(claim, options),
+      (error) => failed({ receipt }, error),
+    );
+  }
+  return checkListed(manifest, receipt, anchor, options, async (claim, { subjects }, shown) => {
+    const sha256 = await digest(file, options);
+    const own = shown.folder && options.name ? ownSubjects(subjects, options.name) : [];
+    const { name, renamed } = subjectFor(own.length > 0 ? own : subjects, sha256, options.name ?? null);
+    return { ...claim, sha256, verdict: { ...claim.verdict, renamed, manifest: { ...shown, name } } };
+  });
+}
+
+/**
+ * @param {Iterable<api.FolderEntry>} entries
+ * @param {Required<api.Evidence>} evidence
+ * @param {Anchor} anchor
+ * @param {api.Demands} options
+ */
+export const checkFolder = (entries, { receipt, manifest }, anchor, options) =>
+  checkListed(manifest, receipt, anchor, options, async (claim, parsed, shown) => {
+    const differences = await compareFolder(parsed, entries, options);
+    const { missing, added, changed } = differences;
+    const counts = `${missing.length} missing, ${added.length} added, ${changed.length} changed`;
+    const compared =
+      missing.length + added.length + changed.length === 0
+        ? claim
+        : failed(claim, new Failure("folder", `the folder differs from its manifest: ${counts}`));
+    const logged = { index: claim.signed.index, pinned: claim.verdict.pinned };
+    return { ...compared, logged, verdict: { ...compared.verdict, manifest: { ...shown, ...differences } } };
+  });
+
+/**
+ * Checks an entry of the log. A node's receipt has the earliest time, but a node that damages it hides nothing.
+ * @param {Lookup} lookup
+ * @param {Search} search
+ * @param {Entry} entry
+ * @param {api.Demands} options
+ */
+export async function checkLogged(lookup, search, entry, options) {
+  /** @param {string} receipt */
+  const check = async (receipt) =>
+    withType(await checkReceipt({ sha256: search.sha256 }, receipt, lookup.anchor, options), options);
+  try {
+    const claim = search.proof && (await check(await lookup.receipt(entry)));
+    if (claim && claim.signed.index === Number(entry.index)) return claim;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+  return check(receiptFromTiles(search, entry));
+}
+
+/** Applies a checked manifest to another receipt of it. @param {Genuine} claim @param {Genuine} listing @returns {Genuine} */
+export function withManifest(claim, { verdict: { manifest, renamed, plain, finding } }) {
+  return { ...claim, verdict: { ...claim.verdict, manifest, renamed, plain, finding } };
+}
+
+/** Returns a claim's verdict for a caller who refuses other signers and types. @param {Claim} claim */
+export const demanded = ({ unwanted, verdict }) => (unwanted ? refused(unwanted) : verdict);
+
+/** @param {Omit<Claim, "verdict">} claim @param {unknown} error @returns {Claim} */
+export const failed = ({ receipt, unwanted, isPrivate }, error) => ({
+  receipt,
+  unwanted,
+  isPrivate,
+  verdict: refused(error),
+  isUnrelated: error instanceof Unrelated,
+});
+
+/** @param {api.Content} file @param {{ name?: string | null }} options */
+export const nameOf = (file, { name = textOf(fieldsOf(file).name) || null }) => name;
+
+/** @param {unknown} error @returns {api.Invalid} */
+export const refused = (error) => ({
+  ...UNJUDGED,
+  ...reportOf(error),
+  attestor: null,
+  fingerprint: null,
+  pinned: false,
+  predicate_type: null,
+  predicate: null,
+  plain: false,
+  finding: false,
+  subject_name: null,
+  renamed: false,
+  index: null,
+  log_size: null,
+  batch_time: null,
+  no_later_than: null,
+  cosigners: [],
+});
+
+/**
+ * Makes the checks in the order of `jurat verify`.
+ * @param {api.Content} file
+ * @param {api.Text} receipt
+ * @param {Anchor} anchor
+ * @param {api.Demands} options
+ * @returns {Promise<Genuine>}
+ */
+async function checkReceipt(file, receipt, anchor, options) {
+  const { extra, index, hashes, note } = readReceipt(toBytes(receipt));
+  const checkpoint = parseCheckpoint(note.text, anchor.epoch !== null);
+  const endorse = anchor.ruleFor(checkpoint);
+  const attestation = parseAttestation(extra);
+  const { attestor, statement, signature } = attestation;
+  if (!holds(signature, signedMessage(attestation), attestor.key)) {
+    throw new Failure(
+      "attestor-signature",
+      `the attestor's signature does not verify under the key of ${attestor.text}`,
+    );
+  }
+
+  const sha256 = await digest(file, options);
+  const subject = subjectFor(statement.subjects, sha256, options.name ?? null);
+  if (!isIncluded({ ...checkpoint, leaf: leafHash(attestation), index, hashes })) {
+    throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
+  }
+  const { fields, council, noLaterThan } = endorse(note);
+  const { pinned, standing, unwanted } = new Pins(options).identify(attestor, Number(index));
+
+  /** @type {api.Valid} */
+  const verdict = {
+    ...UNJUDGED,
+    valid: true,
+    checked: true,
+    failed: null,
+    attestor: attestor.text,
+    fingerprint: fingerprint(attestor.text),
+    pinned,
+    name_signed: statement.isNamed,
+    predicate_type: statement.predicateType,
+    predicate: statement.predicate ? valueOrText(statement.predicate) : null,
+    predicate_text: statement.predicate ?? null,
+    ...natureOf(statement.predicateType, statement.predicate, attestor.text),
+    subject_name: subject.name,
+    renamed: subject.renamed,
+    index: Number(index),
+    no_later_than: noLaterThan,
+    ...fields,
+    ...council,
+  };
+  const signed = { id: withdrawalSubject(attestation), index: Number(index), attestation, checkpoint };
+  return { receipt, verdict: withStanding(verdict, standing), signed, sha256, unwanted };
+}
+
+/**
+ * Parses a manifest only after its receipt was verified.
+ * @param {api.Text | Blob} given
+ * @param {api.Text} receipt
+ * @param {Anchor} anchor
+ * @param {api.Demands} options
+ * @param {(claim: Genuine, manifest: import("./manifest.js").Manifest, shown: api.Manifest) => Promise<Claim>} compare
+ */
+async function checkListed(given, receipt, anchor, options, compare) {
+  /** @type {Omit<Claim, "verdict">} */
+  let known = { receipt, isPrivate: true };
+  try {
+    const { bytes, sha256 = "", ...claim } = await checkManifest(given, receipt, anchor, options);
+    known.unwanted = claim.unwanted;
+    if (claim.verdict.predicate_type !== MANIFEST_TYPE) {
+      throw new Unrelated("manifest", "the manifest was attested only as a file, which does not endorse its contents");
+    }
+
+    const manifest = parseManifest(bytes);
+    const { summary, predicate } = manifest;
+    const shown = { sha256, ...summary, name: null, missing: [], added: [], changed: [], excluded: [] };
+    const nature = natureOf(summary.predicate_type, predicate, claim.signed.attestation.attestor.text);
+    const verdict = { ...claim.verdict, ...nature, manifest: shown };
+    const listing = withType({ ...claim, verdict, isPrivate: summary.private }, options);
+    known = listing;
+    return await compare(listing, manifest, shown);
+  } catch (error) {
+    return failed(known, error);
+  }
+}
+
+/** @param {api.Text | Blob} given @param {api.Text} receipt @param {Anchor} anchor @param {api.Demands} options */
+async function checkManifest(given, receipt, anchor, options) {
+  const saved = toBytes(given instanceof Blob ? await given.slice(0, MAX_MANIFEST_BYTES + 1).arrayBuffer() : given);
+  if (saved.length > MAX_MANIFEST_BYTES) throw new Unreadable("manifest", "a manifest has at most 256 MiB");
+
+  const bytes = unedited(saved);
+  /** @param {Uint8Array} content */
+  const check = (content) => checkReceipt(content, receipt, anchor, { ...options, name: null, progress: undefined });
+  const claim = await check(saved).catch((error) =>
+    reportOf(error).failed === "subject" ? check(bytes) : Promise.reject(error),
+  );
+  return { ...claim, bytes };
+}
+
+/** @param {Genuine} claim @param {api.Demands} demands @returns {Genuine} */
+function withType(claim, { type }) {
+  const signed = claim.verdict.manifest?.predicate_type ?? claim.verdict.predicate_type;
+  if (claim.unwanted || type === undefined || type === signed) return claim;
+  return { ...claim, unwanted: new Failure("type", `the attestation is of another type, ${signed}`) };
+}
+
+/** @param {string} path */
+const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
+
+/**
+ * Finds a file among subjects, under its present name if possible.
+ * @param {{ sha256: string | null, name: string | null }[]} subjects
+ * @param {string} sha256
+ * @param {string | null} name
+ */
+function subjectFor(subjects, sha256, name) {
+  const names = subjects.filter((subject) => subject.sha256 === sha256).map((subject) => subject.name);
+  if (names.length === 0) {
+    throw new Unrelated("subject", `the attestation is not about this file, whose SHA-256 digest is ${sha256}`);
+  }
+  const same = names.find((signed) => signed !== null && name !== null && baseName(signed) === baseName(name));
+  return { name: same ?? names[0], renamed: same === undefined && name !== null && names[0] !== null };
+}

@@ -1,0 +1,267 @@
+// Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
+
+import { checkLogged, withManifest } from "./claim.js";
+import { reportOf } from "./failure.js";
+import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
+import { Listing } from "./lookup.js";
+import { MANIFEST_TYPE } from "./manifest.js";
+import { natureOf } from "./nature.js";
+import { decide, isStale } from "./outcome.js";
+import { applyPacked, gapsInPack } from "./packed.js";
+import { UNPROVEN } from "./proof.js";
+import { withdrawalSubject } from "./statement.js";
+import { checkHistory, consult } from "./withdrawal.js";
+
+/** @import { Claim, Genuine } from "./claim.js" */
+/** @import * as api from "./index.js" */
+/** @import { Entry, Lookup, Search } from "./lookup.js" */
+/** @import { Statement } from "./outcome.js" */
+/** @import { Pack } from "./packed.js" */
+/** @import { Attestation } from "./statement.js" */
+
+/**
+ * @typedef {object} Evidence What the reader has.
+ * @property {Claim[]} claims
+ * @property {string | null} [sha256] The file's digest. A folder has none.
+ * @property {boolean} [isPrivate] Whether a private manifest without a receipt may list the file.
+ * @property {Pack} [pack]
+ */
+/** @typedef {api.Demands & { limit?: number }} Options `limit` is the number of strangers' statements to fetch. */
+/** @typedef {Omit<api.Found, "attestations" | Exclude<keyof api.Judgement, "as_of">>} List */
+/** @typedef {ReturnType<Inquiry["conclude"]>} Ruling */
+
+/** @param {Evidence} evidence @param {Lookup | null} lookup @param {Options} options */
+export async function inquire(evidence, lookup, options) {
+  const inquiry = new Inquiry(evidence, options);
+  if (lookup) await inquiry.ask(lookup);
+  if (evidence.pack) inquiry.unpack(evidence.pack);
+  return inquiry.conclude();
+}
+
+/** @param {Ruling} ruling @returns {api.Judgement} */
+export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, strangers }) => ({
+  outcome,
+  outcome_reason: reason,
+  doubt,
+  log_asked: isAsked,
+  as_of: asOf,
+  strangers,
+});
+
+/** @param {Claim} claim @returns {claim is Genuine} */
+const isGenuine = (claim) => claim.signed !== undefined;
+
+class Inquiry {
+  /** @param {Evidence} evidence @param {Options} options */
+  constructor(evidence, options) {
+    this.evidence = evidence;
+    this.options = options;
+    this.pins = new Pins(options);
+    this.signers = new Set(evidence.claims.filter(isGenuine).map(({ verdict }) => verdict.fingerprint));
+    this.claims = [...evidence.claims];
+    /** The first index of each statement. Anyone can log a copy later, under another name. @type {Map<string, number>} */
+    this.firsts = new Map();
+    for (const { signed } of this.claims.filter(isGenuine)) this.note(signed.id, signed.index);
+
+    /** Entries that the rules count without their receipts. @type {Map<string, number>} */
+    this.unfetched = new Map();
+    /** @type {{ index: number, fingerprint: string | null }[]} */
+    this.erased = [];
+    /** @type {api.Doubt[]} */
+    this.doubts = [];
+    /** The times of the log's answers. @type {(string | null)[]} */
+    this.times = [];
+    /** The log's answer about the file's own digest. @type {List | undefined} */
+    this.list = undefined;
+    this.isAsked = false;
+  }
+
+  /** @param {string} id @param {number} index */
+  note(id, index) {
+    this.firsts.set(id, Math.min(index, this.firsts.get(id) ?? index));
+  }
+
+  /** Whether the fate of a statement can change the outcome. @param {Attestation} attestation @param {number} index */
+  matters({ attestor }, index) {
+    const signer = fingerprintOf(attestor.key);
+    return this.pins.isEmpty ? this.signers.has(signer) : this.pins.trusts(signer, index);
+  }
+
+  /** @param {Lookup} lookup */
+  async ask(lookup) {
+    const { sha256, claims } = this.evidence;
+    const genuine = claims.filter(isGenuine);
+    if (!sha256 && genuine.length === 0) return;
+    this.isAsked = true;
+
+    if (sha256 && (this.evidence.isPrivate || claims.some(({ isPrivate }) => isPrivate))) {
+      // Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
+      const isOwn = genuine.some(
+        ({ isPrivate, signed }) => isPrivate && this.matters(signed.attestation, signed.index),
+      );
+      if (!isOwn) this.doubts.push("incomplete");
+    } else if (sha256) this.list = await this.read(lookup, sha256);
+    for (const [digest, claim] of new Map(genuine.map((claim) => [claim.verdict.manifest?.sha256, claim]))) {
+      if (digest) await this.read(lookup, digest, claim);
+    }
+
+    for (const [at, claim] of this.claims.entries()) {
+      if (isGenuine(claim)) this.claims[at] = await consult(lookup, claim, at < claims.length);
+    }
+  }
+
+  /**
+   * Reads the list about a digest to its end. Statements that were proven before a failure still count.
+   * @param {Lookup} lookup
+   * @param {string} sha256
+   * @param {Genuine} [listing] The claim of the manifest that has this digest.
+   * @returns {Promise<List>}
+   */
+  async read(lookup, sha256, listing) {
+    try {
+      const search = await lookup.open(sha256);
+      this.times.push(search.proven.as_of);
+      const entries = new Listing(lookup, search);
+      for await (const entry of entries) await this.add(lookup, search, entry, listing);
+      // An answer from before a receipt would hide what was logged in between.
+      for (const { signed } of this.evidence.claims.filter(isGenuine)) await checkHistory(search, signed.checkpoint);
+
+      const { redacted, isComplete } = entries;
+      this.erased.push(...redacted.filter(({ decision }) => decision !== null));
+      if (!isComplete) this.doubts.push("incomplete");
+      return {
+        sha256,
+        checked: true,
+        failed: null,
+        proof: search.proof,
+        ...search.proven,
+        complete: isComplete,
+        redacted,
+      };
+    } catch (error) {
+      const { failed, reason } = reportOf(error);
+      this.doubts.push("incomplete");
+      return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, complete: false, redacted: [] };
+    }
+  }
+
+  /** @param {Lookup} lookup @param {Search} search @param {Entry} entry @param {Genuine} [listing] */
+  async add(lookup, search, entry, listing) {
+    const { attestation } = entry;
+    const { predicateType, predicate } = attestation.statement;
+    const endorsed = predicateType === MANIFEST_TYPE ? listing : undefined;
+    // Attesting a manifest as an ordinary file doesn't endorse its contents.
+    if (listing && !endorsed && !natureOf(predicateType, predicate, "").finding) return;
+
+    const id = withdrawalSubject(attestation);
+    const index = Number(entry.index);
+    this.note(id, index);
+    const isNeeded = this.firsts.get(id) === index && this.matters(attestation, index);
+    if (isNeeded || this.claims.length < (this.options.limit ?? 0)) {
+      const claim = await checkLogged(lookup, search, entry, this.options);
+      const known = this.evidence.claims.find(({ signed }) => signed?.id === id && signed.index === index);
+      if (!known || isEarlier(claim, known)) this.claims.push(endorsed ? withManifest(claim, endorsed) : claim);
+    } else this.unfetched.set(id, index);
+  }
+
+  /** @param {Pack} pack */
+  unpack(pack) {
+    this.claims = this.claims.map((claim) => (isGenuine(claim) ? applyPacked(claim, pack) : claim));
+    const { isWithheld, erased } = gapsInPack(pack, this.evidence.sha256, this.list);
+    if (isWithheld) this.doubts.push("incomplete");
+    this.erased.push(...erased);
+  }
+
+  /** Returns each statement once, by its earliest receipt. @returns {(Statement & { claim?: Genuine })[]} */
+  statements() {
+    /** @type {Map<string, Genuine>} */
+    const earliest = new Map();
+    for (const claim of this.claims.filter(isGenuine)) {
+      const known = earliest.get(claim.signed.id);
+      if (!known || isEarlier(claim, known)) earliest.set(claim.signed.id, claim);
+    }
+
+    const fetched = Array.from(earliest.values(), (claim) => this.describe(claim));
+    const unknown = { isTheirs: false, isJudged: false, isFinding: false, isPlain: false, isStolen: false };
+    const others = [...this.unfetched]
+      .filter(([id]) => !earliest.has(id))
+      .map(([, index]) => ({ ...unknown, index, withdrawn: /** @type {const} */ ("no") }));
+    return [...fetched.sort((one, other) => one.index - other.index), ...others];
+  }
+
+  /** @param {Genuine} claim @returns {Statement & { claim: Genuine }} */
+  describe(claim) {
+    const { verdict, signed } = claim;
+    const index = this.firsts.get(signed.id) ?? signed.index;
+    const type = verdict.manifest?.predicate_type ?? verdict.predicate_type;
+    const isWanted = verdict.finding || (this.options.type ?? type) === type;
+    const isJudged = isWanted && this.matters(signed.attestation, index);
+    const byWhom = claim.isWithdrawnBySuspect ? "by-suspect" : "yes";
+    return {
+      claim,
+      index,
+      isJudged,
+      isTheirs: isJudged && !this.pins.isEmpty,
+      isFinding: verdict.finding,
+      isPlain: verdict.plain,
+      isStolen: mayBeStolen(verdict.attestor_key, verdict.no_later_than),
+      withdrawn: verdict.withdrawal?.status === "withdrawn" ? byWhom : "no",
+    };
+  }
+
+  /** Notes what is unproven about a statement whose fate counts. @param {Genuine} claim @param {boolean} isTheirs */
+  noteDoubts({ verdict: { withdrawal, fingerprint: signer } }, isTheirs) {
+    if (withdrawal?.status === "unknown") this.doubts.push("incomplete");
+    if (withdrawal?.status === "not-withdrawn") this.times.push(withdrawal.as_of);
+
+    // A node's answer about a key is only its word, so it could be hiding a theft or an admin's withdrawal.
+    if (isTheirs && (this.isAsked || !this.pins.knowsTerm(signer ?? ""))) this.doubts.push("key-unproven");
+  }
+
+  conclude() {
+    const statements = this.statements();
+    for (const { claim, isJudged, isTheirs } of statements) if (claim && isJudged) this.noteDoubts(claim, isTheirs);
+    const now = Number(this.options.now ?? Date.now());
+    if (this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
+
+    // Beside a receipt that holds, those of earlier content or of another log say nothing against the file.
+    const atHand = this.claims.slice(0, this.evidence.claims.length);
+    const holds = atHand.some(isGenuine);
+    const flawed = atHand.filter((claim) => !isGenuine(claim) && !(holds && claim.isUnrelated));
+    const refuting = flawed.find(({ verdict }) => verdict.checked);
+    if (flawed.length > 0) this.doubts.push("no-evidence");
+
+    const erased = this.erased
+      .filter(({ index, fingerprint: signer }) => this.pins.trusts(signer ?? "", index))
+      .map(({ index }) => index)
+      .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
+    const decision = decide({ statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts });
+    const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : decision.decisive?.claim);
+
+    const theirs = statements.flatMap(({ claim, isTheirs }) => (claim && isTheirs ? [claim] : []));
+    const claims = [
+      ...new Set([...(decisive ? [decisive] : []), ...theirs, ...this.claims.filter(isGenuine), ...flawed]),
+    ];
+    return {
+      ...decision,
+      decisive,
+      /** The decisive claim, then theirs, then all others. */
+      claims,
+      atHand,
+      /** The outcome that each genuine claim would give alone. @type {Map<Claim, api.Outcome>} */
+      alone: new Map(
+        claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),
+      ),
+      list: this.list,
+      isAsked: this.isAsked,
+      asOf: this.times.includes(null) ? null : ([...this.times].sort()[0] ?? null),
+      strangers: statements.length - theirs.length,
+    };
+  }
+}
+
+/** Whether a receipt proves an earlier time than another. @param {Claim} one @param {Claim} other */
+function isEarlier(one, other) {
+  const [first, second] = [one, other].map(({ verdict }) => Date.parse(verdict.no_later_than ?? "") || Infinity);
+  return first < second;
+}

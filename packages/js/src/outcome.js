@@ -1,0 +1,85 @@
+// The rules that give a file its one outcome. They read no clock and send no request.
+
+/** @import { Doubt, Outcome } from "./index.js" */
+
+/**
+ * @typedef {object} Statement What the rules need to know about a genuine statement.
+ * @property {number} index
+ * @property {boolean} isTheirs Whether a trusted key signed it.
+ * @property {boolean} isJudged Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's.
+ * @property {boolean} isFinding
+ * @property {boolean} isPlain
+ * @property {boolean} isStolen Whether a thief may have signed it.
+ * @property {"no" | "yes" | "by-suspect"} withdrawn A suspect is a key that was retired or possibly stolen by then.
+ */
+
+/**
+ * @template {Statement} T
+ * @typedef {object} Facts
+ * @property {T[]} statements The oldest first.
+ * @property {boolean} [isRefuted] Whether the file has changed, or a receipt is forged or from another history.
+ * @property {number[]} [erased] Indexes of their erased statements.
+ * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
+ */
+
+const STALE_MS = 60 * 60 * 1000;
+
+/** The gravest comes first. @type {Record<Doubt, string>} */
+const DOUBTS = {
+  "no-evidence": "the file has no evidence, or some that can't be checked",
+  incomplete: "a statement or a withdrawal may be missing",
+  "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
+  erased: "a trusted key's last statement was erased",
+  stale: "the log's answer is over an hour old",
+  "key-unproven": "the standing of the signer's key is not proven",
+};
+
+/** @type {Record<Exclude<Outcome, "unchecked">, string>} */
+const REASONS = {
+  invalid: "the file has changed, or its evidence is forged or from another history",
+  disputed: "a trusted key has logged a finding about the file",
+  stolen: "a thief may have signed the statement",
+  withdrawn: "the statement was withdrawn",
+  trusted: "a trusted key's statement stands",
+  "unknown-signer": "the evidence holds, but it is not a statement that you trust",
+};
+
+/** An answer without a time may be of any age. @param {string | null} time @param {number} now */
+export const isStale = (time, now) => !(now - Date.parse(time ?? "") <= STALE_MS);
+
+/** @param {Statement} statement */
+const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
+
+/**
+ * Applies the first rule that fits, and returns the statement that decides.
+ * @template {Statement} T
+ * @param {Facts<T>} facts
+ * @returns {{ outcome: Outcome, reason: string, doubt: Doubt | null, decisive?: T }}
+ */
+export function decide({ statements, isRefuted, erased = [], doubts = [] }) {
+  /** @param {keyof typeof REASONS} outcome @param {T} [decisive] */
+  const settled = (outcome, decisive) => ({ outcome, reason: REASONS[outcome], doubt: null, decisive });
+  if (isRefuted) return settled("invalid");
+
+  const theirs = statements.filter(({ isTheirs }) => isTheirs);
+  const standing = theirs.filter(stands);
+  const finding = standing.find(({ isFinding }) => isFinding);
+  if (finding) return settled("disputed", finding);
+
+  const judged = statements.filter(({ isJudged }) => isJudged);
+  if (judged.length > 0 && !judged.some(stands)) {
+    const stolen = judged.find(({ withdrawn }) => withdrawn === "no");
+    return stolen ? settled("stolen", stolen) : settled("withdrawn", judged[0]);
+  }
+
+  const open = new Set(doubts);
+  if (theirs.some(({ isFinding, withdrawn }) => isFinding && withdrawn !== "yes")) open.add("voided-finding");
+  if (erased.some((gap) => standing.every(({ index }) => index < gap))) open.add("erased");
+  if (statements.length === 0) open.add("no-evidence");
+
+  // A statement that has to be read is never hidden behind a plain one.
+  const decisive = standing.find(({ isPlain }) => !isPlain) ?? judged.find(stands) ?? statements[0];
+  const doubt = /** @type {Doubt[]} */ (Object.keys(DOUBTS)).find((known) => open.has(known));
+  if (doubt) return { outcome: "unchecked", reason: DOUBTS[doubt], doubt, decisive };
+  return settled(standing.length > 0 ? "trusted" : "unknown-signer", decisive);
+}

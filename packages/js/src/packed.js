@@ -1,0 +1,57 @@
+// What the files of an unpacked pack add to receipts: withdrawals, and stand-ins for entries that it lacks.
+
+import { isSuspect } from "./identity.js";
+import { fieldsOf, textOf } from "./json.js";
+import { BLANK, withWithdrawal } from "./withdrawal.js";
+
+/** @import { Genuine } from "./claim.js" */
+/** @import { Valid } from "./index.js" */
+/** @import { List } from "./inquiry.js" */
+
+/** @typedef {NonNullable<ReturnType<typeof import("./redaction.js").readStandIn>>} StandIn */
+/**
+ * @typedef {object} Pack
+ * @property {{ sha256: string, verdict: Valid }[]} withdrawals The verified withdrawals, each with its subject.
+ * @property {StandIn[]} standIns They only raise doubts, so they need no proof.
+ */
+
+const OTHER_KEY = "another key has signed a withdrawal, and only the log can tell whether it had the right";
+
+/** @param {Genuine} claim @param {Pack} pack @returns {Genuine} */
+export function applyPacked(claim, { withdrawals, standIns }) {
+  const { withdrawal, fingerprint, attestor_key: standing } = claim.verdict;
+  if (withdrawal?.status === "withdrawn") return claim;
+
+  const { id } = claim.signed;
+  const claimed = withdrawals.filter(({ sha256 }) => sha256 === id).map(({ verdict }) => verdict);
+  const own = claimed.filter((verdict) => verdict.fingerprint === fingerprint);
+  if (own.length > 0) {
+    const [{ index, attestor: by, log_size, predicate }] = own;
+    const reason = textOf(fieldsOf(predicate).reason) || null;
+    return {
+      ...withWithdrawal(claim, { ...BLANK, status: "withdrawn", index, by, log_size, reason }),
+      isWithdrawnBySuspect: own.every(({ no_later_than: time }) => isSuspect(standing, time)),
+    };
+  }
+
+  // A log that has these entries has already shown whether they count.
+  const cleared = withdrawal?.status === "not-withdrawn" ? (withdrawal.log_size ?? 0) : 0;
+  const gap = standIns.find(({ isWithheld, index, isAbout }) => isWithheld && index >= cleared && isAbout(id));
+  const reason = claimed.some(({ index }) => index >= cleared) ? OTHER_KEY : gap && `entry ${gap.index} is withheld`;
+  return reason ? withWithdrawal(claim, { ...BLANK, status: "unknown", reason }) : claim;
+}
+
+/**
+ * Returns the statements about a file that a pack lacks, and that the log's list doesn't cover.
+ * @param {Pack} pack
+ * @param {string | null} [sha256]
+ * @param {List} [list]
+ */
+export function gapsInPack({ standIns }, sha256, list) {
+  const covered = list?.complete ? (list.log_size ?? 0) : 0;
+  const gaps = standIns.filter(({ index, isAbout }) => sha256 && index >= covered && isAbout(sha256));
+  return {
+    isWithheld: gaps.some(({ isWithheld }) => isWithheld),
+    erased: gaps.filter(({ isWithheld }) => !isWithheld).map((gap) => ({ ...gap, index: Number(gap.index) })),
+  };
+}

@@ -1,0 +1,116 @@
+// The table of situations that all verifiers share, and sources that tamper with its recorded answers.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { answerTo, recorded, serve, situations } from "../../situations/table.js";
+import { digest, find, judge, readAnchor, verify, verifyFolder } from "../src/index.js";
+
+const council = readAnchor(recorded.files["council.json"]);
+const server = await serve();
+after(() => server.close());
+
+/** Returns a call of each function that can answer a situation. */
+function callsFor({ files, check, anchor: history, attestors, federations, source, now }, url = server.url) {
+  const anchor = history === recorded.files["council.json"] ? council : history;
+  const options = { attestors, federations, now, name: check, node: source && `${url}/${source}` };
+  const evidence = Object.keys(files)
+    .filter((path) => path.endsWith(".jurat"))
+    .map((path) => ({
+      receipt: files[path],
+      manifest: path.endsWith(".json.jurat") ? files[path.slice(0, -6)] : undefined,
+    }));
+  const [{ receipt, manifest } = {}] = evidence;
+
+  if (!(check in files)) {
+    const inside = Object.entries(files).filter(([path]) => path.startsWith(`${check}/`));
+    const entries = inside.map(([path, file]) => ({ path: path.slice(check.length + 1), file }));
+    return [() => verifyFolder(entries, manifest, receipt, anchor, options)];
+  }
+  return [
+    () => judge(files[check], evidence, anchor, options),
+    evidence.length === 1 && (() => verify(files[check], receipt, anchor, { ...options, manifest })),
+    evidence.length === 0 && source && (() => find(files[check], options.node, anchor, { ...options, limit: 2 })),
+  ].filter(Boolean);
+}
+
+const named = (words) => situations.find(({ name }) => name.includes(words));
+
+for (const situation of situations.filter(({ paths }) => !paths)) {
+  test(situation.name, async () => {
+    for (const call of callsFor(situation)) {
+      const { outcome, doubt, log_asked } = await call();
+      assert.deepEqual([outcome, doubt], [situation.outcome, situation.doubt], String(call));
+      if (outcome !== "invalid") assert.equal(log_asked, Boolean(situation.source));
+    }
+  });
+}
+
+test("a finding keeps its place in a list that is cut short, and strangers are counted", async () => {
+  const [ruling, found] = await Promise.all(callsFor(named("110 statements")).map((call) => call()));
+  assert.deepEqual([ruling.strangers, ruling.decisive.predicate.finding], [110, "fabricated"]);
+  assert.deepEqual(
+    found.attestations.map(({ verdict }) => verdict.failed),
+    ["attestor", null],
+  );
+  assert.equal(found.complete, false);
+});
+
+test("a wanted type leaves out other statements, but no finding", async () => {
+  const { files, anchor, attestors } = named("a finding beside an endorsement");
+  const [file, ...receipts] = Object.values(files);
+  const options = { attestors, type: "urn:example:release" };
+  const verdicts = await Promise.all(receipts.map((receipt) => verify(file, receipt, anchor, options)));
+  assert.deepEqual(
+    verdicts.map(({ outcome }) => outcome),
+    ["unknown-signer", "disputed"],
+  );
+});
+
+test("a federation's key with an unknown enrolment is not trusted", async () => {
+  const situation = named("logged before the enrolment");
+  const keys = situation.federations[0].keys.map(({ enrolled_index: _, ...standing }) => standing);
+  assert.equal((await callsFor({ ...situation, federations: [{ id: "fed:paper", keys }] })[0]()).doubt, "key-unproven");
+});
+
+test("a private file's digest is not sent, even if its receipt is damaged", async (t) => {
+  const routes = [];
+  const spy = await serve((source, route) => routes.push(route) && answerTo(source, route));
+  t.after(spy.close);
+  const situation = named("a private file");
+  const damaged = { ...situation.files, "photo.jpg.jurat.json.jurat": recorded.files["cut.jurat"] };
+  for (const files of [situation.files, damaged]) {
+    for (const call of callsFor({ ...situation, files }, spy.url)) await call();
+  }
+  assert.ok(routes.length > 0 && !routes.join().includes(await digest(recorded.files.memo)));
+});
+
+test("no answer that a source drops or alters clears a file, or makes true evidence invalid", async (t) => {
+  const routes = new Set();
+  let tampered = {};
+  const liar = await serve((source, route) => routes.add(route) && (tampered[route] ?? answerTo(source, route)));
+  t.after(liar.close);
+  const garbled = (answer) =>
+    answer.base64 ? { base64: answer.base64.replaceAll("b", "c") } : String(answer).replaceAll("1", "2");
+
+  for (const words of [
+    "later calls",
+    "withdrawn by an admin",
+    "signed after a theft",
+    "a thief withdraws",
+    "last word",
+  ]) {
+    const [call] = callsFor(named(words), liar.url);
+    tampered = {};
+    routes.clear();
+    await call();
+    for (const route of [...routes]) {
+      for (const answer of [404, "{}", garbled(answerTo("node", route))]) {
+        tampered = { [route]: answer };
+        const { outcome, doubt } = await call();
+        assert.ok(!["trusted", "unknown-signer", "invalid"].includes(outcome), `${words}, ${route}: ${outcome}`);
+        // Only a lie about a key can go unnoticed, which is what this doubt says.
+        if (doubt === "key-unproven") assert.match(route, /registry/, words);
+      }
+    }
+  }
+});

@@ -1,0 +1,213 @@
+"""One receipt, checked: everything between a file's content and the signatures of a log's members."""
+
+import contextlib
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field, replace
+from typing import Literal
+
+from ._anchor import Anchor, rule_for
+from ._checkpoint import Checkpoint, parse_checkpoint
+from ._content import Path, digest
+from ._ed25519 import holds
+from ._identity import Pins, fingerprint_of
+from ._json import value_or_text
+from ._lookup import Entry, Search
+from ._manifest import (
+    MANIFEST_TYPE,
+    MAX_MANIFEST_BYTES,
+    Manifest,
+    compare_folder,
+    normal,
+    own_subjects,
+    parse_manifest,
+    unedited,
+)
+from ._nature import nature_of
+from ._receipt import read_receipt
+from ._statement import Attestation, parse_attestation, withdrawal_subject
+from ._text import Failure, Unreadable, Unrelated
+from ._verdict import Verdict, with_standing
+
+# A digest is asked for late, so that a large file is not read for a broken receipt.
+LazyDigest = Callable[[], str]
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class Claim:
+    """A receipt with its verdict, whoever signed it."""
+
+    verdict: Verdict
+    unwanted: Failure | None = None
+    """Set if the caller asked for another signer or type."""
+    is_unrelated: bool = False
+    """Whether it fails because it is about other content, or of another log."""
+    is_private: bool = False
+    """Whether its manifest may be private, so that the file's digest must not be sent."""
+
+    @property
+    def demanded(self) -> Verdict:
+        """The verdict for a caller who refuses other signers and types."""
+        return _refused(self.unwanted) if self.unwanted else self.verdict
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class Genuine(Claim):
+    """A receipt that holds, and is about this file."""
+
+    receipt: bytes
+    id: str
+    index: int
+    attestation: Attestation
+    checkpoint: Checkpoint
+    withdrawn: Literal["no", "yes", "by-suspect"] = "no"
+
+    @property
+    def type(self) -> str | None:
+        return (self.verdict.manifest or self.verdict).predicate_type
+
+
+def failed(failure: Failure, known: Claim | None = None) -> Claim:
+    claim = Claim(verdict=_refused(failure), is_unrelated=isinstance(failure, Unrelated))
+    return replace(claim, unwanted=known.unwanted, is_private=known.is_private) if known else claim
+
+
+@dataclass(frozen=True)
+class Checker:
+    """What a caller asks of every receipt."""
+
+    anchor: Anchor
+    pins: Pins = field(default_factory=Pins)
+    type: str | None = None
+
+    def file(self, sha256: LazyDigest, name: str | None, receipt: bytes) -> Claim:
+        try:
+            return self._with_type(self._check_receipt(sha256, name, receipt))
+        except Failure as failure:
+            return failed(failure)
+
+    def logged(self, search: Search, entry: Entry, name: str | None = None) -> Genuine:
+        """A node's receipt has the earliest time, but a node that damages it hides nothing."""
+        with contextlib.suppress(Failure):
+            claim = self.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
+            if isinstance(claim, Genuine) and claim.index == entry.index:
+                return claim
+        return self._with_type(self._check_receipt(lambda: search.sha256, name, search.receipt_from_tiles(entry)))
+
+    def listed(self, target: LazyDigest | Path, name: str | None, receipt: bytes, saved: bytes) -> Claim:
+        """Checks a file, or the folder at a path. Parses a manifest only after its receipt was verified."""
+        try:
+            claim, data = self._check_manifest(saved, receipt)
+        except Failure as failure:
+            return replace(failed(failure), is_private=True)
+
+        claim = replace(claim, is_private=True)
+        try:
+            if claim.type != MANIFEST_TYPE:
+                problem = "the manifest was attested only as a file, which does not endorse its contents"
+                raise Unrelated("manifest", problem)
+            manifest, subjects, predicate = parse_manifest(data)
+            plain, finding = nature_of(manifest.predicate_type, predicate, claim.attestation.attestor.text)
+            verdict = replace(claim.verdict, manifest=manifest, plain=plain, finding=finding)
+            claim = self._with_type(replace(claim, verdict=verdict, is_private=manifest.private))
+            if not callable(target):
+                return _with_differences(claim, compare_folder(manifest, subjects, target))
+
+            own = own_subjects(subjects, name) if manifest.folder and name else []
+            signed, renamed = _subject_for(((each.sha256, each.name) for each in own or subjects), target(), name)
+            return replace(claim, verdict=replace(verdict, renamed=renamed, manifest=replace(manifest, name=signed)))
+        except Failure as failure:
+            return failed(failure, claim)
+
+    def _check_manifest(self, saved: bytes, receipt: bytes) -> tuple[Genuine, bytes]:
+        if len(saved) > MAX_MANIFEST_BYTES:
+            raise Unreadable("manifest", "a manifest has at most 256 MiB")
+        try:
+            return self._check_receipt(lambda: digest(saved), None, receipt), saved
+        except Failure as failure:
+            if failure.check != "subject":
+                raise
+        restored = unedited(saved)
+        return self._check_receipt(lambda: digest(restored), None, receipt), restored
+
+    def _check_receipt(self, sha256: LazyDigest, name: str | None, data: bytes) -> Genuine:
+        """Makes the checks in the order of `jurat verify`."""
+        receipt = read_receipt(data)
+        checkpoint = parse_checkpoint(receipt.note.text, self.anchor.epoch is not None)
+        endorse = rule_for(self.anchor, checkpoint)
+        attestation = parse_attestation(receipt.extra)
+        attestor = attestation.attestor
+        statement = attestation.statement
+        if not holds(attestation.signature, attestation.signed_message(), attestor.key):
+            raise Failure("attestor-signature", f"the signature does not verify under the key of {attestor.text}")
+
+        subject_name, renamed = _subject_for(statement.subjects, sha256(), name)
+        if not receipt.includes(attestation.leaf_hash(), checkpoint):
+            raise Failure("inclusion", "the entry is not in the checkpoint's tree")
+        endorsement = endorse(receipt.note)
+        signer = fingerprint_of(attestor.key)
+        plain, finding = nature_of(statement.predicate_type, statement.predicate, attestor.text)
+
+        verdict = Verdict(
+            valid=True,
+            attestor=attestor.text,
+            fingerprint=signer,
+            pinned=self.pins.trusts(signer, receipt.index),
+            plain=plain,
+            finding=finding,
+            name_signed=statement.is_named,
+            predicate_type=statement.predicate_type,
+            predicate=value_or_text(statement.predicate),
+            subject_name=subject_name,
+            renamed=renamed,
+            index=receipt.index,
+            log_size=checkpoint.size,
+            origin=checkpoint.origin,
+            batch_time=endorsement.batch_time,
+            no_later_than=endorsement.no_later_than,
+            cosignatures=endorsement.cosignatures,
+            epoch=endorsement.epoch,
+            network=self.anchor.network,
+        )
+        return Genuine(
+            verdict=with_standing(verdict, self.pins.standing(signer)),
+            unwanted=self.pins.refusal(attestor, receipt.index),
+            receipt=data,
+            id=withdrawal_subject(attestation),
+            index=receipt.index,
+            attestation=attestation,
+            checkpoint=checkpoint,
+        )
+
+    def _with_type(self, claim: Genuine) -> Genuine:
+        if claim.unwanted or self.type in (None, claim.type):
+            return claim
+        problem = f"the attestation is of the type {claim.type}, not the one that you asked for"
+        return replace(claim, unwanted=Failure("type", problem))
+
+
+def _with_differences(claim: Claim, manifest: Manifest) -> Claim:
+    if manifest.missing or manifest.added or manifest.changed:
+        counts = f"{len(manifest.missing)} missing, {len(manifest.added)} added, {len(manifest.changed)} changed"
+        claim = failed(Failure("folder", f"the folder differs from its manifest: {counts}"), claim)
+    return replace(claim, verdict=replace(claim.verdict, manifest=manifest))
+
+
+def _refused(failure: Failure) -> Verdict:
+    return Verdict(valid=False, checked=not isinstance(failure, Unreadable), failed=failure.check, reason=str(failure))
+
+
+def _subject_for(
+    subjects: Iterable[tuple[str | None, str | None]], sha256: str, name: str | None
+) -> tuple[str | None, bool]:
+    """Returns the signed name of a file, its present one if possible, and whether it was renamed."""
+    names = [signed for listed, signed in subjects if listed == sha256]
+    if not names:
+        raise Unrelated("subject", f"the attestation is not about this file, whose SHA-256 digest is {sha256}")
+    for signed in names:
+        if name is None or (signed is not None and _base_name(signed) == _base_name(name)):
+            return signed, False
+    return names[0], names[0] is not None
+
+
+def _base_name(path: str) -> str:
+    return normal(path.rpartition("/")[2])

@@ -1,0 +1,197 @@
+"""Gathers all statements about a file, from its receipts and from the log, and has the rules decide."""
+
+import datetime
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from ._claim import Checker, Claim, Genuine
+from ._identity import Pins, fingerprint_of, may_be_stolen
+from ._lookup import Entry, Listing, Lookup, Search
+from ._manifest import MANIFEST_TYPE
+from ._nature import nature_of
+from ._outcome import Doubt, Facts, decide
+from ._redaction import Redacted
+from ._statement import Attestation, withdrawal_subject
+from ._text import Failure
+from ._time import is_before, is_stale
+from ._verdict import Judgement
+from ._withdrawal import check_history, consult
+
+
+@dataclass(frozen=True)
+class Conclusion:
+    judgement: Judgement
+    decisive: Claim | None
+    claims: list[Claim]
+    """The decisive claim, then theirs, then all others."""
+
+
+class Inquiry:
+    def __init__(self, claims: Sequence[Claim], pins: Pins, wanted_type: str | None, limit: int = 0) -> None:
+        """`limit` is the number of strangers' statements to fetch."""
+        self.at_hand = list(claims)
+        # The log's answer about the file's own digest.
+        self.answer: Listing | Failure | None = None
+
+        self._pins = pins
+        self._type = wanted_type
+        self._limit = limit
+        self._held = [claim for claim in claims if isinstance(claim, Genuine)]
+        self._logged: list[Claim] = []
+        # The first index of each statement. Anyone can log a copy later, under another name.
+        self._firsts = {claim.id: claim.index for claim in sorted(self._held, key=lambda claim: -claim.index)}
+
+        self._erased: list[Redacted] = []
+        self._doubts: set[Doubt] = set()
+        self._times: list[str | None] = []
+        self._is_asked = False
+
+    def ask(self, lookup: Lookup, sha256: str | None, name: str | None) -> None:
+        """A folder has no digest."""
+        if not sha256 and not self._held:
+            return
+        self._is_asked = True
+
+        if sha256 and any(claim.is_private for claim in self.at_hand):
+            # Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
+            if not any(claim.is_private and self._matters(claim.attestation, claim.index) for claim in self._held):
+                self._doubts.add("incomplete")
+        elif sha256:
+            self.answer = self._read(lookup, sha256, name, None)
+        manifests = {claim.verdict.manifest.sha256: claim for claim in self._held if claim.verdict.manifest}
+        for digest, claim in manifests.items():
+            self._read(lookup, digest, None, claim)
+
+        self.at_hand = [consult(lookup, claim, is_at_hand=True) for claim in self.at_hand]
+        self._logged = [consult(lookup, claim, is_at_hand=False) for claim in self._logged]
+
+    def _matters(self, attestation: Attestation, index: int) -> bool:
+        """Whether the fate of a statement can change the outcome."""
+        key = attestation.attestor.key
+        if self._pins.is_empty:
+            return any(claim.attestation.attestor.key == key for claim in self._held)
+        return self._pins.trusts(fingerprint_of(key), index)
+
+    def _read(self, lookup: Lookup, sha256: str, name: str | None, manifest: Genuine | None) -> Listing | Failure:
+        """Reads the list about a digest to its end. Statements that were proven before a failure still count."""
+        try:
+            search = Search(lookup, sha256)
+            self._times.append(search.proven.as_of)
+            listing = Listing(search)
+            for entry in listing:
+                self._add(search, entry, name, manifest)
+            # An answer from before a receipt would hide what was logged in between.
+            for claim in self._held:
+                check_history(search, claim.checkpoint)
+        except Failure as failure:
+            self._doubts.add("incomplete")
+            return failure
+
+        self._erased += (gap for gap in listing.redacted if gap.decision is not None)
+        if not listing.is_complete:
+            self._doubts.add("incomplete")
+        return listing
+
+    def _add(self, search: Search, entry: Entry, name: str | None, manifest: Genuine | None) -> None:
+        statement = entry.attestation.statement
+        endorsed = manifest if statement.predicate_type == MANIFEST_TYPE else None
+        # Attesting a manifest as an ordinary file doesn't endorse its contents.
+        if manifest and not endorsed and not nature_of(statement.predicate_type, statement.predicate, "").finding:
+            return
+
+        id = withdrawal_subject(entry.attestation)
+        self._firsts[id] = min(entry.index, self._firsts.get(id, entry.index))
+        is_needed = self._firsts[id] == entry.index and self._matters(entry.attestation, entry.index)
+        if is_needed or len(self._logged) < self._limit:
+            claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name)
+            known = next((held for held in self._held if (held.id, held.index) == (id, entry.index)), None)
+            if not known or _is_earlier(claim, known):
+                self._logged.append(_with_manifest(claim, endorsed) if endorsed else claim)
+
+    def _describe(self, claim: Genuine) -> Facts:
+        verdict = claim.verdict
+        index = self._firsts[claim.id]
+        is_wanted = verdict.finding or self._type in (None, claim.type)
+        is_judged = is_wanted and self._matters(claim.attestation, index)
+        return Facts(
+            id=claim.id,
+            index=index,
+            is_judged=is_judged,
+            is_theirs=is_judged and not self._pins.is_empty,
+            is_finding=verdict.finding,
+            is_plain=verdict.plain,
+            is_stolen=may_be_stolen(verdict.attestor_key, verdict.no_later_than),
+            withdrawn=claim.withdrawn,
+        )
+
+    def _note_doubts(self, claim: Genuine, is_theirs: bool) -> None:
+        """Notes what is unproven about a statement whose fate counts."""
+        withdrawal = claim.verdict.withdrawal
+        if withdrawal and withdrawal.status == "unknown":
+            self._doubts.add("incomplete")
+        elif withdrawal and withdrawal.status == "not-withdrawn":
+            self._times.append(withdrawal.as_of)
+
+        # A node's answer about a key is only its word, so it could be hiding a theft or an admin's withdrawal.
+        if is_theirs and (self._is_asked or not self._pins.knows_term(claim.verdict.fingerprint)):
+            self._doubts.add("key-unproven")
+
+    def _statements(self, earliest: dict[str, Genuine]) -> list[Facts]:
+        fetched = sorted(map(self._describe, earliest.values()), key=lambda facts: facts.index)
+        for facts in fetched:
+            if facts.is_judged:
+                self._note_doubts(earliest[facts.id], facts.is_theirs)
+        unfetched = self._firsts.keys() - earliest.keys() - {claim.id for claim in self._held}
+        return fetched + [Facts(id=id, index=self._firsts[id]) for id in unfetched]
+
+    def conclude(self, now: datetime.datetime | None = None) -> Conclusion:
+        genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
+        earliest = _earliest(genuine)
+        statements = self._statements(earliest)
+        if any(is_stale(time, now) for time in self._times):
+            self._doubts.add("stale")
+
+        # Beside a receipt that holds, those of earlier content or of another log say nothing against the file.
+        holds = bool(self._held)
+        flawed = [each for each in self.at_hand if not isinstance(each, Genuine) and not (holds and each.is_unrelated)]
+        refuting = next((claim for claim in flawed if claim.verdict.checked), None)
+        if flawed:
+            self._doubts.add("no-evidence")
+
+        erased = {gap.index for gap in self._erased if self._pins.trusts(gap.fingerprint, gap.index)}
+        erased -= {claim.index for claim in self._held}
+        decision = decide(statements, refuting is not None, erased, self._doubts)
+        leading = earliest.get(decision.decisive.id) if decision.decisive else None
+        decisive = refuting or (flawed[0] if flawed and decision.doubt else leading)
+
+        theirs = [earliest[facts.id] for facts in statements if facts.is_theirs]
+        judgement = Judgement(
+            outcome=decision.outcome,
+            outcome_reason=decision.reason,
+            doubt=decision.doubt,
+            log_asked=self._is_asked,
+            as_of=min((time or "" for time in self._times), default="") or None,
+            strangers=len(statements) - len(theirs),
+        )
+        ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *genuine, *flawed) if claim)
+        return Conclusion(judgement, decisive, list(ordered))
+
+
+def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:
+    """Each statement once, by its earliest receipt."""
+    earliest: dict[str, Genuine] = {}
+    for claim in claims:
+        if claim.id not in earliest or _is_earlier(claim, earliest[claim.id]):
+            earliest[claim.id] = claim
+    return earliest
+
+
+def _is_earlier(one: Claim, other: Claim) -> bool:
+    first, second = one.verdict.no_later_than, other.verdict.no_later_than
+    return is_before(first, second) if second else first is not None
+
+
+def _with_manifest(claim: Genuine, listing: Genuine) -> Genuine:
+    """Applies a checked manifest to another receipt of it."""
+    shared = {name: getattr(listing.verdict, name) for name in ("manifest", "renamed", "plain", "finding")}
+    return replace(claim, verdict=replace(claim.verdict, **shared))

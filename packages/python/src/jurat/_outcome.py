@@ -1,0 +1,90 @@
+"""The rules that give a file its one outcome. They read no clock and send no request."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+Outcome = Literal["invalid", "disputed", "stolen", "withdrawn", "unchecked", "trusted", "unknown-signer"]
+Doubt = Literal["no-evidence", "incomplete", "voided-finding", "erased", "stale", "key-unproven"]
+
+# The gravest comes first.
+DOUBTS: dict[Doubt, str] = {
+    "no-evidence": "the file has no evidence, or some that can't be checked",
+    "incomplete": "a statement or a withdrawal may be missing",
+    "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
+    "erased": "a trusted key's last statement was erased",
+    "stale": "the log's answer is over an hour old",
+    "key-unproven": "the standing of the signer's key is not proven",
+}
+REASONS: dict[Outcome, str] = {
+    "invalid": "the file has changed, or its evidence is forged or from another history",
+    "disputed": "a trusted key has logged a finding about the file",
+    "stolen": "a thief may have signed the statement",
+    "withdrawn": "the statement was withdrawn",
+    "trusted": "a trusted key's statement stands",
+    "unknown-signer": "the evidence holds, but it is not a statement that you trust",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Facts:
+    """What the rules need to know about a genuine statement."""
+
+    id: str
+    index: int
+    is_judged: bool = False
+    """Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's."""
+    is_theirs: bool = False
+    is_finding: bool = False
+    is_plain: bool = False
+    is_stolen: bool = False
+    withdrawn: Literal["no", "yes", "by-suspect"] = "no"
+    """A suspect is a key that was retired or possibly stolen by then."""
+
+    @property
+    def stands(self) -> bool:
+        return self.withdrawn == "no" and not self.is_stolen
+
+
+@dataclass(frozen=True)
+class Decision:
+    outcome: Outcome
+    decisive: Facts | None = None
+    doubt: Doubt | None = None
+
+    @property
+    def reason(self) -> str:
+        return DOUBTS[self.doubt] if self.doubt else REASONS[self.outcome]
+
+
+def decide(
+    statements: Sequence[Facts], is_refuted: bool, erased: Collection[int], doubts: Collection[Doubt]
+) -> Decision:
+    """Applies the first rule that fits. `erased` has the indexes of their erased statements."""
+    if is_refuted:
+        return Decision("invalid")
+
+    theirs = [each for each in statements if each.is_theirs]
+    standing = [each for each in theirs if each.stands]
+    if finding := next((each for each in standing if each.is_finding), None):
+        return Decision("disputed", finding)
+
+    judged = [each for each in statements if each.is_judged]
+    if judged and not any(each.stands for each in judged):
+        stolen = next((each for each in judged if each.withdrawn == "no"), None)
+        return Decision("stolen", stolen) if stolen else Decision("withdrawn", judged[0])
+
+    raised = set(doubts)
+    if any(each.is_finding and each.withdrawn != "yes" for each in theirs):
+        raised.add("voided-finding")
+    if max(erased, default=-1) > max((each.index for each in standing), default=-1):
+        raised.add("erased")
+    if not statements:
+        raised.add("no-evidence")
+
+    # A statement that has to be read is never hidden behind a plain one.
+    leading = [each for each in standing if not each.is_plain] or [each for each in judged if each.stands] or statements
+    decisive = leading[0] if leading else None
+    if doubt := next((known for known in DOUBTS if known in raised), None):
+        return Decision("unchecked", decisive, doubt)
+    return Decision("trusted" if standing else "unknown-signer", decisive)
