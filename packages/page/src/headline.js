@@ -8,7 +8,7 @@ import { statementOf } from "./statement.js";
 /** @import { Check, Doubt, Outcome, Valid, Verdict } from "jurat" */
 /** @import { Ruling } from "../../js/src/inquiry.js" */
 
-/** @typedef {keyof typeof TONES} Tone */
+/** @typedef {Exclude<keyof typeof GROUPS, "disputed">} Tone */
 /** @typedef {{ tone: Tone, title: string | HTMLElement, advice?: string }} Headline */
 /**
  * @typedef {object} Result Everything that is known about a file, or about a folder if the path ends with a slash.
@@ -18,9 +18,10 @@ import { statementOf } from "./statement.js";
  * @property {HTMLElement} [note] What other evidence says about a file or folder that has changed.
  */
 
-/** The outcomes as a summary counts them, the most alarming first. */
-export const TONES = {
+/** The groups of a summary, the most alarming first: one for each tone, and one for findings. */
+export const GROUPS = {
   bad: "changed or not genuine",
+  disputed: "with a finding",
   revoked: "signed with a key that may be stolen",
   withdrawn: "withdrawn",
   unsure: "signed by an unknown key",

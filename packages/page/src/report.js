@@ -3,7 +3,7 @@
 import { code, definitions, element, hint, isolated, longList, paragraph, saveLink, span } from "./dom.js";
 import { asOf, card, details, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { caveat, headlineFor, headlineOf, signed, TONES } from "./headline.js";
+import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
 import { count } from "./text.js";
@@ -12,10 +12,8 @@ import { council } from "./trust.js";
 /** @import { Redacted } from "jurat" */
 /** @import { Claim } from "../../js/src/claim.js" */
 /** @import { List, Ruling } from "../../js/src/inquiry.js" */
-/** @import { Headline, Result, Tone } from "./headline.js" */
+/** @import { Headline, Result } from "./headline.js" */
 /** @typedef {Result & { headline: Headline, claims: Claim[], found?: List }} Judged */
-
-const ORDER = /** @type {Tone[]} */ (Object.keys(TONES));
 
 /** @param {Result[]} results @param {string[]} skipped Paths that were not checked. */
 export function report(results, skipped = []) {
@@ -115,13 +113,18 @@ function coverage({ checked, reason = "", proof, complete, entries, redacted, as
 
 /** The summary has the colour of the most alarming line, and those lines come first. @param {Judged[]} judged */
 function summary(judged) {
-  const groups = ORDER.map((tone) => ({ tone, members: judged.filter(({ headline }) => headline.tone === tone) }));
+  const groups = Object.entries(GROUPS).map(([group, words]) => ({
+    words,
+    members: judged.filter(
+      ({ ruling, headline }) => group === (ruling?.outcome === "disputed" ? "disputed" : headline.tone),
+    ),
+  }));
   const [worst, ...others] = groups.filter(({ members }) => members.length > 0);
 
   const share = others.length === 0 ? "All" : `${worst.members.length} of`;
-  const title = `${share} ${judged.length} files ${TONES[worst.tone]}`;
+  const title = `${share} ${judged.length} files ${worst.words}`;
   const warned = judged.filter((one) => warnings(one).length > 0).length;
-  const counts = others.map(({ tone, members }) => `${members.length} ${TONES[tone]}`);
+  const counts = others.map(({ words, members }) => `${members.length} ${words}`);
   if (warned > 0) counts.push(`${warned} with a warning`);
 
   const rows = longList(
@@ -129,7 +132,7 @@ function summary(judged) {
     row,
   );
   return card(
-    { tone: worst.tone, title, advice: counts.join(" \u00b7 ") },
+    { tone: worst.members[0].headline.tone, title, advice: counts.join(" \u00b7 ") },
     element("div", { className: "rows" }, rows),
   );
 }

@@ -135,7 +135,7 @@ test("files that are dropped for attesting send nothing, and a refusal loses no 
 
   await page.route(/wait=/, (route) => route.fulfill({ status: 403, json: { detail: "not today" } }), { times: 1 });
   await page.getByRole("button", { name: "Attest 3 files" }).click();
-  await expectVerdict(page, "unchecked", /1 of 3 files/, /2 with a statement to read/, /finding: fabricated/);
+  await expectVerdict(page, "stated", /2 of 3 files with a finding/, /1 not confirmed/, /finding: fabricated/);
   await save(page.getByRole("link", { name: "Save 2 files" }), join(folder, "two.zip"));
   assert.ok(readFileSync(join(folder, "two.zip")).includes("2/image.jpg.jurat"));
 });
