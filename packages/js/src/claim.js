@@ -54,7 +54,7 @@ export async function checkFile(file, { receipt, manifest }, anchor, options) {
   }
   return checkListed(manifest, receipt, anchor, options, async (claim, { subjects }, shown) => {
     const sha256 = await digest(file, options);
-    const own = shown.folder && options.name ? ownSubjects(subjects, options.name) : [];
+    const own = options.name ? ownSubjects(subjects, options.name) : [];
     const { name, renamed } = subjectFor(own.length > 0 ? own : subjects, sha256, options.name ?? null);
     return { ...claim, sha256, verdict: { ...claim.verdict, renamed, manifest: { ...shown, name } } };
   });
@@ -108,9 +108,8 @@ export function withManifest(claim, { verdict: { manifest, renamed, plain, findi
 export const demanded = ({ unwanted, verdict }) => (unwanted ? refused(unwanted) : verdict);
 
 /** @param {Omit<Claim, "verdict">} claim @param {unknown} error @returns {Claim} */
-export const failed = ({ receipt, unwanted, isPrivate }, error) => ({
+export const failed = ({ receipt, isPrivate }, error) => ({
   receipt,
-  unwanted,
   isPrivate,
   verdict: refused(error),
   isUnrelated: error instanceof Unrelated,
@@ -202,11 +201,9 @@ async function checkReceipt(file, receipt, anchor, options) {
  * @param {(claim: Genuine, manifest: import("./manifest.js").Manifest, shown: api.Manifest) => Promise<Claim>} compare
  */
 async function checkListed(given, receipt, anchor, options, compare) {
-  /** @type {Omit<Claim, "verdict">} */
-  let known = { receipt, isPrivate: true };
+  let isPrivate = true;
   try {
     const { bytes, sha256 = "", ...claim } = await checkManifest(given, receipt, anchor, options);
-    known.unwanted = claim.unwanted;
     if (claim.verdict.predicate_type !== MANIFEST_TYPE) {
       throw new Unrelated("manifest", "the manifest was attested only as a file, which does not endorse its contents");
     }
@@ -216,11 +213,11 @@ async function checkListed(given, receipt, anchor, options, compare) {
     const shown = { sha256, ...summary, name: null, missing: [], added: [], changed: [], excluded: [] };
     const nature = natureOf(summary.predicate_type, predicate, claim.signed.attestation.attestor.text);
     const verdict = { ...claim.verdict, ...nature, manifest: shown };
-    const listing = withType({ ...claim, verdict, isPrivate: summary.private }, options);
-    known = listing;
+    isPrivate = summary.private;
+    const listing = withType({ ...claim, verdict, isPrivate }, options);
     return await compare(listing, manifest, shown);
   } catch (error) {
-    return failed(known, error);
+    return failed({ receipt, isPrivate }, error);
   }
 }
 

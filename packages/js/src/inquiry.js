@@ -91,7 +91,6 @@ class Inquiry {
   async ask(lookup) {
     const { sha256, claims } = this.evidence;
     const genuine = claims.filter(isGenuine);
-    if (!sha256 && genuine.length === 0) return;
     this.isAsked = true;
 
     if (sha256 && (this.evidence.isPrivate || claims.some(({ isPrivate }) => isPrivate))) {

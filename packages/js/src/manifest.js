@@ -118,11 +118,11 @@ export function ownSubjects(subjects, path) {
   let tail = "";
   for (const part of path.normalize().split("/").reverse()) {
     tail = `/${part}${tail}`;
-    const closer = (own.length > 0 ? own : subjects).filter(({ name }) => `/${name}`.endsWith(tail));
+    const closer = (own.length > 0 ? own : subjects).filter(({ name }) => `/${name ?? ""}`.normalize().endsWith(tail));
     if (closer.length === 0) break;
     own = closer;
   }
-  return own;
+  return sorted(own, ({ name }) => (name ?? "").normalize().split("/").reverse().join("\0"));
 }
 
 /**

@@ -40,7 +40,7 @@ for (const situation of situations.filter(({ paths }) => !paths)) {
     for (const call of callsFor(situation)) {
       const { outcome, doubt, log_asked } = await call();
       assert.deepEqual([outcome, doubt], [situation.outcome, situation.doubt], String(call));
-      if (outcome !== "invalid") assert.equal(log_asked, Boolean(situation.source));
+      assert.equal(log_asked, Boolean(situation.source));
     }
   });
 }

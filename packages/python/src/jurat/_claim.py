@@ -68,7 +68,7 @@ class Genuine(Claim):
 
 def failed(failure: Failure, known: Claim | None = None) -> Claim:
     claim = Claim(verdict=_refused(failure), is_unrelated=isinstance(failure, Unrelated))
-    return replace(claim, unwanted=known.unwanted, is_private=known.is_private) if known else claim
+    return replace(claim, is_private=known.is_private) if known else claim
 
 
 @dataclass(frozen=True)
@@ -112,7 +112,7 @@ class Checker:
             if not callable(target):
                 return _with_differences(claim, compare_folder(manifest, subjects, target))
 
-            own = own_subjects(subjects, name) if manifest.folder and name else []
+            own = own_subjects(subjects, name) if name else []
             signed, renamed = _subject_for(((each.sha256, each.name) for each in own or subjects), target(), name)
             return replace(claim, verdict=replace(verdict, renamed=renamed, manifest=replace(manifest, name=signed)))
         except Failure as failure:

@@ -48,8 +48,6 @@ class Inquiry:
 
     def ask(self, lookup: Lookup, sha256: str | None, name: str | None) -> None:
         """A folder has no digest."""
-        if not sha256 and not self._held:
-            return
         self._is_asked = True
 
         if sha256 and any(claim.is_private for claim in self.at_hand):

@@ -105,11 +105,11 @@ def own_subjects(subjects: list[Subject], path: str) -> list[Subject]:
     tail = ""
     for part in reversed(normal(path).split("/")):
         tail = f"/{part}{tail}"
-        closer = [subject for subject in own or subjects if f"/{subject.name}".endswith(tail)]
+        closer = [subject for subject in own or subjects if normal("/" + (subject.name or "")).endswith(tail)]
         if not closer:
             break
         own = closer
-    return own
+    return sorted(own, key=lambda subject: normal(subject.name or "").split("/")[::-1])
 
 
 def _fields(value: object, *known: str) -> list[object]:

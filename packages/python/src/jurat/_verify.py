@@ -125,8 +125,9 @@ class Question:
         checker = Checker(lookup.anchor if lookup else known, self._pins, self._type)
         claims = [self._check(checker, each) for each in evidence]
         inquiry = Inquiry(claims, self._pins, self._type, limit)
-        if lookup and (not needs_receipt or any(isinstance(claim, Genuine) for claim in claims)):
-            inquiry.ask(lookup, None if self._folder else self.sha256(), self._name)
+        if lookup:
+            may_send = not needs_receipt or any(isinstance(claim, Genuine) for claim in claims)
+            inquiry.ask(lookup, self.sha256() if may_send and not self._folder else None, self._name)
         return inquiry
 
     def _check(self, checker: Checker, evidence: Evidence) -> Claim:
