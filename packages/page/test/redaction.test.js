@@ -49,7 +49,7 @@ test("a missing statement is named, and only a stranger's erased one raises no d
   const { index } = log.run(`withdraw regretted --reason wrong --key desk.key --node ${log.url}`);
   log.run(`log withhold log ${index} --reason order`);
   for (const file of ["regretted", "disputed", "corrected", "sound"]) {
-    log.run(`pack ${file} --node ${log.url} -o ${file}.zip`);
+    log.run(`pack ${file} --node ${log.url} -o ${file}.zip`, ["regretted", "disputed"].includes(file) ? 3 : 0);
     execFileSync("python3", ["-m", "zipfile", "-e", `${file}.zip`, `${file}.d`], { cwd: log.folder });
     const names = readdirSync(log.path(`${file}.d`), { recursive: true });
     const packed = names.filter((name) => /(receipts|redacted).\d/.test(name)).map((name) => `${file}.d/${name}`);
