@@ -52,3 +52,10 @@ cargo check --package macros --package '*-example' --target-dir "$target/crates-
 packages=$(cargo tree --package jurat-log --no-default-features --edges normal,build --prefix none | cut -d' ' -f1,2 | sort -u | wc -l)
 echo "jurat-log without its default features needs $packages packages; the limit is 40"
 test "$packages" -le 40
+
+# So must the whole verdict, without features.
+packages=$(cargo tree --package jurat-verify --edges normal,build --prefix none | cut -d' ' -f1)
+if echo "$packages" | grep -xE 'tokio|rustls|openmls|redb|clap|bincode'; then
+    echo "jurat-verify without features must not need the packages above" >&2
+    exit 1
+fi

@@ -10,6 +10,7 @@ mod manifests;
 mod merge;
 mod pipeline;
 mod place;
+mod publication;
 mod receipts;
 mod rounds;
 mod selection;
@@ -42,7 +43,7 @@ pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
 use rounds::Rounds;
 
 /// The default predicate type: the attestor vouches for these files.
-pub(crate) const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
+pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -76,7 +77,7 @@ pub(super) struct Arguments {
     /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
-    /// Leave out a name at any depth, such as '*.tmp', or a path in the directory, such as build/cache
+    /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
     exclude: Vec<String>,
     /// Attest every file in the directories except receipts, links, hidden files and secret keys
@@ -119,6 +120,28 @@ pub(super) struct Arguments {
 impl Arguments {
     const fn writes_manifests(&self) -> bool {
         self.manifest || self.private
+    }
+
+    /// Describes the flags that have no effect with the others.
+    fn idle_flags(&self) -> impl Iterator<Item = String> {
+        let has_folder = (self.recursive || self.no_names) && self.files.iter().any(|path| path.is_dir());
+        let is_whole = has_folder && self.writes_manifests();
+        let (is_signed, signed) = (self.dsse.is_some(), "the envelopes are signed already");
+        let flags = [
+            (self.recursive && !has_folder, "-r", "none of these is a directory"),
+            (self.recursive && is_whole, "-r", "a folder gets one manifest for all its files"),
+            (
+                self.no_names && is_whole,
+                "--no-names",
+                "a folder's manifest has the names, and the log gets none",
+            ),
+            (is_signed && self.predicate.is_some(), "--predicate", signed),
+            (is_signed && self.predicate_type != DEFAULT_PREDICATE_TYPE, "--type", signed),
+        ];
+        flags
+            .into_iter()
+            .filter(|(is_idle, ..)| *is_idle)
+            .map(|(_, flag, why)| format!("{flag} has no effect: {why}"))
     }
 }
 
@@ -186,6 +209,7 @@ pub(super) struct Attested {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
+    output.complain_of(arguments.idle_flags());
     let mut failures = Failures { output, of_several: false, first: OnceLock::new() };
     let mut rounds = Rounds::of(arguments, &mut failures)?;
     failures.of_several |= rounds.left() > 1;
@@ -265,21 +289,6 @@ pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure>
 fn have_receipts(prepared: &[Prepared]) -> bool {
     let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
     directories.into_iter().any(|dir| place::has_receipts(dir).unwrap_or(false))
-}
-
-impl Failure {
-    fn about(self, what: &dyn std::fmt::Display) -> Self {
-        self.map(|message| format!("{what}: {message}"))
-    }
-
-    /// Returns the same kind of failure with another message.
-    pub(super) fn map(self, change: impl FnOnce(String) -> String) -> Self {
-        match self {
-            Self::False(message) => Self::False(change(message)),
-            Self::Usage(message) => Self::Usage(change(message)),
-            Self::Unreachable(message) => Self::Unreachable(change(message)),
-        }
-    }
 }
 
 /// Attests one file and writes its receipt, for the demonstration.

@@ -5,7 +5,7 @@ use std::time::Duration;
 pub(super) use jurat_client::{Client, LoggedReceipt, Problem};
 
 use super::Failure;
-use jurat_client::{ClientError, internal::Servers};
+use jurat_client::internal::Servers;
 use jurat_log::Policy;
 
 /// Creates a client of the named nodes, which turns to the nodes in the policy if those fail or none is named.
@@ -37,25 +37,4 @@ pub(super) fn for_recipient(node: &str, timeout: Duration) -> Result<Client, Fai
         return Err(Failure::Usage("a message has one recipient: name one node with --node".into()));
     }
     Ok(Client::new(node, timeout)?)
-}
-
-/// Requests that may succeed later end with exit code 3, refused ones with 1.
-impl From<ClientError> for Failure {
-    fn from(error: ClientError) -> Self {
-        match error {
-            ClientError::Address(message) => Self::Usage(message),
-            ClientError::Refused(problem) => problem.into(),
-            ClientError::Receipt(message) => Self::False(message),
-            ClientError::Tls(_) | ClientError::Unreachable { .. } | ClientError::Nonsense(_) => {
-                Self::unreachable(error)
-            }
-        }
-    }
-}
-
-impl From<Problem> for Failure {
-    fn from(problem: Problem) -> Self {
-        let message = problem.to_string();
-        if problem.may_pass() { Self::Unreachable(message) } else { Self::False(message) }
-    }
 }

@@ -16,6 +16,7 @@ use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
+use jurat_verify::{Anchor, internal::Signers};
 use serde::Serialize;
 
 use super::{
@@ -25,7 +26,6 @@ use super::{
     operation::{AskArguments, ask},
     operation_arguments::By,
     output::Output,
-    signers::Trust,
 };
 use fork::Fork;
 use history::Conflict;
@@ -153,21 +153,22 @@ fn submit(arguments: &SubmitArguments, output: Output) -> Result<(), Failure> {
 fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
     let file = &arguments.file;
     let evidence = read(file)?;
-    let trust = Trust::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let anchor =
+        crate::signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
     let usage = |advice: &str| Failure::Usage(advice.into());
 
-    match (evidence, trust) {
-        (Read::Fork(evidence), Some(trust)) => signers::verify_fork(file, &evidence, &trust)?.print(output),
-        (Read::Lie(evidence), Some(Trust::Council(history))) => {
-            let lie = Lie::verified(file, &evidence, &history);
+    match (evidence, anchor.as_ref().map(Anchor::signers)) {
+        (Read::Fork(evidence), Some(trust)) => signers::verify_fork(file, &evidence, trust)?.print(output),
+        (Read::Lie(evidence), Some(Signers::Council(history))) => {
+            let lie = Lie::verified(file, &evidence, history);
             lie.map_err(|error| proves(file, "nothing under this council", &error))?.print(output);
         }
-        (Read::History(theirs), Some(Trust::Council(ours))) => {
-            Conflict::verified(file, &theirs, &ours)?.print(output);
+        (Read::History(theirs), Some(Signers::Council(ours))) => {
+            Conflict::verified(file, &theirs, ours)?.print(output);
         }
         (Read::Subjects(note), Some(trust)) => {
             let claimed = FalseMap::claimed(file, &note)?;
-            let signers = signers::of_checkpoint(file, &note, &trust)?;
+            let signers = signers::of_checkpoint(file, &note, trust)?;
             let log = arguments.log.as_ref().ok_or_else(|| {
                 proves(
                     file,

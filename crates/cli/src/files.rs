@@ -1,98 +1,51 @@
-//! Reading of the files given to commands. Every read has a limit.
+//! The files that commands read and write. Every read has a limit.
 
-mod digests;
-mod text;
 mod write;
 
 use std::{
-    fs::File,
     io::{self, Read},
-    path::{Path, PathBuf},
+    path::Path,
 };
 
-use jurat_log::restore_text;
+use jurat_log::{Policy, read_saved_text, restore_text};
+pub(crate) use jurat_verify::internal::files::*;
 
-pub(super) use self::{digests::*, text::*, write::*};
-use super::{Failure, secrets::is_secret};
-
-/// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
-pub(super) const RECEIPT_SUFFIX: &str = "jurat";
+pub(crate) use self::write::*;
+use crate::{Failure, secrets};
 
 /// Number of bytes of a file that are searched for a secret key.
 const MAX_SECRET_BYTES: usize = 4096;
 
-/// Returns the path for the receipt of a file.
-pub(super) fn receipt_path(file: &Path) -> PathBuf {
-    let mut name = file.file_name().unwrap_or_default().to_owned();
-    name.push(".");
-    name.push(RECEIPT_SUFFIX);
-    file.with_file_name(name)
+/// Returns true if a file may hold a secret key, and false if it can't be read.
+pub(crate) fn holds_secret(path: &Path) -> bool {
+    secrets::is_secret(&start_of(path))
 }
 
-/// Returns the failure for a file that can't be read.
-pub(super) fn unreadable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't read {}: {error}", path.display()))
-}
-
-/// Reads the first `limit` bytes of a file. A file with a secret key is refused before anything quotes it.
-pub(super) fn read_up_to(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    let content = read_start(path, limit, what)?;
-    if is_secret(&content) {
-        let message = format!("{} holds a secret key, not a {what}", path.display());
-        return Err(Failure::Unreachable(message));
-    }
-    Ok(content)
-}
-
-/// Returns the name under which a file is sent.
-pub(super) fn name_of(path: &Path) -> Option<String> {
-    path.file_name().map(|name| name.to_string_lossy().into_owned())
-}
-
-/// Reads a file of at most `limit` bytes with any content, since a sender may choose what to send.
-pub(super) fn read_content(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    if path.metadata().is_ok_and(|there| there.is_file() && there.len() > limit as u64) {
-        return Err(too_large(path, limit, what));
-    }
-    within(read_start(path, limit + 1, what)?, path, limit, what)
-}
-
-/// Returns true if a file holds a secret key, and false if it can't be read.
-pub(super) fn holds_secret(path: &Path) -> bool {
-    path.is_file() && read_start(path, MAX_SECRET_BYTES, "file").is_ok_and(|content| is_secret(&content))
+/// Like [`holds_secret`], but a text that only mentions a kind of key doesn't count.
+pub(crate) fn holds_key(path: &Path) -> bool {
+    secrets::is_key(&start_of(path))
 }
 
 /// Returns true if a file holds one of Jurat's keys and nothing else.
-pub(super) fn is_key(path: &Path) -> bool {
-    let one_line =
-        |content: Vec<u8>| restore_text(&content).trim_ascii_end().iter().all(|byte| *byte != b'\n');
-    holds_secret(path) && read_content(path, MAX_SECRET_BYTES, "key").is_ok_and(one_line)
+pub(crate) fn is_key(path: &Path) -> bool {
+    holds_secret(path) && !restore_text(&start_of(path)).trim_ascii_end().contains(&b'\n')
 }
 
-fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    let unreadable =
-        |error: io::Error| Failure::Unreachable(format!("can't read {what} {}: {error}", path.display()));
-    let mut content = Vec::with_capacity(limit.min(8192));
-    let file = File::open(path).map_err(unreadable)?;
-    file.take(limit as u64).read_to_end(&mut content).map_err(unreadable)?;
-    Ok(content)
+fn start_of(path: &Path) -> Vec<u8> {
+    // Opening a pipe would wait for its writer.
+    if path.is_file() { read_start(path, MAX_SECRET_BYTES, "file").unwrap_or_default() } else { Vec::new() }
 }
 
-/// Reads a file of at most `limit` bytes. A larger one can't be of the expected kind.
-pub(super) fn read_bounded(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    within(read_up_to(path, limit + 1, what)?, path, limit, what)
-}
-
-fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    if content.len() > limit { Err(too_large(path, limit, what)) } else { Ok(content) }
-}
-
-fn too_large(path: &Path, limit: usize, what: &str) -> Failure {
-    Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display()))
+/// Reads a policy file.
+pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
+    let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
+    let advice = if content.starts_with(b"{") { "; a council's history goes with --council" } else { "" };
+    read_saved_text(&content, Policy::parse)
+        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}{advice}", path.display())))
 }
 
 /// Reads standard input, which may have at most `limit` bytes.
-pub(super) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes).map_err(|error| {
         Failure::Unreachable(format!("can't read the {what} from standard input: {error}"))

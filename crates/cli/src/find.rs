@@ -5,7 +5,6 @@ mod follow;
 mod in_log;
 mod redacted;
 mod row;
-mod scan;
 
 use std::{
     ffi::{OsStr, OsString},
@@ -14,18 +13,12 @@ use std::{
 
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
-use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, SubjectProof, validate_attestation};
+use jurat_crypto::Vkey;
+use jurat_log::SubjectProof;
 use jurat_server::ProvenSubject;
+use jurat_verify::{Anchor, internal::What};
 
-use super::{
-    Failure, files,
-    lookup::{Node, by_attestor},
-    manifest::NOT_DISCOVERED,
-    names,
-    output::Output,
-    signers::Trust,
-};
+use super::{Failure, files, log_source, manifest::NOT_DISCOVERED, names, output::Output, signers};
 
 /// Find who attested a file, or what someone attested, and when
 #[derive(Debug, Args)]
@@ -90,12 +83,6 @@ fn time(text: &str) -> Result<String, String> {
     known.ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z".into())
 }
 
-/// The term to look for.
-enum What {
-    File(Digest),
-    Attestor(Vkey),
-}
-
 /// The extent of a printed list.
 struct Listed {
     shown: usize,
@@ -107,10 +94,10 @@ struct Listed {
 
 impl Arguments {
     /// Reads the required signers, if the user named any.
-    fn trust(&self, log: &OsStr) -> Result<Option<Trust>, Failure> {
-        let mut trust = Trust::read(self.policy.as_deref(), self.council.as_deref(), None)?;
-        trust.iter_mut().try_for_each(|trust| trust.update(log))?;
-        Ok(trust)
+    fn anchor(&self, log: &OsStr) -> Result<Option<Anchor>, Failure> {
+        let mut anchor = signers::read(self.policy.as_deref(), self.council.as_deref(), None)?;
+        anchor.iter_mut().try_for_each(|anchor| signers::update(anchor, log))?;
+        Ok(anchor)
     }
 }
 
@@ -129,7 +116,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         );
     }
 
-    let what = What::read(&arguments.what)?;
+    let what = read_term(&arguments.what)?;
     let Listed { shown, is_cut, has_gap } = match node {
         Some(node) => at_node::run(arguments, node, &what, output)?,
         None => in_log::run(arguments, place, &what, output)?,
@@ -171,7 +158,8 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
     let size = arguments.size.map_or_else(String::new, |size| format!("?size={size}"));
-    let proven: ProvenSubject = Node::new(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
+    let proven: ProvenSubject =
+        log_source::node(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
     files::write_whole(out, proven.proof.as_bytes())?;
     output.result(&proven, || {
         let time =
@@ -189,38 +177,18 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
     Ok(())
 }
 
-impl What {
-    fn read(what: &OsStr) -> Result<Self, Failure> {
-        let text = what.to_str().unwrap_or_default().trim();
-        if let Ok(digest) = files::parse_digest(text) {
-            return Ok(Self::File(digest));
-        }
-        if let Ok(attestor) = text.parse() {
-            return Ok(Self::Attestor(attestor));
-        }
-        if !Path::new(what).exists() {
-            let what = names::shown(Path::new(what));
-            let message =
-                format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
-            return Err(Failure::Usage(message));
-        }
-        files::digest(Path::new(what)).map(Self::File)
+fn read_term(what: &OsStr) -> Result<What, Failure> {
+    let text = what.to_str().unwrap_or_default().trim();
+    if let Ok(digest) = files::parse_digest(text) {
+        return Ok(What::File(digest));
     }
-
-    /// Returns the term as a node's query parameter.
-    fn query(&self) -> String {
-        match self {
-            Self::File(digest) => format!("subject={digest}"),
-            Self::Attestor(attestor) => by_attestor(attestor),
-        }
+    if let Ok(attestor) = text.parse() {
+        return Ok(What::Attestor(attestor));
     }
-
-    fn matches(&self, attestation: &Attestation) -> bool {
-        match self {
-            Self::File(digest) => {
-                validate_attestation(attestation).is_ok_and(|statement| statement.subject(digest).is_some())
-            }
-            Self::Attestor(attestor) => attestor.key() == attestation.attestor().key(),
-        }
+    if !Path::new(what).exists() {
+        let what = names::shown(Path::new(what));
+        let message = format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
+        return Err(Failure::Usage(message));
     }
+    files::digest(Path::new(what)).map(What::File)
 }

@@ -6,14 +6,14 @@ pub(crate) mod spoken_id;
 use std::{ffi::OsStr, path::Path, time::Duration};
 
 use jurat_client::internal::without_passwords;
-use jurat_member::{CouncilHistory, Genesis, MAX_HISTORY_BYTES};
+use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_server::Config;
+use jurat_verify::internal::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{Failure, client::Client, files, names};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 
 /// Reads and verifies a council's history: from a node's URL, from `council.json` or `genesis.json`, or from a
 /// directory with one of them or with a published log. If the node of a directory is running, it is asked, since it knows more.
@@ -69,18 +69,5 @@ pub(crate) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Fai
 
 fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "council's history")?;
-    let shown = path.display();
-    // A history contains its genesis as a JSON member; a genesis alone has no member of that name.
-    if !json.windows(HISTORY_MEMBER.len()).any(|text| text == HISTORY_MEMBER) {
-        let not_one = |error: &dyn std::fmt::Display| {
-            Failure::False(format!("{shown} is neither a genesis nor a council's history: {error}"))
-        };
-        let genesis: Genesis = serde_json::from_slice(&json).map_err(|error| not_one(&error))?;
-        return CouncilHistory::new(genesis).map_err(|error| not_one(&error));
-    }
-    CouncilHistory::from_json(&json).map_err(|error| {
-        Failure::False(format!(
-            "{shown} is not valid: {error}; take a fresh copy from a node's /api/v1/council"
-        ))
-    })
+    parse_history(&json).map_err(|failure| failure.map(|reason| format!("{} is {reason}", path.display())))
 }

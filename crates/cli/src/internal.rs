@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use jurat_log::TileCoord;
+use jurat_verify::internal::pack::contents::Contents;
 
-use crate::{checksums, files, log_source::Layout, manifest::Manifest, pack_file::Contents};
+use crate::{checksums, log_source::Layout, manifest::Manifest};
 
 /// Returns the paths in a folder's manifest that its patterns don't exclude.
 pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
@@ -21,7 +22,7 @@ pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
 
 /// Returns the paths in a list of checksums.
 pub fn paths_in_checksums(bytes: &[u8]) -> Option<Vec<PathBuf>> {
-    let listed = checksums::parse(&files::decode(bytes).ok()?).ok()?;
+    let listed = checksums::parse(bytes).ok()?;
     Some(listed.into_iter().map(|(path, _)| path).collect())
 }
 

@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 
+mod advice;
 mod attest;
-mod checksums;
 mod client;
 mod collusion;
 mod completions;
@@ -25,14 +25,10 @@ mod init;
 #[doc(hidden)]
 pub mod internal;
 mod keygen;
-mod left_out;
 mod log;
 mod log_source;
-mod lookup;
-mod manifest;
 mod manual;
 mod mirror;
-mod names;
 mod network;
 mod node_data;
 mod operation;
@@ -40,7 +36,6 @@ mod operation_arguments;
 mod output;
 mod owner;
 mod pack;
-mod pack_file;
 mod page;
 mod passphrase;
 mod peer;
@@ -56,19 +51,15 @@ mod revoke;
 mod run;
 mod saved_files;
 mod secrets;
-mod sidecar;
 mod signers;
 mod stamping;
-mod statement;
 mod status;
 mod text;
-mod threads;
 mod topic;
 mod trust;
 mod verify;
 mod vkey;
 mod withdraw;
-mod withdrawal;
 mod witness;
 mod writers;
 
@@ -78,6 +69,10 @@ use std::{
 };
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use jurat_verify::{
+    Failure,
+    internal::{checksums, evidence::sidecar, manifest, names, statement, threads},
+};
 
 use defaults::Defaults;
 use output::Output;
@@ -146,35 +141,11 @@ enum Command {
     Manual(manual::Arguments),
 }
 
-/// The reason why a command has failed.
-#[derive(Debug)]
-pub(crate) enum Failure {
-    /// A check has failed, or a request was refused. With `--json`, the findings are already on standard
-    /// output.
-    False(String),
-    /// The arguments don't fit together.
-    Usage(String),
-    /// Something can't be reached, read or written.
-    Unreachable(String),
-}
-
-impl Failure {
-    pub(crate) fn unreachable(error: impl std::fmt::Display) -> Self {
-        Self::Unreachable(error.to_string())
-    }
-
-    fn code(&self) -> u8 {
-        match self {
-            Self::False(_) => 1,
-            Self::Usage(_) => 2,
-            Self::Unreachable(_) => 3,
-        }
-    }
-
-    fn message(&self) -> &str {
-        match self {
-            Self::False(message) | Self::Usage(message) | Self::Unreachable(message) => message,
-        }
+const fn exit_code(failure: &Failure) -> u8 {
+    match failure {
+        Failure::False(_) => 1,
+        Failure::Usage(_) => 2,
+        _ => 3,
     }
 }
 
@@ -249,7 +220,7 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             output.complain(failure.message());
-            ExitCode::from(failure.code())
+            ExitCode::from(exit_code(&failure))
         }
     }
 }

@@ -1,35 +1,29 @@
-//! Logs on a server or in a directory of tiles. Nothing in them is trusted: entries are checked against the
-//! checkpoint, and the checkpoint against a policy.
+//! The flags that name a log: a URL, a directory of tiles, or a node's directory.
 
-mod layout;
 pub(crate) mod redactions;
 
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     sync::Arc,
-    time::Duration,
 };
 
 use clap::Args;
-use jurat_client::{
-    internal::{Servers, without_passwords},
-    outgoing::{Outgoing, OutgoingConfig},
+use jurat_client::internal::{Servers, is_url, without_passwords};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
+use jurat_server::Config;
+pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
+use jurat_verify::{
+    Anchor, Location, Source,
+    internal::{Lookup, Node},
 };
-use jurat_crypto::Digest;
-use jurat_log::{
-    Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, Receipt,
-    TILE_WIDTH, TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash,
+
+use crate::{
+    Failure, files, names,
+    operation_arguments::now,
+    output::Output,
+    signers::{self, SignerArguments},
 };
-use jurat_server::{Config, Getter};
-use serde::Deserialize;
-use tokio::runtime::Runtime;
-
-pub(crate) use self::layout::Layout;
-use self::layout::{MAX_DATA_BYTES, data_path};
-use crate::{Failure, files, names, signers::SignerArguments};
-
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Arguments that select a log, and how much of it.
 #[derive(Debug, Args)]
@@ -58,29 +52,6 @@ impl CheckedLogArguments {
     }
 }
 
-/// A log at one of its checkpoints.
-pub(crate) struct OpenedLog {
-    pub(crate) note: Note,
-    pub(crate) checkpoint: Checkpoint,
-    /// Reads the log at the latest checkpoint of the source, which extends `checkpoint`.
-    pub(crate) reader: LogReader<Source>,
-    source: Source,
-}
-
-/// A source of a log, read as mirrors read it: with a deadline and a minimum speed.
-#[derive(Debug, Clone)]
-pub(crate) struct Source {
-    place: jurat_server::Source,
-    layout: Layout,
-    getter: Getter,
-    runtime: Arc<Runtime>,
-}
-
-/// An error reading from a source.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct SourceError(String);
-
 impl LogArguments {
     /// Selects the latest checkpoint of a log.
     pub(crate) fn latest_of(log: impl Into<OsString>) -> Self {
@@ -100,8 +71,9 @@ impl LogArguments {
         }
         let last =
             size.checked_sub(1).ok_or_else(|| Failure::Usage("a log of size 0 has no checkpoint".into()))?;
-        let note = Source::new(&self.log)?.first_covering(&log.hash_of(&log.entry(last)?))?;
-        let checkpoint = parse(&note)?;
+        let note = first_covering(&log, last)?;
+        let checkpoint = Checkpoint::parse(note.text())
+            .map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
         if checkpoint.size().value() != size {
             return Err(Failure::False(format!(
                 "there is no checkpoint of size {size}; the first that covers its entries is of size {}",
@@ -120,7 +92,7 @@ impl LogArguments {
     /// Opens the log. A policy must accept its checkpoint.
     pub(crate) fn open(&self, policy: Option<&Path>) -> Result<OpenedLog, Failure> {
         let policy = policy.map(files::read_policy).transpose()?;
-        let mut source = Source::new(&self.log)?;
+        let mut source = tiles(&self.log)?;
         let latest = source.latest()?;
         let note = match &self.checkpoint {
             Some(file) => read_checkpoint(file)?,
@@ -137,7 +109,7 @@ impl LogArguments {
         let council = signers.read_council()?;
         let log = self.open(signers.policy.as_deref())?;
         if let Some(mut council) = council {
-            council.update(&self.log)?;
+            signers::update(&mut council, &self.log)?;
             council.endorse(&log.note)?;
         }
         Ok(log)
@@ -145,144 +117,7 @@ impl LogArguments {
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
     pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
-        let mut source = Source::new(&self.log)?;
-        let note = source.certified().map_or_else(|| source.latest(), Ok)?;
-        OpenedLog::new(source, &note, note.clone())
-    }
-
-    /// Opens the latest checkpoint. If the source waits for witnesses that the reader doesn't require, that is the
-    /// council's own one.
-    pub(crate) fn open_newest(&self, is_trusted: impl FnOnce(&Note) -> bool) -> Result<OpenedLog, Failure> {
-        let mut source = Source::new(&self.log)?;
-        let served = source.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
-        let served = served.as_deref().map(with_entries).transpose()?;
-
-        let may_lag = served.as_ref().is_none_or(is_witnessed);
-        let certified = if may_lag { source.certified().filter(is_trusted) } else { None };
-        let note = certified.or(served).map_or_else(|| source.latest(), Ok)?;
-        OpenedLog::new(source, &note, note.clone())
-    }
-}
-
-/// Returns true if a checkpoint has a signature in a name other than those of the log and its members.
-fn is_witnessed(note: &Note) -> bool {
-    let origin = note.text().as_str().lines().next().unwrap_or_default();
-    let mut names = note.signatures().iter().map(|line| line.name().as_str());
-    names.any(|name| name != origin && name.rsplit_once('/').is_none_or(|(log, _)| log != origin))
-}
-
-/// Parses the checkpoint of a log that is not empty.
-fn with_entries(bytes: &[u8]) -> Result<Note, Failure> {
-    let note = Note::parse(bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
-    if parse(&note)?.size() == TreeSize::EMPTY {
-        return Err(Failure::Unreachable("the log is empty: nothing in it is certified yet".into()));
-    }
-    Ok(note)
-}
-
-fn parse(note: &Note) -> Result<Checkpoint, Failure> {
-    Checkpoint::parse(note.text()).map_err(|error| Failure::False(format!("the checkpoint: {error}")))
-}
-
-impl OpenedLog {
-    /// Opens a log at `note`. A source only needs to have the partial tiles of its `latest` checkpoint.
-    pub(crate) fn new(source: Source, latest: &Note, note: Note) -> Result<Self, Failure> {
-        let checkpoint = parse(&note)?;
-        let reader =
-            LogReader::open(&parse(latest)?, source.clone()).map_err(|error| read_failure(&error))?;
-        let log = Self { note, checkpoint, reader, source };
-        log.confirm(&log.checkpoint)?;
-        Ok(log)
-    }
-
-    /// Opens the log again at the same checkpoint, for another thread.
-    pub(crate) fn reopen(&self) -> Result<Self, Failure> {
-        Self::new(self.source.clone(), &self.note, self.note.clone())
-    }
-
-    /// Checks that a checkpoint belongs to this log, at its latest size or a smaller one.
-    pub(crate) fn confirm(&self, checkpoint: &Checkpoint) -> Result<(), Failure> {
-        let confirmed = self.reader.confirm(checkpoint.size(), checkpoint.root());
-        confirmed.map_err(|error| read_failure(&error))
-    }
-
-    pub(crate) const fn size(&self) -> TreeSize {
-        self.checkpoint.size()
-    }
-
-    /// Number of bundles of entries.
-    pub(crate) const fn bundles(&self) -> u64 {
-        self.size().value().div_ceil(TILE_WIDTH as u64)
-    }
-
-    /// Returns the entries of a bundle, checked against the checkpoint. Some may be [stand-ins](Self::redaction).
-    pub(crate) fn bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, Failure> {
-        let mut entries = self.latest_bundle(index).map_err(|error| read_failure(&error))?;
-        let width = TileCoord::in_tree(TileKind::Entries, index, self.size()).map_or(0, TileCoord::width);
-        entries.truncate(width);
-        self.check_erasures(&mut entries)?;
-        Ok(entries)
-    }
-
-    /// Reads a bundle, at the source's latest size, in whichever layout the log has.
-    fn latest_bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<SourceError>> {
-        if self.source.layout == Layout::Go {
-            return self.data_tile(index);
-        }
-        // Certificate Transparency has no extension lines. Its servers refuse unknown paths in various ways.
-        let is_plain = self.checkpoint.extension_lines().next().is_none();
-        let is_absent =
-            |error: &ReadError<_>| matches!(error, ReadError::Missing(_) | ReadError::Fetch { .. });
-        match self.reader.items(index) {
-            Err(first) if is_plain && is_absent(&first) => self
-                .data_tile(index)
-                .map_err(|error| if matches!(error, ReadError::Missing(_)) { first } else { error }),
-            entries => entries,
-        }
-    }
-
-    /// Reads the leaves in a data tile, and checks them against the tree.
-    fn data_tile(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<SourceError>> {
-        let size = self.reader.size();
-        let bundle = TileCoord::in_tree(TileKind::Entries, index, size);
-        let bundle = bundle.ok_or(ReadError::OutsideTree { level: 0, index, size })?;
-        let hashes = self.reader.tile(0, index)?;
-
-        let fetch = |coord| {
-            let path = data_path(coord);
-            self.source.clone().fetch(&path, MAX_DATA_BYTES).map_err(|error| ReadError::Fetch { path, error })
-        };
-        let data = match fetch(bundle)? {
-            None if !bundle.is_full() => fetch(bundle.full())?,
-            data => data,
-        };
-        let leaves = self.source.layout.leaves(bundle, &data.ok_or(ReadError::Missing(bundle))?);
-
-        let is_wrong =
-            |entry: &usize| leaves.get(*entry).map(|leaf| leaf_hash(leaf)) != hashes.node(0, *entry);
-        let wrong = (0..bundle.width()).find(is_wrong);
-        wrong.map_or(Ok(leaves), |entry| Err(ReadError::WrongEntry { bundle, entry }))
-    }
-
-    /// Checks that the log has at least `size` entries.
-    pub(crate) fn size_within(&self, size: u64) -> Result<TreeSize, Failure> {
-        TreeSize::new(size)
-            .ok()
-            .filter(|size| *size <= self.size())
-            .ok_or_else(|| Failure::False(format!("the log has {} entries at this checkpoint", self.size())))
-    }
-
-    /// Returns an entry, checked against the checkpoint.
-    pub(crate) fn entry(&self, index: u64) -> Result<Vec<u8>, Failure> {
-        self.size_within(index.saturating_add(1))
-            .map_err(|failure| failure.map(|size| format!("there is no entry {index}: {size}")))?;
-        let width = TILE_WIDTH as u64;
-        let mut entries = self.bundle(index / width)?;
-        let place = usize::try_from(index % width).unwrap_or(usize::MAX);
-        if place >= entries.len() {
-            return Err(Failure::Unreachable(format!("the log has no entry {index}")));
-        }
-        Ok(entries.swap_remove(place))
+        tiles(&self.log)?.open_certified()
     }
 }
 
@@ -300,113 +135,59 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
     .map_err(|error| no_checkpoint(&error))
 }
 
-impl Source {
-    /// Creates the source for a URL or else a directory.
-    pub(crate) fn new(log: &OsStr) -> Result<Self, Failure> {
-        let servers = log.to_str().and_then(|log| Servers::parse(log).ok());
-        let mut place = match servers.as_ref().map(Servers::preferred).or(log.to_str()) {
-            Some(log) => jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
-            None => jurat_server::Source::Directory(log.into()),
-        };
-        if let jurat_server::Source::Directory(dir) = &mut place
-            && dir.join("node.toml").exists()
-        {
-            *dir = Config::read(dir).map_err(Failure::unreachable)?.data.join("log");
-        }
-        let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
-        Ok(Self {
-            place,
-            layout: Layout::C2sp,
-            getter: Getter::new(outgoing, TIMEOUT).among(servers),
-            runtime: Arc::new(crate::runtime()?),
-        })
-    }
-
-    /// Returns the latest checkpoint of the source.
-    fn latest(&mut self) -> Result<Note, Failure> {
-        if let jurat_server::Source::Directory(dir) = &self.place
-            && matches!(dir.try_exists(), Ok(false))
-        {
-            let dir = without_passwords(&names::shown(dir));
-            return Err(Failure::Unreachable(format!(
-                "there is no checkpoint: the directory {dir} does not exist"
-            )));
-        }
-
-        let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
-        let bytes = bytes.or_else(|| self.checksum_database());
-        let bytes = bytes.ok_or_else(|| {
-            Failure::Unreachable(
-                "there is no checkpoint: this is not a log, or nothing in it is certified yet, or its witnesses have not cosigned".into(),
-            )
-        })?;
-        with_entries(&bytes)
-    }
-
-    /// Returns the council's latest checkpoint, if the source offers it.
-    fn certified(&mut self) -> Option<Note> {
-        let bytes = self.fetch("checkpoint?certified", MAX_NOTE_BYTES).ok()??;
-        with_entries(&bytes).ok()
-    }
-
-    /// Returns the checkpoint if the source is a Go checksum database, and reads it as one from then on.
-    pub(crate) fn checksum_database(&mut self) -> Option<Vec<u8>> {
-        let bytes = self.fetch(&Layout::Go.path("checkpoint"), MAX_NOTE_BYTES).ok()??;
-        Note::parse(&bytes).ok()?;
-        self.layout = Layout::Go;
-        Some(bytes)
-    }
-
-    /// Returns the first checkpoint that covers an entry, which is the one in its receipt.
-    fn first_covering(&mut self, leaf: &Digest) -> Result<Note, Failure> {
-        #[derive(Deserialize)]
-        struct Answer {
-            receipt: String,
-        }
-        let answer = self.fetch(&format!("api/v1/receipts/{leaf}"), 2 * MAX_RECEIPT_BYTES);
-        let answer = answer.map_err(Failure::unreachable)?.ok_or_else(|| {
-            Failure::Unreachable(
-                "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint".into(),
-            )
-        })?;
-        let nonsense = |error: &dyn std::fmt::Display| {
-            Failure::Unreachable(format!("the node's receipt makes no sense: {error}"))
-        };
-        let answer: Answer = serde_json::from_slice(&answer).map_err(|error| nonsense(&error))?;
-        let receipt = Receipt::parse(answer.receipt.as_bytes()).map_err(|error| nonsense(&error))?;
-        Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| nonsense(&error))
-    }
+/// Returns the first checkpoint that covers an entry, which is the one in its receipt.
+fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failure> {
+    let receipt = log.source.receipt(&log.hash_of(&log.entry(index)?))?.ok_or_else(|| {
+        Failure::unreachable(
+            "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint",
+        )
+    })?;
+    let nonsense = |error: &dyn std::fmt::Display| {
+        Failure::Unreachable(format!("the node's receipt makes no sense: {error}"))
+    };
+    let receipt = Receipt::parse(receipt.as_bytes()).map_err(|error| nonsense(&error))?;
+    Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| nonsense(&error))
 }
 
-impl Fetch for Source {
-    type Error = SourceError;
-
-    fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, SourceError> {
-        let got = self.runtime.block_on(self.getter.get(&self.place, &self.layout.path(path), limit));
-        got.map_err(|failure| SourceError(format!("can't read the log at {}: {}", self.place, failure.error)))
+/// Returns the source for a URL or else a directory.
+pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
+    if log.to_str().is_some_and(|log| is_url(log) || Servers::parse(log).is_ok()) {
+        return Ok(Arc::new(Location::new(log)?));
     }
+
+    let mut dir = PathBuf::from(log);
+    if dir.join("node.toml").exists() {
+        dir = Config::read(&dir).map_err(Failure::unreachable)?.data.join("log");
+    }
+    if matches!(dir.try_exists(), Ok(false)) {
+        let dir = without_passwords(&names::shown(&dir));
+        return Err(Failure::Unreachable(format!(
+            "there is no checkpoint: the directory {dir} does not exist"
+        )));
+    }
+    Ok(Arc::new(Location::new(dir)?))
 }
 
-/// Converts a read error: exit code 3 if something can't be read, and 1 if it does not match the checkpoint.
-fn read_failure(error: &ReadError<SourceError>) -> Failure {
-    match error {
-        ReadError::Fetch { .. } => Failure::Unreachable(error.to_string()),
-        ReadError::Missing(_) => Failure::Unreachable(format!("{error}; it is pruned or incomplete")),
-        _ => Failure::False(error.to_string()),
-    }
+pub(crate) fn tiles(log: &OsStr) -> Result<Tiles, Failure> {
+    source(log).map(Tiles::new)
 }
 
-/// Like [`read_failure`], for errors while making a proof.
-pub(crate) fn proof_failure(error: TiledNodesError<ReadError<SourceError>>) -> Failure {
-    match error {
-        TiledNodesError::Read(_, error) => read_failure(&error),
-        error => Failure::False(error.to_string()),
-    }
+/// Like [`source`], but refuses a directory.
+pub(crate) fn node_source(url: &str) -> Result<Arc<dyn Source>, Failure> {
+    Servers::parse(url).map_err(Failure::Usage)?;
+    source(url.as_ref())
 }
 
-pub(crate) fn prove_failure(error: ProveError<TiledNodesError<ReadError<SourceError>>>) -> Failure {
-    match error {
-        ProveError::Nodes(error) => proof_failure(error),
-        ProveError::Impossible(error) => Failure::False(error.to_string()),
+pub(crate) fn node(url: &str) -> Result<Node, Failure> {
+    node_source(url).map(Node::new)
+}
+
+pub(crate) fn lookup_at_node(url: &str, anchor: Option<&Anchor>) -> Result<Lookup, Failure> {
+    Lookup::open(node_source(url)?, anchor)
+}
+
+pub(crate) fn warn_if_stale(lookup: &Lookup, output: Output) {
+    if let Some(warning) = lookup.staleness(UnixMillis(now().0)) {
+        output.complain(&warning);
     }
 }

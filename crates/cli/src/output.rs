@@ -8,7 +8,7 @@ mod sync;
 
 use std::{
     io::{self, ErrorKind, IsTerminal, Write},
-    sync::OnceLock,
+    sync::{Mutex, OnceLock, PoisonError},
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -106,8 +106,27 @@ impl Output {
     /// Prints one line on standard error, whatever the names in it contain.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(super) fn complain(self, message: &str) {
-        let line = printable(&without_passwords(&without_values(message)));
+        let line = printable(&without_passwords(&without_values(&crate::advice::with_flags(message))));
         let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&line));
+    }
+
+    /// Like [`complain`](Self::complain), for any number of lines.
+    pub(super) fn complain_of(self, messages: impl IntoIterator<Item = String>) {
+        for message in messages {
+            self.complain(&message);
+        }
+    }
+
+    /// Returns a function to call after each hashed file of a folder, with the number of its files.
+    pub(super) fn hashing(self) -> impl Fn(usize) + Sync {
+        let shown = Mutex::new(None);
+        move |all| {
+            let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
+            shown.get_or_insert_with(|| self.progress(all as u64, "hashing")).inc(1);
+            if let Some(bar) = shown.take_if(|bar| bar.position() == all as u64) {
+                bar.finish_and_clear();
+            }
+        }
     }
 
     /// Returns a progress bar, which is visible only on a terminal.

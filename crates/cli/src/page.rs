@@ -10,21 +10,25 @@ use hyper::Uri;
 use jurat_client::time::rfc3339;
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_log::{Policy, internal::fingerprint};
-use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation};
-use jurat_trust::{FederationId, KeyBytes};
+use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+use jurat_trust::{FederationId, KeyBytes, Rejection};
+use jurat_verify::{
+    Anchor,
+    internal::{Lookup, Signers, describe_federation},
+};
 use serde::Serialize;
 
 use super::{
     Failure, files,
     history::TypedNetwork,
-    lookup::{Lookup, describe_federation},
+    log_source::warn_if_stale,
     names,
     operation_arguments::{federation_id, now},
     output::Output,
     public_key::PublicKey,
-    registry::LogChoice,
+    registry::replay_all,
     secrets::is_secret,
-    signers::Trust,
+    signers,
     verify::public_key,
 };
 
@@ -76,15 +80,15 @@ struct Written<'a> {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut trust =
-        Trust::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    let lookup = arguments.registry.as_ref().map(|log| replay(arguments, log, trust.as_mut())).transpose()?;
-    if let Some(warning) = lookup.as_ref().and_then(Lookup::staleness) {
-        output.complain(&warning);
+        signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let lookup = arguments.registry.as_ref().map(|log| replay(log, trust.as_mut())).transpose()?;
+    if let Some(lookup) = &lookup {
+        warn_if_stale(lookup, output);
     }
 
-    let mut settings = match &trust {
-        Some(Trust::Policy(policy)) => PageSettings::of_policy(strong(policy)?),
-        Some(Trust::Council(history)) => PageSettings::of_history(history),
+    let mut settings = match trust.as_ref().map(Anchor::signers) {
+        Some(Signers::Policy(policy)) => PageSettings::of_policy(strong(policy)?),
+        Some(Signers::Council(history)) => PageSettings::of_history(history),
         None => PageSettings::default(),
     };
     settings.made = Some(rfc3339(now().0));
@@ -106,11 +110,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-fn replay(arguments: &Arguments, log: &OsStr, trust: Option<&mut Trust>) -> Result<Lookup, Failure> {
+fn replay(log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
     let trust = trust.ok_or_else(|| Failure::Usage("--registry needs --council or --policy".into()))?;
-    trust.update(log)?;
-    let council = arguments.council.clone().map(Into::into);
-    Lookup::replay(log, &LogChoice::signed_by(arguments.policy.clone(), council, arguments.network), trust)
+    signers::update(trust, log)?;
+    replay_all(log, trust)
 }
 
 fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Result<PinnedAttestor, Failure> {
@@ -149,21 +152,23 @@ fn pin_federation(
     lookup: Option<&Lookup>,
     output: Output,
 ) -> Result<PinnedFederation, Failure> {
-    let Some(lookup @ Lookup { registry: Some(registry), .. }) = lookup else {
+    let Some((lookup, replayed)) = lookup.zip(lookup.and_then(Lookup::replayed)) else {
         return Err(Failure::Usage("--federation needs --registry".into()));
     };
-    let page = registry.attestors(id)?.answer;
+    let unknown = |error: Rejection| Failure::False(error.to_string());
+    let federation = replayed.registry.voucher(id).map_err(unknown)?;
+    let pin = |key| {
+        let term = replayed.term(&key);
+        PinnedKey { shown: replayed.key(&key), enrolled_index: term.enrolled, retired_index: term.retired }
+    };
+    let keys: Vec<_> = replayed.registry.attestors(id).map_err(unknown)?.map(pin).collect();
+
     output.say(&format!(
         "pinned the attestors of {}, {} in all; make the page again when they change",
-        describe_federation(&page.federation),
-        page.attestors.len()
+        describe_federation(&federation),
+        keys.len()
     ));
-    Ok(PinnedFederation {
-        federation: page.federation,
-        as_of: lookup.as_of(),
-        log_size: lookup.size(),
-        keys: page.attestors,
-    })
+    Ok(PinnedFederation { federation, as_of: lookup.as_of(), log_size: lookup.size(), keys })
 }
 
 /// Checks a URL that becomes public, and part of the page's content security policy.

@@ -1,7 +1,7 @@
 //! `jurat registry`, and the registry's answers for other commands.
 
+mod log_choice;
 mod replay;
-mod replaying;
 mod show;
 mod source;
 mod typed_key;
@@ -12,7 +12,7 @@ use clap::Subcommand;
 
 use super::{Failure, output::Output};
 
-pub(super) use replaying::LogChoice;
+pub(super) use log_choice::replay_all;
 pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node, if_offered};
 pub(super) use typed_key::TypedKey;
 use typed_proposal::LEAST_DIGITS;

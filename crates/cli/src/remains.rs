@@ -79,7 +79,7 @@ impl Remains {
 
         self.copies.sort_by_key(|copy| Reverse(copy.checkpoint.size()));
         for copy in &self.copies {
-            match salvage.import(history, copy, &self.notes) {
+            match salvage.import(history, &Importable(copy), &self.notes) {
                 Err(RunError::Stopped(reason)) => output.complain(&format!("warning: {reason}")),
                 imported => imported?,
             }
@@ -88,17 +88,20 @@ impl Remains {
     }
 }
 
-impl LogCopy for OpenedLog {
+/// An opened log, as the store imports it.
+struct Importable<'a>(&'a OpenedLog);
+
+impl LogCopy for Importable<'_> {
     fn checkpoint(&self) -> &Checkpoint {
-        &self.checkpoint
+        &self.0.checkpoint
     }
 
     fn extends(&self, size: TreeSize, root: &Digest) -> bool {
-        self.reader.confirm(size, root).is_ok()
+        self.0.reader.confirm(size, root).is_ok()
     }
 
     fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
-        self.proven_bundle(bundle).map_err(|failure| failure.message().to_owned())
+        self.0.proven_bundle(bundle).map_err(|failure| failure.message().to_owned())
     }
 }
 

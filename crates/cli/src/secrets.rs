@@ -7,11 +7,22 @@ use std::borrow::Cow;
 
 use jurat_crypto::SECRET_MARKS;
 pub(super) use jurat_crypto::is_secret;
+pub(super) use jurat_verify::internal::without_values;
 
 use crate::Failure;
 
 /// The environment variable with the passphrase.
 pub(super) const PASSPHRASE_VARIABLE: &str = "JURAT_PASSPHRASE";
+
+/// Returns true if the start of a file has a secret key in it, and not just the words that announce one.
+pub(super) fn is_key(content: &[u8]) -> bool {
+    is_secret(content) && {
+        // Editors on Windows write two bytes for each character.
+        let text = String::from_utf8_lossy(content).replace('\0', "");
+        SECRET_MARKS.iter().chain(&["-----END "]).any(|mark| text.contains(mark))
+            || embedded::contains_secret(&text)
+    }
+}
 
 /// Refuses a text for the log, or for a manifest, if it has a secret in it.
 pub(super) fn refuse_in(what: &str, text: &str) -> Result<(), Failure> {
@@ -52,24 +63,8 @@ fn without_own_keys(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown + rest)
 }
 
-/// Returns an error without the value that it quotes from a file, as serde does: that may be a passphrase of
-/// digits, or one in JSON.
-pub(super) fn without_values(error: &str) -> Cow<'_, str> {
-    let Some(value) = ["invalid type: ", "invalid value: "].iter().find_map(|mark| {
-        let start = error.find(mark)? + mark.len();
-        let start = start + error[start..].find(['"', '`'])?;
-        let end = error.rfind(", expected ").filter(|end| start < *end)?;
-        Some(start..end)
-    }) else {
-        return Cow::Borrowed(error);
-    };
-    Cow::Owned(format!("{}{}", error[..value.start].trim_end(), &error[value.end..]))
-}
-
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
 
     #[test]
@@ -84,16 +79,6 @@ mod tests {
         assert_eq!(without_secrets(named), named);
         let vkey = "ana+41db858e+AepKbGPinFIKvvVQexMuxfmVR3auvr57kkIe6mkURtIs";
         assert!(matches!(without_secrets(vkey), Cow::Borrowed(_)));
-    }
-
-    #[test]
-    fn no_value_of_a_file_is_quoted() {
-        for file in ["\"correct horse, expected\"", "48151623421", "4815162342123456789012", "true"] {
-            let error = serde_json::from_str::<BTreeMap<String, u8>>(file).unwrap_err().to_string();
-            let shown = without_values(&error);
-            assert!(!shown.contains(['"', '`']) && shown.contains(", expected a map at line 1"), "{shown}");
-        }
-        assert!(matches!(without_values("invalid type: none"), Cow::Borrowed(_)));
     }
 
     #[test]

@@ -7,27 +7,18 @@ use std::{
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 use jurat_client::ReceiptChecker;
-use jurat_crypto::{KeyName, SecretKey, SignatureType, Vkey};
+use jurat_crypto::{KeyName, SecretKey, SignatureType};
 use jurat_log::{
     Attestation, MAX_RECEIPT_BYTES, Receipt, Statement, Subject,
     internal::{WITHDRAWAL_TYPE, withdrawal_subject},
 };
+use jurat_verify::internal::{Evidence, check_withdrawable};
 use serde::Serialize;
 use serde_json::json;
 
 use crate::{
-    Failure,
-    attest::Attestor,
-    client::Client,
-    files,
-    lookup::Lookup,
-    names,
-    operation::signing_key,
-    output::Output,
-    passphrase::PassphraseArguments,
-    sidecar::{Kind, Sidecars},
-    signers::checkpoint,
-    withdrawal::Claim,
+    Failure, attest::Attestor, client::Client, files, log_source::node_source, names, operation::signing_key,
+    output::Output, passphrase::PassphraseArguments,
 };
 
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -75,7 +66,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let (receipt, statement) = read_receipt(&find_receipt(&arguments.receipt)?)?;
     let signer = open_signer(&arguments.key, &arguments.passphrase)?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
-    check_effect(&receipt, &statement, &signer.vkey(), &arguments.node)
+    check_withdrawable(&receipt, &statement, &signer.vkey(), node_source(&arguments.node)?)
         .map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 
     let subject = withdrawal_subject(&statement);
@@ -122,10 +113,7 @@ fn find_receipt(given: &Path) -> Result<PathBuf, Failure> {
         return Ok(given.into());
     }
 
-    let mut sidecars = Sidecars::default();
-    let mut found = sidecars.beside(given, Kind::Receipt);
-    found.extend(sidecars.beside(given, Kind::Manifest).iter().map(|path| files::receipt_path(path)));
-    found.retain(|path| path.extension() == usual.extension() && path.exists());
+    let mut found = Evidence::default().receipts_of(given);
     if found.len() > 1 {
         let shown: Vec<String> = found.iter().map(|path| names::shown(path)).collect();
         return Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))));
@@ -142,38 +130,4 @@ fn read_receipt(path: &Path) -> Result<(Receipt, Attestation), Failure> {
     let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
     let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;
     Ok((receipt, attestation))
-}
-
-/// Refuses a withdrawal that readers would ignore. The log itself accepts any.
-fn check_effect(receipt: &Receipt, statement: &Attestation, by: &Vkey, node: &str) -> Result<(), Failure> {
-    if Claim::of(receipt.index().value(), statement).is_some() {
-        return Err(Failure::False(
-            "a withdrawal is final: attest the file again, with another predicate".into(),
-        ));
-    }
-    if statement.verify_signature().is_err() {
-        return Err(Failure::False(
-            "the attestor's signature does not verify: the receipt was altered".into(),
-        ));
-    }
-
-    let lookup = Lookup::open(node, None)?;
-    let origin = lookup.log.checkpoint.origin();
-    if checkpoint(receipt.checkpoint()).is_none_or(|checkpoint| checkpoint.origin() != origin) {
-        return Err(Failure::False(format!("the receipt does not belong to this node's log, {origin}")));
-    }
-
-    let signer = statement.attestor();
-    if by.key() == signer.key() {
-        return Ok(());
-    }
-    match lookup.administers(by.key(), signer.key()) {
-        Ok(Some(_)) => Ok(()),
-        Ok(None) => {
-            Err(Failure::False(format!("only {signer} or an admin of its federation can withdraw this")))
-        }
-        Err(_) => Err(Failure::Unreachable(
-            "the node can't say whether this is an admin's key: ask a member".into(),
-        )),
-    }
 }

@@ -1,6 +1,8 @@
 #![doc = include_str!("../README.md")]
 
 mod client;
+#[cfg(feature = "download")]
+pub mod download;
 pub mod key_file;
 pub mod outgoing;
 pub mod solving;

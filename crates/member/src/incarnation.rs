@@ -1,11 +1,12 @@
 //! The journal's record that its member has given up a voting key, and which one it uses instead.
 
 use jurat_codec as codec;
+use jurat_council::internal::voting_key;
 use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
 use jurat_pbft::{EpochLink, ReplicaId};
 use serde::{Deserialize, Serialize};
 
-use crate::{EntryBytes, MemberName, Record, council_change::rejoin::voting_key};
+use crate::{EntryBytes, MemberName, Record};
 
 /// Start of the record. [`Record`] is exhaustive, so the record is stored like an entry, of a kind that none has.
 /// Programs that don't know it refuse the journal, instead of voting with the old key.

@@ -1,63 +1,53 @@
 #![doc = include_str!("../README.md")]
 
-mod accusation;
 mod admission;
 mod allowance;
 mod bulletin_sender;
 mod checks;
 mod clocks;
 mod cosigning;
-mod council_change;
-mod council_history;
 mod electorate;
 mod event;
-mod founder;
 mod frame;
-mod genesis;
 mod halt;
 mod incarnation;
-mod layout;
 mod ledger;
 mod limits;
 mod member;
 mod member_address;
 mod neighbours;
-mod newcomer;
 mod pool;
 mod protocol;
 mod record;
 mod recovery;
-mod refusal;
 mod round_trips;
 mod validation;
 
-pub use accusation::judge_evidence;
+use jurat_council::internal::layout;
+
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
 pub use clocks::ClockTrouble;
 pub use cosigning::MemberSignatures;
-pub use council_change::{ChangeRefusal, CouncilChange, MembershipChange};
-pub use council_history::{
-    CouncilHistory, EpochOfError, EpochStep, HistoryError, MAX_HISTORY_BYTES, Seat, StepError, state_digest,
-};
 pub use event::{Effects, Event, RegistryStep, Sealed};
-pub use founder::{Founder, FounderError};
 pub use frame::{DecidedBatch, Frame};
-pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, WorkError, WorkJson};
 pub use halt::Halt;
-pub use layout::LayoutError;
 pub use ledger::{Appended, Ledger};
 pub use limits::Limits;
-pub use member::{Core, Counters, Keys, Learner, Standing, View, judge_attestation, judge_attestor};
+pub use member::{Core, Counters, Keys, Learner, Standing, View};
 pub use member_address::{AddressBook, AddressRefusal, MemberAddress};
 pub use neighbours::{MAX_FORMER_MEMBERS, Neighbour, former_members};
-pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
 pub use protocol::{Hello, Incompatible, ProtocolVersion, Versions};
 pub use record::Record;
 pub use recovery::{Position, RecoverError, State, StateError, StateToStore};
-pub use refusal::OrderRefusal;
 pub use validation::{CheckedEntry, EntryRefusal, check_entries, check_entries_with};
 
 pub use jurat_codec::EntryBytes;
+pub use jurat_council::{
+    AddressError, ChangeRefusal, CouncilChange, CouncilHistory, EpochOfError, EpochStep, Founder,
+    FounderError, Genesis, GenesisError, HistoryError, HttpUrl, LayoutError, MAX_HISTORY_BYTES, Member,
+    MemberName, MemberNameError, MembershipChange, Newcomer, NewcomerError, OrderRefusal, PeerAddress, Seat,
+    StepError, WorkError, WorkJson, judge_attestation, judge_attestor, judge_evidence, state_digest,
+};
 pub use jurat_exchange::{
     AnswerLetter, Arrival, BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, GateChange,
     GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, INBOX_LIFE, ITEM_LIFE, Incoming,
@@ -73,11 +63,11 @@ pub use jurat_exchange::{
 #[doc(hidden)]
 pub mod internal {
     pub use crate::admission::{Denial, Door, Screened, Search};
+    pub use jurat_council::internal::{MAX_REJOINS, Rejoin};
     pub use jurat_exchange::internal::{Extension, Route};
 
     pub use crate::member::entries_in;
     pub use crate::{
-        council_change::rejoin::{MAX_REJOINS, Rejoin},
         incarnation::Incarnation,
         member::{appeals::LateLane, rejoin::Absence, roll_call::RollCall},
         recovery::Start,

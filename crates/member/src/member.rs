@@ -46,7 +46,6 @@ use super::{
 };
 pub(super) use changing::Ending;
 pub use changing::Standing;
-pub use folding::{judge_attestation, judge_attestor};
 use intake::Held;
 use relay::Relayed;
 pub use relay::entries_in;

@@ -78,7 +78,7 @@ pub mod internal {
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;
-    pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+    pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{LogCopy, Salvage};
 }

@@ -1,7 +1,6 @@
 //! Mirroring of other logs. Each has a thread, which is started and stopped as logs are added and removed.
 
 mod council;
-mod fetch;
 mod peers;
 mod progress;
 mod redactions;
@@ -29,7 +28,7 @@ use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::error;
 
 pub(crate) use council::judge;
-pub use fetch::{Getter, Source, SourceError};
+pub use jurat_client::download::{Getter, Source, SourceError};
 pub use peers::{Peers, PeersError};
 pub use state::LogShown;
 pub(crate) use state::MirrorsShown;

@@ -54,7 +54,19 @@ pub struct PinnedFederation {
     /// Size of the log from which the keys are known.
     pub log_size: u64,
     /// The federation's attestors, including retired ones.
-    pub keys: Vec<KeyShown>,
+    pub keys: Vec<PinnedKey>,
+}
+
+/// A federation's attestor, with the part of the log for which the federation vouches.
+#[derive(Debug, Clone, Serialize)]
+pub struct PinnedKey {
+    /// The key and its standing.
+    #[serde(flatten)]
+    pub shown: KeyShown,
+    /// Index of the operation that enrolled it.
+    pub enrolled_index: Option<u64>,
+    /// Index of the operation that revoked it.
+    pub retired_index: Option<u64>,
 }
 
 impl PageSettings {

@@ -3,11 +3,14 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod commands;
+mod evidence;
 mod keys;
 mod lost;
 mod manifests;
+mod model;
 mod packs;
 mod places;
+mod publishing;
 mod receipts;
 mod secrets;
 mod sequences;
@@ -21,6 +24,12 @@ use tempfile::TempDir;
 /// A text file as `>` writes it in Windows PowerShell: in UTF-16, with CR LF.
 fn as_windows_saves(text: &str) -> Vec<u8> {
     format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+/// Asserts a command's exit code, and that it printed these words.
+#[track_caller]
+fn assert_says(run: &Finished, code: i32, words: &str) {
+    assert!(run.code == Some(code) && (run.stdout.contains(words) || run.stderr.contains(words)), "{run:?}");
 }
 
 /// A log that one node keeps alone, with files and keys around it.
@@ -62,6 +71,21 @@ impl Solo {
         let path = self.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
+    }
+
+    /// Writes files whose contents are their names.
+    fn files(&self, names: &str) {
+        for name in names.split(' ') {
+            self.write(name, name);
+        }
+    }
+
+    fn rename(&self, from: &str, to: &str) {
+        fs::rename(self.path().join(from), self.path().join(to)).unwrap();
+    }
+
+    fn remove(&self, name: &str) {
+        fs::remove_file(self.path().join(name)).unwrap();
     }
 
     fn read(&self, name: &str) -> String {

@@ -10,7 +10,7 @@ use jurat_crypto::Digest;
 use serde_json::{Value, json};
 use zip::{ZipArchive, ZipWriter, write::SimpleFileOptions};
 
-use super::Solo;
+use super::{Solo, assert_says};
 
 /// The files of a bag, by their paths in it.
 type Bag = BTreeMap<String, Vec<u8>>;
@@ -42,6 +42,12 @@ fn verdict_after(solo: &Solo, bag: &Bag, change: impl FnOnce(&mut Bag)) -> Value
     }
     zip.finish().unwrap();
     solo.verify("forged.zip --pack").json_lines().remove(0)
+}
+
+fn swap(bag: &mut Bag, one: &str, other: &str) {
+    let [one, other] = [one, other].map(|name| format!("data/files/{name}"));
+    let content = bag.insert(one, bag[&other].clone()).unwrap();
+    bag.insert(other, content);
 }
 
 #[test]
@@ -88,9 +94,10 @@ fn folders_and_private_files_travel_with_their_manifests() {
     solo.write("dir/sub/b", "b");
     solo.attest("--private dir report.txt").success();
     solo.write("dir.jurat.json", format!("\u{feff}{}\r\n", solo.read("dir.jurat.json")));
-    pack(&solo, "dir report.txt", "all.zip");
+    let bag = pack(&solo, "dir report.txt", "all.zip");
     solo.write("dir/a", "changed");
-    pack(&solo, "dir", "changed.zip");
+    assert_says(&solo.run("pack dir --node {node} -o changed.zip"), 1, "1 changed");
+    assert!(!solo.path().join("changed.zip").exists());
     solo.node = None;
 
     let files: Value = solo
@@ -101,7 +108,11 @@ fn folders_and_private_files_travel_with_their_manifests() {
         .map(|line| line["file"].clone())
         .collect();
     assert_eq!(files, json!(["all.zip", "all.zip/dir", "all.zip/report.txt"]));
-    assert_eq!(solo.verify("changed.zip --pack").json_lines()[1]["manifest"]["changed"], json!(["a"]));
+    verdict_after(&solo, &bag, |bag| swap(bag, "dir/a", "dir/sub/b"));
+    assert_eq!(
+        solo.verify("forged.zip --pack").json_lines()[1]["manifest"]["changed"],
+        json!(["a", "sub/b"])
+    );
 }
 
 #[test]
@@ -153,4 +164,71 @@ fn a_statement_about_a_manifest_is_shown() {
     solo.attest("report.txt.jurat.json --type urn:objection").success();
     pack(&solo, "report.txt", "both.zip");
     assert!(solo.verify("both.zip --pack").success().stdout.contains("urn:objection"));
+}
+
+#[test]
+fn a_pack_has_the_manifests_that_its_files_need_and_no_others() {
+    let solo = Solo::start();
+    let packed = |files: &str| {
+        let bag = pack(&solo, files, "some.zip");
+        solo.verify("some.zip --pack").success();
+        solo.remove("some.zip");
+        bag.keys().filter_map(|name| name.strip_prefix("data/files/")).collect::<Vec<_>>().join(" ")
+    };
+    solo.files("dir/a case/a case/b stored/a memo");
+    solo.write("dir/letter", "I sent the encrypted secret key by post.");
+    solo.attest("--manifest dir").success();
+    solo.attest("--private case memo").success();
+    solo.attest("--manifest stored -o store").success();
+    solo.rename("memo", "exhibit");
+
+    assert_eq!(packed("dir"), "dir.jurat.json dir/a dir/letter");
+    assert_eq!(packed("dir/a exhibit"), "a dir.jurat.json exhibit memo.jurat.json");
+    assert_says(&solo.run("pack stored --node {node}"), 1, "--receipts");
+    assert_eq!(packed("stored --receipts store"), "stored.jurat.json stored/a");
+    assert_says(&solo.run("pack case/a --node {node}"), 1, "name it too");
+    assert_eq!(packed("case/a case.jurat.json"), "a case.jurat.json");
+
+    // The first manifest would tell of the file that is left out.
+    let later = solo.attest("--private case --exclude case/b").success().json();
+    assert_eq!(packed("case case.jurat.json"), format!("{} case/a", later["file"].as_str().unwrap()));
+}
+
+#[test]
+fn equal_files_have_one_verdict_each_and_swapped_ones_are_noticed() {
+    let solo = Solo::start();
+    for number in 0..12 {
+        solo.write(&format!("dir/{number}"), "equal");
+    }
+    solo.attest("-r dir report.txt").success();
+    solo.write("dir/copy", "equal");
+    let bag = pack(&solo, "dir report.txt", "equal.zip");
+    assert_eq!(solo.verify("equal.zip --pack").success().json_lines().len(), 1 + 14);
+
+    verdict_after(&solo, &bag, |bag| swap(bag, "dir/0", "report.txt"));
+    assert_says(&solo.verify("forged.zip --pack"), 1, "other content was attested under its name");
+}
+
+#[test]
+fn a_pack_survives_a_mac() {
+    let solo = Solo::start();
+    solo.files("caf\u{e9}");
+    solo.attest("caf\u{e9}").success();
+    let bag = pack(&solo, "caf\u{e9}", "good.zip");
+    let litter = ["good/.DS_Store", "good/data/files/.DS_Store", "__MACOSX/good/._bagit.txt"];
+    let files =
+        bag.into_iter().map(|(name, bytes)| (format!("good/{}", name.replace('\u{e9}', "e\u{301}")), bytes));
+
+    let mut zip = ZipWriter::new_stream(File::create(solo.path().join("again.zip")).unwrap());
+    for (name, bytes) in files.chain(litter.map(|name| (name.into(), vec![0]))) {
+        solo.write(&format!("unpacked/{name}"), &bytes);
+        zip.start_file(name, SimpleFileOptions::default()).unwrap();
+        zip.write_all(&bytes).unwrap();
+    }
+    zip.finish().unwrap();
+    assert_eq!(solo.verify("again.zip unpacked unpacked/good --pack").success().json_lines().len(), 6);
+
+    assert_says(&solo.verify("unpacked"), 3, "give --pack");
+    solo.files("unpacked/good/data/files/added");
+    assert_says(&solo.verify("unpacked --pack"), 1, "a file was added");
 }

@@ -264,7 +264,10 @@ fn packs_and_verdicts_account_for_missing_entries() {
     };
     let assert_packed = |file: &str, zip: &str, code, words: &str| {
         fs::write(scene.0.dir().join(file), file).unwrap();
-        scene.run(&format!("pack {file} --node {node} -o {zip}.zip")).success();
+        let packed = scene.run(&format!("pack {file} --node {node} -o {zip}.zip"));
+        // A withdrawal is evidence too, but a pack that lacks a file's statements is no success.
+        let is_whole = file != "gone" && words != "INCOMPLETE";
+        assert_eq!(packed.code, Some(if is_whole { 0 } else { 3 }), "{packed:?}");
         assert_says(&format!("--pack {zip}.zip"), code, words);
     };
     assert_packed("gone", "a", 3, &format!("can't be read: entry 1 is erased by decision {}", decision + 1));

@@ -92,17 +92,14 @@ fn directories_receipts_and_all_that_a_shell_finds_mean_the_files() {
 
 /// Files that `jurat attest -r` skips, but a shell's `*` names.
 #[test]
-fn keys_and_links_among_the_files_are_no_missing_receipts() {
+fn a_named_link_is_followed_and_a_named_key_is_not_skipped() {
     let paper = paper();
     paper.attest("a", "a.jurat", &Claim::by("ana"));
     symlink("a", paper.path("link")).unwrap();
     fs::write(paper.path("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();
-    let all = paper.verify(["a", "a.jurat", "ana.key", "link", "--json"]);
+    let all = paper.verify(["a", "a.jurat", "link", "--json"]);
     assert_eq!(verdicts(&all.success().json_lines()), ["a", "link"].map(|file| (file, true, true, None)));
-    assert!(all.stderr.contains("left out: ana.key (a secret key)"), "{all:?}");
-    // A key is not skipped if it is named alone, or if its file contains more than the key.
-    assert_eq!(paper.verify(["ana.key"]).code, Some(3));
-    fs::write(paper.path("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\nrm -r /\n").unwrap();
+    paper.verify(["a", "ana.key", "--exclude", "*.key"]).success();
     assert_eq!(paper.verify(["a", "ana.key"]).code, Some(3));
     fs::write(paper.path("a"), "changed").unwrap();
     assert_eq!(paper.verify(["link"]).code, Some(1));

@@ -10,8 +10,11 @@ mod identity;
 mod many;
 mod monitor;
 mod newsroom;
+mod outcomes;
+mod outside;
 mod paper;
 mod saved;
+mod situations;
 mod withdrawal;
 
 use std::{fs, path::PathBuf};

@@ -10,12 +10,12 @@ const LAYERS: &[&[&str]] = &[
     &["codec", "lanes", "pages"],
     &["crypto"],
     &["log", "trust", "bulletin", "gates", "pbft"],
-    &["api", "gossip", "link", "store"],
+    &["api", "council", "gossip", "link", "store"],
     &["exchange", "gossip-net"],
     &["member"],
     &["engine"],
     &["client", "http"],
-    &["server"],
+    &["server", "verify"],
     &["cli"],
     &["node"],
 ];
@@ -28,7 +28,7 @@ const LIGHT: &[&str] = &["client", "api", "link"];
 /// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
     "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
-    "member", "api",
+    "member", "api", "council",
 ];
 
 /// Members of the workspace in addition to `crates/*`.

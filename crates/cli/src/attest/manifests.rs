@@ -1,34 +1,36 @@
 //! `jurat attest --manifest` and `--private`. A manifest is on the disk before its digest is signed, because an
 //! entry whose salt is lost proves nothing.
 //!
-//! ```text
-//! NAME.jurat.json         the first manifest
-//! NAME.ID.jurat.json      further statements about the same content
-//! .NAME.ID.jurat.json     those about earlier content
-//! ```
+//! Manifests are only ever added: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
 
 use std::{
-    fs,
     path::{Path, PathBuf},
+    rc::Rc,
 };
 
 use data_encoding::HEXLOWER;
 use jurat_client::key_file;
 use jurat_crypto::Digest;
+use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
 
 use super::{
     Arguments,
     claim::{Claim, on_one_line},
+    publication::Guard,
     selection::Selected,
 };
 use crate::{
     Failure,
     files::{self, affixed, directory_of},
-    left_out::LeftOut,
-    manifest::{self, Content, Item, Manifest, exclusions::Exclusions, folder::Folder, paths},
+    manifest::{
+        self, Content, Item, Loaded, Manifest,
+        exclusions::Exclusions,
+        folder::{Folder, Kind},
+        paths,
+    },
     names,
     output::Output,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, further_manifest},
+    sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
 };
 
 /// Writes the manifests of one command.
@@ -36,81 +38,144 @@ pub(super) struct Writer<'a> {
     pub(super) arguments: &'a Arguments,
     pub(super) claim: &'a Claim,
     pub(super) output: Output,
-    pub(super) sidecars: Sidecars,
+    pub(super) guard: &'a Guard,
+    pub(super) omissions: &'a Omissions,
+    pub(super) evidence: Evidence,
 }
 
 impl Writer<'_> {
-    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest.
-    pub(super) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Selected, Failure> {
+    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest. A file that stays
+    /// private gets none, since anyone who can guess it could guess a manifest without a salt.
+    pub(super) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Option<Selected>, Failure> {
+        let file = &with_own_name(&selected.file);
         let predicate = on_one_line(self.claim.predicate.as_deref().unwrap_or("{}"));
-        let (subjects, exclusions) = self.subjects(selected, base)?;
-        let mut manifest = Manifest {
-            subjects,
-            exclusions,
-            salt: None,
-            predicate_type: self.claim.predicate_type.clone(),
-            predicate: Some(serde_json::from_str(&predicate).map_err(Failure::unreachable)?),
+        let mut manifest = if selected.digest.is_none() && file.is_dir() {
+            self.of_folder(&selected.file, directory_of(base))?
+        } else {
+            let Some(digest) = self.guard.admit(selected)? else { return Ok(None) };
+            let item = Item { name: self.claim.name_of(file, &digest), content: Content::File(digest) };
+            Manifest { subjects: vec![item], ..Manifest::default() }
         };
+        manifest.predicate_type.clone_from(&self.claim.predicate_type);
+        manifest.predicate = Some(serde_json::from_str(&predicate).map_err(Failure::unreachable)?);
 
-        let visible = self.sidecars.beside(base, Kind::Manifest);
-        if self.arguments.private {
-            let hidden = self.sidecars.beside(&affixed(".", base, ""), Kind::Manifest);
-            let known = visible.iter().chain(&hidden).find_map(|path| salt_of_same(path, &manifest));
-            manifest.salt = Some(known.map_or_else(new_salt, Ok)?);
-        }
-        let bytes = manifest
-            .to_bytes()
-            .map_err(|reason| Failure::Usage(reason).about(&names::shown(&selected.file)))?;
+        let known = self.evidence.named_in(parent(base), file).manifests;
+        let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
+        self.identify(&mut manifest, &known, file)?;
+        let bytes =
+            manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
 
-        for path in &visible {
-            self.retire(path, base, &manifest)?;
+        let path = self.store(base, &bytes, &digest)?;
+        if known.iter().any(|other| other.subjects() != manifest.subjects)
+            && known.iter().all(|other| other.path != path)
+        {
+            let path = names::shown(&path);
+            self.output.complain(&format!("the earlier manifests stay; readers of this content need the new one, {path}, and its receipt"));
         }
-        let file = self.store(base, &bytes, &digest)?;
-        Ok(Selected { file, below: PathBuf::new(), digest: Some(digest) })
+        Ok(Some(Selected { file: path, below: PathBuf::new(), digest: Some(digest) }))
     }
 
-    fn subjects(&self, selected: &Selected, base: &Path) -> Result<(Vec<Item>, Option<Exclusions>), Failure> {
-        let Selected { file, digest, .. } = selected;
-        if digest.is_some() || !file.is_dir() {
-            let digest = digest.map_or_else(|| files::digest(file), Ok)?;
-            let item = Item { name: self.claim.name_of(file, &digest), content: Content::File(digest) };
-            return Ok((vec![item], None));
-        }
-
-        let exclusions = Exclusions::with_litter(&self.arguments.exclude)?;
-        refuse_inside(file, directory_of(base), &exclusions)?;
-        let folder = Folder::list(file, &exclusions)?;
+    /// Describes a folder whose manifest goes into `dir`.
+    fn of_folder(&self, root: &Path, dir: &Path) -> Result<Manifest<'static>, Failure> {
+        let exclusions = self.omissions.signed(root)?;
+        let source = source(root, dir, &exclusions)?;
+        let folder = Folder::list(root, &exclusions)?;
 
         let mut left_out = LeftOut::default();
         for name in &folder.excluded {
-            left_out.add(&file.join(name), "excluded");
+            left_out.add(&root.join(name), "excluded");
         }
-        left_out.report(self.output);
+        self.output.complain_of(left_out.describe());
+        self.warn(root, &folder, &exclusions);
+
+        let subjects = folder.into_subjects(&self.output.hashing())?;
+        Ok(Manifest { subjects, exclusions: Some(exclusions), source, ..Manifest::default() })
+    }
+
+    /// Says what a user may not expect of a folder's manifest.
+    fn warn(&self, root: &Path, folder: &Folder, exclusions: &Exclusions) {
         if let Some(entry) = folder.entries.iter().find(|entry| !paths::suits_windows(&entry.name)) {
             let name = names::shown(&entry.path);
             self.output
                 .complain(&format!("Windows can't store a name like {name}, so a copy there won't verify"));
         }
-        Ok((folder.into_subjects(self.output)?, Some(exclusions)))
-    }
-
-    /// Hides a manifest of earlier content. Otherwise a folder would stay valid after losing its newest files.
-    fn retire(&self, path: &Path, base: &Path, current: &Manifest<'_>) -> Result<(), Failure> {
-        let Ok(bytes) = manifest::read(path) else { return Ok(()) };
-        let Ok(known) = Manifest::parse(manifest::trimmed(&bytes)) else { return Ok(()) };
-        let further = further_manifest(base, &Digest::of(manifest::trimmed(&bytes)));
-        // A date in the name of a neighbour looks like an id.
-        let is_own = path == further || path == affixed("", base, MANIFEST_SUFFIX);
-        if !is_own || known.subjects == current.subjects {
-            return Ok(());
+        if let [first, others @ ..] = folder.uncovered_links(root, exclusions).as_slice() {
+            let others =
+                if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+            self.output.complain(&format!(
+                "the content behind links that lead out of the folder is NOT COVERED by the manifest: {}{others}; 'cp -RL' makes a copy without links",
+                names::shown(&root.join(first))
+            ));
         }
 
-        let hidden = affixed(".", &further, "");
-        fs::rename(path, &hidden).map_err(|error| files::unwritable(&hidden, &error))?;
-        self.output
-            .complain(&format!("the manifest of the earlier content is kept in {}", names::shown(&hidden)));
+        let manifests = folder
+            .entries
+            .iter()
+            .filter(|entry| entry.kind == Kind::File && entry.name.ends_with(MANIFEST_SUFFIX));
+        let mut private = manifests
+            .filter(|entry| Evidence::default().manifest(&entry.path).is_ok_and(|it| it.is_private()));
+        if !self.arguments.private
+            && let Some(entry) = private.next()
+        {
+            self.output.complain(&format!(
+                "the manifest lists files that were attested privately, as in {}: the log doesn't learn of them, but its readers do",
+                names::shown(&entry.path)
+            ));
+        }
+    }
+
+    /// Sets the salt and the revision. Those of a known manifest that says the same give its entry again, and so its
+    /// date. But a folder that has returned to an earlier state needs an entry after that of the state in between.
+    fn identify(
+        &mut self,
+        manifest: &mut Manifest<'_>,
+        known: &[Rc<Loaded>],
+        file: &Path,
+    ) -> Result<(), Failure> {
+        let mut next_revision = None;
+        for loaded in known {
+            let Ok(other) = &loaded.parsed else { continue };
+            let salt = other.salt.clone().filter(|salt| salt.parse::<Digest>().is_ok());
+            if salt.is_some() != self.arguments.private || other.subjects != manifest.subjects {
+                continue;
+            }
+            (manifest.salt, manifest.revision) = (salt, other.revision);
+            if manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == loaded.trimmed_digest) {
+                if other.exclusions.is_none() || !self.is_outdated(loaded, manifest, known, file) {
+                    return Ok(());
+                }
+                next_revision = next_revision.max(Some(other.revision.unwrap_or(0).saturating_add(1)));
+            }
+        }
+        manifest.revision = next_revision;
+        manifest.salt = self.arguments.private.then(new_salt).transpose()?;
         Ok(())
+    }
+
+    /// Returns true if another manifest of the folder, which may not match it, was attested after `same`.
+    fn is_outdated(
+        &mut self,
+        same: &Loaded,
+        manifest: &Manifest<'_>,
+        known: &[Rc<Loaded>],
+        folder: &Path,
+    ) -> bool {
+        let differs = |other: &Manifest<'_>| {
+            (other.subjects != manifest.subjects || other.exclusions != manifest.exclusions)
+                && other.is_of_same_folder(manifest)
+        };
+        let rivals = known
+            .iter()
+            .filter(|other| !is_aside(&other.path, folder) && other.parsed.as_ref().is_ok_and(differs));
+        let mut later: Vec<_> = rivals.flat_map(|rival| self.evidence.positions_of(rival)).collect();
+        later.extend(
+            self.evidence
+                .lost_manifests(parent(&same.path), folder)
+                .into_iter()
+                .map(|(_, position)| position),
+        );
+        self.evidence.positions_of(same).iter().any(|own| later.iter().any(|other| other.follows(own)))
     }
 
     /// Stores a manifest durably without replacing any file, and returns its path.
@@ -139,28 +204,26 @@ impl Writer<'_> {
     }
 }
 
-/// Returns the salt of a stored manifest that says the same. With it, attesting again gives the first entry.
-fn salt_of_same(path: &Path, wanted: &Manifest<'_>) -> Option<String> {
-    let bytes = manifest::read(path).ok()?;
-    let mut known = Manifest::parse(manifest::trimmed(&bytes)).ok()?;
-    let salt = known.salt.take().filter(|salt| salt.parse::<Digest>().is_ok())?;
-    (known.to_bytes() == wanted.to_bytes()).then_some(salt)
-}
-
 fn new_salt() -> Result<String, Failure> {
     let mut salt = [0; 32];
     key_file::fill(&mut salt).map_err(Failure::unreachable)?;
     Ok(HEXLOWER.encode(&salt))
 }
 
-/// Refuses to write a folder's manifest into that folder, where it would be an added file.
-fn refuse_inside(folder: &Path, dir: &Path, exclusions: &Exclusions) -> Result<(), Failure> {
+/// Returns the label of a folder whose manifest goes into `dir`, unless that is beside it. A manifest inside its folder
+/// is refused, since it would be an added file.
+fn source(folder: &Path, dir: &Path, exclusions: &Exclusions) -> Result<Option<String>, Failure> {
     let real = |path: &Path| path.canonicalize().map_err(|error| files::unreadable(path, &error));
-    if real(dir)?.strip_prefix(real(folder)?).is_ok_and(|below| !exclusions.cover_path(below)) {
+    let dir = real(dir)?;
+    if dir.strip_prefix(real(folder)?).is_ok_and(|below| !exclusions.cover_path(below)) {
         return Err(Failure::Usage(format!(
             "the manifest would change {}: give -o a directory outside it, or one that --exclude names",
             names::shown(folder)
         )));
     }
-    Ok(())
+
+    // The label stays the same if the folder and the directory move together.
+    let place = files::located(folder).unwrap_or_default();
+    let way = dir.ancestors().find_map(|common| place.strip_prefix(common).ok()).unwrap_or(&place);
+    Ok((parent(&place) != dir).then(|| Digest::of(paths::spell(way).as_bytes()).to_string()[..8].into()))
 }

@@ -14,6 +14,7 @@ use hyper::body::Bytes;
 use jurat_client::time::parse_rfc3339;
 use jurat_log::{Attestation, Policy};
 use jurat_member::Limits;
+use jurat_verify::internal::Status;
 use tokio::runtime::Runtime;
 
 use super::{
@@ -26,10 +27,9 @@ use super::{
 use crate::{
     Failure,
     client::{Client, Problem},
-    lookup::Lookup,
+    log_source::lookup_at_node,
     names,
     output::Output,
-    withdrawal::Status,
 };
 
 /// Maximum number of attestations sent in one request. Larger requests would keep a slow council busy for so long that
@@ -159,7 +159,7 @@ pub(super) fn submit_all(
 
 /// Warns of withdrawn statements. The log answers a repeated one with its old receipt, which looks like a success.
 fn warn_of_withdrawals(client: &Client, repeated: &[(PathBuf, Attestation)], output: Output) {
-    let Ok(lookup) = Lookup::open(&client.to_string(), None) else { return };
+    let Ok(lookup) = lookup_at_node(&client.to_string(), None) else { return };
     for (file, attestation) in repeated {
         if lookup.withdrawal(attestation).status == Status::Withdrawn {
             output.complain(&format!(

@@ -76,6 +76,11 @@ impl Place {
         Self { first: path.into(), is_named: true, is_vacant: false }
     }
 
+    /// Returns the path that is tried first.
+    pub(super) fn path(&self) -> &Path {
+        &self.first
+    }
+
     /// Returns the places for a receipt, in the order in which they are tried.
     fn candidates(
         &self,

@@ -9,10 +9,12 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Statement, Subject, validate_attestation};
+use jurat_verify::internal::{Evidence, Omissions};
 
 use super::{
     Arguments, Attestor, Claim, Failures, Prepared, envelopes, manifests,
     place::{Place, note_vacancies},
+    publication::Guard,
     selection::{Selected, Selection},
 };
 use crate::{
@@ -23,8 +25,10 @@ use crate::{
         exclusions::Exclusions,
         folder::{Folder, Kind},
     },
+    names,
+    output::Output,
     public_key::PublicKey,
-    sidecar::{Sidecar, Sidecars, with_own_name},
+    sidecar::{Sidecar, with_own_name},
     threads::{busy_threads, in_parallel},
 };
 
@@ -38,6 +42,9 @@ pub(super) enum Rounds {
     Files {
         attestor: Box<Attestor>,
         claim: Claim,
+        guard: Box<Guard>,
+        /// True once a file has passed the guard.
+        has_signed: bool,
         placed: vec::IntoIter<(Selected, Place)>,
     },
 }
@@ -61,24 +68,31 @@ impl Rounds {
 
     /// Prepares the next round. A file that can't be read is noted; any other failure concerns all files.
     pub(super) fn prepare(&mut self, failures: &Failures) -> Result<Vec<Prepared>, Failure> {
-        let (attestor, claim, placed) = match self {
+        let (attestor, claim, guard, has_signed, placed) = match self {
             Self::Signed(prepared) => return Ok(std::mem::take(prepared)),
-            Self::Files { attestor, claim, placed } => (&**attestor, &*claim, placed),
+            Self::Files { attestor, claim, guard, has_signed, placed } => {
+                (&**attestor, &*claim, &**guard, has_signed, placed)
+            }
         };
-        let sign = |(Selected { file, digest, .. }, place): (Selected, Place)| {
-            let attestation =
-                attestor.attest(&file, &digest.map_or_else(|| files::digest(&file), Ok)?, claim)?;
-            Ok(Prepared { attestation: place.said_before(&attestation).unwrap_or(attestation), file, place })
+        let sign = |(selected, place): (Selected, Place)| {
+            let Some(digest) = guard.admit(&selected)? else { return Ok(None) };
+            let attestation = attestor.attest(&selected.file, &digest, claim)?;
+            let attestation = place.said_before(&attestation).unwrap_or(attestation);
+            Ok(Some(Prepared { file: selected.file, place, attestation }))
         };
         let round: Vec<_> = placed.take(FILES_AT_ONCE).collect();
         let mut prepared = Vec::with_capacity(round.len());
         for signed in in_parallel(busy_threads(), round, |some| some.into_iter().map(sign).collect()) {
             match signed {
-                Ok(signed) => prepared.push(signed),
+                Ok(signed) => prepared.extend(signed),
                 Err(failure @ Failure::Unreachable(_)) => failures.note(failure),
                 Err(failure) => return Err(failure),
             }
         }
+
+        guard.report(failures.output);
+        *has_signed |= !prepared.is_empty();
+        demand_files(*has_signed || placed.len() > 0, failures)?;
         Ok(prepared)
     }
 }
@@ -116,7 +130,9 @@ fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, F
 /// Finds the attested files below a directory by name and content, since a statement doesn't name the subfolder.
 fn locate(dir: &Path, attestations: &[Attestation]) -> BTreeMap<(String, Option<Digest>), Vec<PathBuf>> {
     let wanted: BTreeSet<_> = attestations.iter().filter_map(subject_name).map(|(name, _)| name).collect();
-    let folder = Exclusions::typed(&[".*".into()]).and_then(|hidden| Folder::list(dir, &hidden));
+    let folder = Exclusions::new(vec![".*".into()])
+        .map_err(Failure::Usage)
+        .and_then(|hidden| Folder::list(dir, &hidden));
 
     let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
@@ -159,19 +175,22 @@ fn select(arguments: &Arguments, failures: &mut Failures) -> Result<Rounds, Fail
     let attestor = Attestor::open(arguments.key.as_deref().unwrap_or(Path::new("")), &arguments.passphrase)?;
     let mut claim = Claim::of(arguments, failures.output)?;
 
-    let Selection { files, left_out, unreadable, .. } = Selection::of(arguments)?;
-    left_out.report(failures.output);
+    let selection = Selection::of(arguments)?;
+    failures.output.complain_of(selection.left_out.describe());
+    selection.check_exclusions(arguments, failures.output)?;
+    let mut guard = Guard::new(arguments, &selection);
+    let Selection { mut files, omissions, unreadable, .. } = selection;
+    // Otherwise `-o` would get empty directories with the names of private ones.
+    files.retain(|selected| guard.admits_path(&selected.file));
     failures.of_several = files.len() + unreadable.len() > 1;
     for failure in unreadable {
         failures.note(failure);
     }
-    if files.is_empty() && failures.first.get().is_none() {
-        return Err(Failure::Usage("no file to attest".into()));
-    }
 
     let mut placed;
     if arguments.writes_manifests() {
-        placed = write_manifests(&files, &claim, arguments, failures)?;
+        placed = write_manifests(&files, &claim, (&guard, &omissions), arguments, failures)?;
+        std::mem::take(&mut guard).report(failures.output);
         claim = Claim { predicate_type: manifest::PREDICATE_TYPE.into(), predicate: None, with_names: false };
     } else {
         // A statement that the log would refuse must not wait until all files are read.
@@ -181,14 +200,54 @@ fn select(arguments: &Arguments, failures: &mut Failures) -> Result<Rounds, Fail
         let places = places(&files, arguments)?;
         placed = files.into_iter().zip(places).collect();
     }
+
+    if placed.is_empty() {
+        guard.report(failures.output);
+    }
+    demand_files(!placed.is_empty(), failures)?;
+    if !arguments.print_dsse {
+        warn_of_attested_folder(&placed, failures.output);
+    }
     note_vacancies(placed.iter_mut().map(|(_, place)| place));
-    Ok(Rounds::Files { attestor: Box::new(attestor), claim, placed: placed.into_iter() })
+    Ok(Rounds::Files {
+        attestor: attestor.into(),
+        claim,
+        guard: guard.into(),
+        has_signed: false,
+        placed: placed.into_iter(),
+    })
+}
+
+/// Fails if all files were left out.
+fn demand_files(has_files: bool, failures: &Failures) -> Result<(), Failure> {
+    if has_files || failures.first.get().is_some() {
+        Ok(())
+    } else {
+        Err(Failure::Usage("no file to attest".into()))
+    }
+}
+
+/// Warns if receipts go into a folder that has a manifest, where they count as added files.
+fn warn_of_attested_folder(placed: &[(Selected, Place)], output: Output) {
+    let mut evidence = Evidence::default();
+    let samples: BTreeMap<_, _> =
+        placed.iter().map(|(_, place)| (directory_of(place.path()).as_os_str(), place.path())).collect();
+    for receipt in samples.into_values().filter(|receipt| !receipt.exists()) {
+        for above in evidence.enclosing(receipt) {
+            let mut manifests = above.manifests.iter().filter_map(|path| evidence.manifest(path).ok());
+            if manifests.all(|manifest| manifest.exclusions().is_some_and(|it| !it.cover(&above.name))) {
+                let folder = names::shown(&above.folder);
+                return output.complain(&format!("new receipts in {folder} count as added files for its manifest: attest the folder again, or move them out; -o names another place"));
+            }
+        }
+    }
 }
 
 /// Writes a manifest for each file or folder, and returns the manifests as the files to attest.
 fn write_manifests(
     files: &[Selected],
     claim: &Claim,
+    (guard, omissions): (&Guard, &Omissions),
     arguments: &Arguments,
     failures: &Failures,
 ) -> Result<Vec<(Selected, Place)>, Failure> {
@@ -196,12 +255,19 @@ fn write_manifests(
         return Err(Failure::Usage("a manifest and its receipt are two files: give -o a directory".into()));
     }
 
-    let mut writer =
-        manifests::Writer { arguments, claim, output: failures.output, sidecars: Sidecars::default() };
+    let mut writer = manifests::Writer {
+        arguments,
+        claim,
+        output: failures.output,
+        guard,
+        omissions,
+        evidence: Evidence::default(),
+    };
     let mut placed = Vec::new();
     for (selected, base) in files.iter().zip(bases(files, arguments)?) {
         match writer.write(selected, &base) {
-            Ok(manifest) => {
+            Ok(None) => {}
+            Ok(Some(manifest)) => {
                 let place = Place::beside(&manifest.file);
                 placed.push((manifest, place));
             }

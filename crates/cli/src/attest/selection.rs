@@ -7,21 +7,21 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_verify::internal::{LeftOut, Omissions, Root};
 
 use super::Arguments;
 use crate::{
     Failure, checksums,
     files::{self, unreadable},
-    left_out::LeftOut,
-    manifest::{self, Manifest, exclusions::Exclusions},
-    secrets::is_secret,
-    sidecar::{Kind, Sidecar, Sidecars, with_own_name},
+    manifest::folder::Folder,
+    names,
+    output::Output,
+    secrets::is_key,
+    sidecar::{Kind, Sidecar, is_hidden},
 };
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: usize = 4096;
-/// The reason for leaving out a file that has a private manifest.
-const PRIVATE: &str = "attested privately; name it alone to attest it in public";
 
 /// A file to attest.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,7 +38,9 @@ pub(super) struct Selected {
 pub(super) struct Selection {
     pub(super) files: Vec<Selected>,
     pub(super) left_out: LeftOut,
-    exclusions: Exclusions,
+    pub(super) omissions: Omissions,
+    /// The directories whose files were selected one by one.
+    pub(super) walked: Vec<PathBuf>,
     /// Files and directories that can't be read.
     pub(super) unreadable: Vec<Failure>,
 }
@@ -46,20 +48,17 @@ pub(super) struct Selection {
 impl Selection {
     /// Selects the files that the user named. Those in directories are sorted by name, so that every run is the same.
     pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
-        let mut selection = Self { exclusions: Exclusions::typed(&arguments.exclude)?, ..Self::default() };
+        let mut selection = Self { omissions: Omissions::new(&arguments.exclude)?, ..Self::default() };
         let named: HashSet<&PathBuf> = arguments.files.iter().collect();
-        // A shell's `*` names a private file together with its manifest.
-        let private = attested_privately(arguments.files.iter().filter(|_| !arguments.private).cloned());
         for path in &arguments.files {
             // `DIR/*` also names the receipts of the last run, even of files that are gone.
             let is_incidental = |sidecar: &Sidecar| {
-                sidecar.owners().any(|owner| named.contains(&owner))
-                    || (!sidecar.owners().any(|owner| owner.exists())
+                sidecar.owners().iter().any(|owner| named.contains(owner))
+                    || (!sidecar.owners().iter().any(|owner| owner.exists())
                         && named.iter().any(|path| Sidecar::of(path).is_none()))
             };
             match Sidecar::of(path).filter(is_incidental) {
                 Some(sidecar) => selection.skip(&sidecar),
-                None if private.contains(path) => selection.left_out.add(path, PRIVATE),
                 None => selection.add_named(path, arguments)?,
             }
         }
@@ -80,14 +79,16 @@ impl Selection {
         }
 
         let is_dir = fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir();
-        if self.exclusions.cover_named(path) {
+        if self.omissions.cover_named(path) {
             self.left_out.add(path, "excluded");
         } else if !is_dir || arguments.writes_manifests() {
+            if is_dir && !arguments.exclude.is_empty() {
+                self.try_exclusions(path)?;
+            }
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
-        } else if arguments.recursive && has_private_manifest(path) {
-            self.left_out.add(path, "attested privately; move its manifest away to attest it in public");
         } else if arguments.recursive {
-            self.add_directory(path, Path::new(""));
+            let root = self.omissions.enter(path);
+            self.add_directory(&root, path, Path::new(""));
         } else {
             return Err(Failure::Usage(format!(
                 "{} is a directory: add -r to attest what is in it, or --manifest to attest it as one thing",
@@ -97,9 +98,47 @@ impl Selection {
         Ok(())
     }
 
+    /// Notes which exclusions apply in a folder that gets a manifest.
+    fn try_exclusions(&mut self, dir: &Path) -> Result<(), Failure> {
+        let root = self.omissions.enter(dir);
+        for name in Folder::list(dir, &self.omissions.signed(dir)?)?.excluded {
+            self.omissions.cover(&root, name.as_ref());
+        }
+        Ok(())
+    }
+
+    /// Stops the command if an exclusion seems to miss what the user meant, since nothing leaves a log again.
+    pub(super) fn check_exclusions(&self, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+        for (pattern, exists) in self.omissions.unused() {
+            if exists {
+                return Err(Failure::Usage(format!(
+                    "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
+                )));
+            }
+            output.complain(&format!("--exclude {pattern} has no effect: nothing matches it"));
+        }
+
+        // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
+        let excluded: Vec<_> = arguments.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
+        let mut seen = HashSet::new();
+        for path in arguments.files.iter().filter(|_| !excluded.is_empty()) {
+            let Some(real) = files::located(path) else { continue };
+            let is_repeated = real.ancestors().any(|above| seen.contains(above)) && !is_hidden(path);
+            if is_repeated && excluded.iter().any(|first| first.iter().count() == path.iter().count()) {
+                let path = names::shown(path);
+                return Err(Failure::Usage(format!(
+                    "{path} is selected twice, as if the shell had expanded a pattern of --exclude: put the pattern in quotes; nothing was sent"
+                )));
+            }
+            seen.insert(real);
+        }
+        Ok(())
+    }
+
     fn add_listed(&mut self, list: &Path) -> Result<(), Failure> {
+        let root = Root::of(files::directory_of(list));
         for (name, digest) in checksums::read(list)? {
-            if self.exclusions.cover_path(&name) {
+            if self.omissions.cover(&root, &name) {
                 self.left_out.add(&name, "excluded");
             } else {
                 let below = name.parent().unwrap_or(Path::new("")).into();
@@ -116,14 +155,14 @@ impl Selection {
         }
     }
 
-    fn add_directory(&mut self, dir: &Path, below: &Path) {
+    fn add_directory(&mut self, root: &Root, dir: &Path, below: &Path) {
         let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = match entries {
             Ok(entries) => entries,
             Err(error) => return self.unreadable.push(unreadable(dir, &error)),
         };
         entries.sort_by_cached_key(fs::DirEntry::file_name);
-        let private = attested_privately(entries.iter().map(fs::DirEntry::path));
+        self.walked.push(dir.into());
 
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name());
@@ -134,14 +173,12 @@ impl Selection {
                     continue;
                 }
             };
-            let reason = if name.as_encoded_bytes().starts_with(b".") {
-                "hidden"
-            } else if self.exclusions.cover_path(&below.join(&name)) {
+            let reason = if self.omissions.cover(root, &below.join(&name)) {
                 "excluded"
-            } else if private.contains(&path) {
-                PRIVATE
+            } else if is_hidden(&path) {
+                "hidden"
             } else if kind.is_dir() {
-                self.add_directory(&path, &below.join(&name));
+                self.add_directory(root, &path, &below.join(&name));
                 continue;
             } else if kind.is_symlink() {
                 // A link could lead out of the directory, or in circles.
@@ -153,7 +190,7 @@ impl Selection {
                 continue;
             } else {
                 let content = read_small(&path, &entry);
-                if !content.as_deref().is_some_and(is_secret) {
+                if !content.as_deref().is_some_and(is_key) {
                     let digest = content.as_deref().map(Digest::of);
                     self.files.push(Selected { file: path, below: below.into(), digest });
                     continue;
@@ -163,23 +200,6 @@ impl Selection {
             self.left_out.add(&path, reason);
         }
     }
-}
-
-fn has_private_manifest(dir: &Path) -> bool {
-    let dir = with_own_name(dir);
-    attested_privately(Sidecars::default().beside(&dir, Kind::Manifest).into_iter()).contains(&dir)
-}
-
-/// Returns the files and folders that have a private manifest among these paths.
-fn attested_privately(paths: impl Iterator<Item = PathBuf>) -> HashSet<PathBuf> {
-    let is_private =
-        |bytes: Vec<u8>| Manifest::parse(manifest::trimmed(&bytes)).is_ok_and(|known| known.salt.is_some());
-    let sidecars = paths.filter_map(|path| Sidecar::of(&path));
-    sidecars
-        .filter(|sidecar| sidecar.kind == Kind::Manifest && sidecar.path.is_file())
-        .filter(|sidecar| manifest::read(&sidecar.path).is_ok_and(is_private))
-        .filter_map(|sidecar| sidecar.owners().find(|owner| owner.exists()))
-        .collect()
 }
 
 /// Reads a file that is small enough to be a key. An error is reported when the file is hashed.

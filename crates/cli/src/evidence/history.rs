@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 
 use jurat_member::CouncilHistory;
 use jurat_pbft::{Epoch, ReplicaId};
+use jurat_verify::internal::first_conflict;
 use serde::Serialize;
 
 use super::{Description, proves};
-use crate::{Failure, history::anchor::first_conflict, names};
+use crate::{Failure, names};
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]

@@ -4,17 +4,18 @@ use std::path::Path;
 
 use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord};
 use jurat_member::{CouncilHistory, Seat};
+use jurat_verify::internal::Signers;
 
 use super::{fork::Fork, proves};
-use crate::{Failure, signers::Trust};
+use crate::Failure;
 
 /// Verifies a fork. Under a history, each side needs the log key of a member of its own epoch.
-pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Trust) -> Result<Fork, Failure> {
+pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Signers) -> Result<Fork, Failure> {
     let sides = [evidence.smaller(), evidence.larger()];
     let policy = policy_for(trust, &sides)?;
     let signers = evidence.verify(&policy).map_err(|error| proves(file, "no fork", &error))?;
 
-    if let Trust::Council(history) = trust {
+    if let Signers::Council(history) = trust {
         for (side, keys) in sides.into_iter().zip([&signers.smaller, &signers.larger]) {
             if !members_for(history, side).any(|seat| keys.contains(&seat.member.log.clone().into())) {
                 let reason = format!("no signer was a member when the log had {} entries", side.size());
@@ -26,7 +27,7 @@ pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Trust) -
 }
 
 /// Returns the keys of a checkpoint's log that have signed it. Fails if there are none.
-pub(super) fn of_checkpoint(file: &Path, note: &Note, trust: &Trust) -> Result<Vec<String>, Failure> {
+pub(super) fn of_checkpoint(file: &Path, note: &Note, trust: &Signers) -> Result<Vec<String>, Failure> {
     let checkpoint = Checkpoint::parse(note.text()).map_err(|error| proves(file, "nothing", &error))?;
     let policy = policy_for(trust, &[&checkpoint])?;
 
@@ -51,10 +52,10 @@ fn members_for<'h>(
     history.members_of(history.epoch_at(checkpoint.size()))
 }
 
-fn policy_for(trust: &Trust, checkpoints: &[&Checkpoint]) -> Result<Policy, Failure> {
+fn policy_for(trust: &Signers, checkpoints: &[&Checkpoint]) -> Result<Policy, Failure> {
     match trust {
-        Trust::Policy(policy) => Ok(policy.clone()),
-        Trust::Council(history) => {
+        Signers::Policy(policy) => Ok(policy.clone()),
+        Signers::Council(history) => {
             let seats = checkpoints.iter().flat_map(|checkpoint| members_for(history, checkpoint));
             listing(seats).map_err(Failure::unreachable)
         }

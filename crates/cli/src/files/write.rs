@@ -1,7 +1,6 @@
 //! Writing of files, so that a crash or a mistyped name loses nothing.
 
 use std::{
-    ffi::OsString,
     fs::File,
     io::{self, Write},
     path::{Path, PathBuf},
@@ -12,7 +11,7 @@ use jurat_crypto::Digest;
 use jurat_log::restore_text;
 use tempfile::{NamedTempFile, TempPath};
 
-use super::{digest, holds_secret, read_start};
+use super::{affixed, digest, directory_of, holds_secret, read_start};
 use crate::{Failure, output};
 
 /// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
@@ -150,11 +149,6 @@ pub(crate) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'stati
     (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
 }
 
-/// Returns the directory of a file.
-pub(crate) fn directory_of(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
-}
-
 /// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
 /// renamed.
 pub(crate) fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
@@ -211,10 +205,4 @@ pub(crate) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>)
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
     Ok(false)
-}
-
-/// Returns a path with text before and after its last name.
-pub(crate) fn affixed(before: &str, path: &Path, after: &str) -> PathBuf {
-    let parts = [before.as_ref(), path.file_name().unwrap_or_default(), after.as_ref()];
-    path.with_file_name(parts.into_iter().collect::<OsString>())
 }

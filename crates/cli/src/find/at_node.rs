@@ -6,14 +6,14 @@ use jurat_client::url::escape;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::internal::Redaction;
 use jurat_server::{FoundAttestation, internal::RedactedEntry};
+use jurat_verify::internal::{Claims, Hit, Lookup, Node, Seen, by_attestor, each_entry, signed_by};
 
-use super::{Arguments, Listed, What, redacted, row::Row, scan};
+use super::{Arguments, Listed, What, redacted, row::Row};
 use crate::{
     Failure,
-    lookup::{Claims, Hit, Lookup, Node, by_attestor},
+    log_source::{self, lookup_at_node, warn_if_stale},
     names::printable,
     output::Output,
-    withdrawal::SeenClaims,
 };
 
 /// The uses of a key in a log.
@@ -29,17 +29,17 @@ struct Uses {
 
 /// Prints the results of a node.
 pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output) -> Result<Listed, Failure> {
-    let node = Node::new(url)?;
+    let node = log_source::node(url)?;
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
-    let trust = arguments.trust(url.as_ref())?;
+    let anchor = arguments.anchor(url.as_ref())?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
-    let mut lookup = match Lookup::open(url, trust.as_ref()) {
-        Err(Failure::Unreachable(reason)) if trust.is_none() => Err(reason),
+    let mut lookup = match lookup_at_node(url, anchor.as_ref()) {
+        Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
         lookup => Ok(lookup?),
     };
-    if let Some(warning) = lookup.as_ref().ok().and_then(Lookup::staleness) {
-        output.complain(&warning);
+    if let Ok(lookup) = &lookup {
+        warn_if_stale(lookup, output);
     }
 
     let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
@@ -134,8 +134,8 @@ fn show_redacted(
 
 impl Uses {
     fn scan(&mut self, lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<(), Failure> {
-        let mut seen = SeenClaims::default();
-        scan::each_entry(&mut lookup.log, 0, |index, entry| {
+        let mut seen = Seen::default();
+        each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
             if let Some(redaction) = Redaction::decode(entry).filter(|_| self.redacted.len() <= limit)
                 && (redaction.decision().is_none()
@@ -143,7 +143,7 @@ impl Uses {
             {
                 self.redacted.insert(index, redaction);
             }
-            if let Some(attestation) = scan::signed_by(attestor.key(), entry) {
+            if let Some(attestation) = signed_by(attestor.key(), entry) {
                 self.queries.insert(by_attestor(attestation.attestor()));
                 if self.indexes.len() <= limit {
                     self.indexes.push(index);

@@ -11,19 +11,24 @@ use std::{
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    MAX_NOTE_BYTES,
+    MAX_NOTE_BYTES, UnixMillis,
     internal::{Redaction, fingerprint},
+};
+use jurat_verify::{
+    Anchor, Sighting,
+    internal::{Lookup, each_entry},
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Arguments, redacted, row::Row, scan};
+use super::{Arguments, redacted, row::Row};
 use crate::{
     Failure, files,
     history::read_history,
-    lookup::Lookup,
+    log_source::source,
     names,
+    operation_arguments::now,
     output::Output,
-    signers::{Trust, checkpoint},
+    signers::{self, checkpoint},
 };
 
 /// Time between two looks at the log.
@@ -48,7 +53,7 @@ struct Position {
 struct Monitor<'a> {
     key: &'a VerifyingKey,
     place: &'a OsStr,
-    trust: Trust,
+    anchor: Anchor,
     /// The file of the position. By default it is known only once the log has named its origin.
     path: Option<PathBuf>,
     output: Output,
@@ -61,17 +66,17 @@ pub(super) fn run(
     key: &VerifyingKey,
     output: Output,
 ) -> Result<(), Failure> {
-    let trust = match arguments.trust(place)? {
-        Some(trust) => trust,
+    let anchor = match arguments.anchor(place)? {
+        Some(anchor) => anchor,
         None => {
             let history = read_history(place)?;
             let network = history.genesis().network();
             output
                 .complain(&format!("trusting network {network}, which the source names; --council pins one"));
-            Trust::Council(Box::new(history))
+            history.into()
         }
     };
-    let mut monitor = Monitor { key, place, trust, path: arguments.position.clone(), output };
+    let mut monitor = Monitor { key, place, anchor, path: arguments.position.clone(), output };
 
     let mut reported: Vec<String> = Vec::new();
     let mut reminded = Instant::now();
@@ -97,12 +102,12 @@ pub(super) fn run(
 impl Monitor<'_> {
     /// Prints the key's new entries. Returns the warnings that apply at present.
     fn poll(&mut self) -> Result<Vec<String>, Failure> {
-        self.trust.update(self.place)?;
-        let mut lookup = Lookup::of_log(self.place, Some(&self.trust))?;
+        signers::update(&mut self.anchor, self.place)?;
+        let mut lookup = Lookup::of_log(source(self.place)?, Some(&self.anchor))?;
         let path = self.path(&lookup)?;
         let mut position = Position {
             fingerprint: fingerprint(self.key),
-            network: self.trust.network(),
+            network: self.anchor.network(),
             checkpoint: lookup.log.note.to_string(),
             next: 0,
         };
@@ -114,20 +119,20 @@ impl Monitor<'_> {
         if position.next < size {
             // A place that can't be written is better found before the pass than after it.
             position.save(&path, self.output)?;
-            let scanned = scan::each_entry(&mut lookup.log, position.next, |index, entry| {
-                if let Some(attestation) = scan::signed_by(self.key, entry) {
-                    Row::of_entry(index, &attestation).print(self.output);
-                } else if let Some(redaction) = Redaction::decode(entry) {
-                    // The monitor never returns to this entry, and a source can misstate the signer of a withheld one.
-                    redacted::report(
-                        &redaction,
-                        redaction.decision().is_none() || redaction.tombstone.signer == *self.key.as_bytes(),
-                        self.output,
-                    );
-                } else if scan::is_operation_by(self.key, entry) {
-                    self.output.complain(&format!(
+            let scanned = each_entry(&mut lookup.log, position.next, |index, entry| {
+                match Sighting::of(self.key, index, entry) {
+                    Some(Sighting::Statement(statement)) => {
+                        Row::of_entry(index, statement.attestation()).print(self.output);
+                    }
+                    Some(Sighting::Operation(_)) => self.output.complain(&format!(
                         "the key signed a registry operation: see 'jurat log entry {index}'"
-                    ));
+                    )),
+                    Some(_) => {
+                        if let Some(redaction) = Redaction::decode(entry) {
+                            redacted::report(&redaction, true, self.output);
+                        }
+                    }
+                    None => {}
                 }
                 position.next = index + 1;
                 if position.next.is_multiple_of(SAVE_EVERY) {
@@ -144,7 +149,11 @@ impl Monitor<'_> {
             .as_of()
             .is_none()
             .then(|| "this policy proves no time, so a stale checkpoint goes unnoticed".into());
-        let warnings = [lookup.staleness(), undated, revocation.map(|words| format!("the key was {words}"))];
+        let warnings = [
+            lookup.staleness(UnixMillis(now().0)),
+            undated,
+            revocation.map(|words| format!("the key was {words}")),
+        ];
         Ok(warnings.into_iter().flatten().collect())
     }
 

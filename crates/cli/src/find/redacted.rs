@@ -1,10 +1,9 @@
 //! Results of a search whose entries are erased or withheld.
 
-use jurat_log::{SearchTerm, internal::Redaction};
+use jurat_log::internal::Redaction;
 use jurat_server::internal::RedactedEntry;
 use serde::Serialize;
 
-use super::What;
 use crate::{log_source::redactions::withheld_warning, names::printable, output::Output};
 
 /// A missing entry, as `--json` prints it.
@@ -16,18 +15,6 @@ struct Shown {
     leaf_hash: String,
     /// One of `withheld` or `erased`.
     kind: &'static str,
-}
-
-impl What {
-    /// Returns true if a stand-in describes a matching attestation.
-    pub(super) fn matches_redacted(&self, Redaction { tombstone, .. }: &Redaction) -> bool {
-        match self {
-            Self::File(digest) => tombstone.has(SearchTerm::Subject(*digest)),
-            Self::Attestor(attestor) => {
-                tombstone.is_attestation() && tombstone.signer == *attestor.key().as_bytes()
-            }
-        }
-    }
 }
 
 /// Prints a stand-in that matches. Any other withheld entry gets a warning, since only the source says what it is.

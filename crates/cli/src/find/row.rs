@@ -6,17 +6,17 @@ use jurat_log::{
     Attestation, Entry, Statement, Subject, UnixMillis, internal::fingerprint, validate_attestation,
 };
 use jurat_server::{FoundAttestation, FoundSubject};
+use jurat_verify::internal::{AttestorKey, Lookup, Status, Withdrawal};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::{
     Failure,
+    advice::with_flags,
     attest::DEFAULT_PREDICATE_TYPE,
-    lookup::{AttestorKey, Lookup},
     names::printable,
     output::Output,
     statement::{claim, predicate_json},
-    withdrawal::{Status, Withdrawal},
 };
 
 /// Time by which a primary can backdate a batch, in milliseconds: the allowed skew and the longest default timeout.
@@ -121,7 +121,7 @@ impl Row {
     }
 
     pub(super) fn print(&self, output: Output) {
-        output.result(self, || printable(&self.describe()));
+        output.result(self, || printable(&with_flags(&self.describe())));
     }
 
     /// Puts the program's findings before all text that the signer chose, which therefore can't imitate them.

@@ -5,30 +5,15 @@ use std::path::Path;
 
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Note, Policy};
-use jurat_member::{CouncilHistory, EpochStep};
-use jurat_pbft::Epoch;
+use jurat_member::CouncilHistory;
 use jurat_server::internal::policy_for_epoch;
+use jurat_verify::internal::first_conflict;
 
 use super::{fetch_history, read_history};
 use crate::{Failure, client::Client, files, names, output::Output};
 
 /// Advice for a policy that knows a log, but too few of a checkpoint's signers.
 pub(crate) const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' prints the present one";
-
-/// Returns the first epoch that two histories of one network end differently. Their signatures may differ without a
-/// conflict, since each node keeps the first quorum that it saw.
-pub(crate) fn first_conflict(ours: &CouncilHistory, theirs: &CouncilHistory) -> Option<Epoch> {
-    let certified = |step: &EpochStep| step.link.certificate.checkpoint;
-    let members = |history: &CouncilHistory, epoch| -> Vec<_> {
-        history.members_of(epoch).map(|seat| seat.member.clone()).collect()
-    };
-
-    (0..).zip(ours.steps().iter().zip(theirs.steps())).find_map(|(epoch, (our, their))| {
-        let next = Epoch(epoch + 1);
-        (certified(our) != certified(their) || members(ours, next) != members(theirs, next))
-            .then_some(Epoch(epoch))
-    })
-}
 
 /// Stores a history unless the file has a longer one, and returns the longer of the two. A conflicting history is
 /// stored beside the file.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::{
     Failure, files,
-    log_source::{LogArguments, OpenedLog},
+    log_source::{LogArguments, OpenedLog, redactions::warn_of_withheld},
     names,
     output::Output,
     signers::SignerArguments,
@@ -73,7 +73,7 @@ fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure
     let mut edge = RightEdge::new();
     for index in 0..log.bundles() {
         let entries = log.bundle(index)?;
-        log.warn_of_withheld(&entries, output);
+        warn_of_withheld(log, &entries, output);
         let mut bundle = Vec::new();
         for entry in &entries {
             push_entry(&mut bundle, entry).map_err(|error| Failure::False(error.to_string()))?;

@@ -7,7 +7,13 @@ use jurat_log::{Attestation, Entry};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::{Failure, client::Client, log_source::LogArguments, output::Output, signers::SignerArguments};
+use crate::{
+    Failure,
+    client::Client,
+    log_source::{LogArguments, redactions::warn_of_withheld},
+    output::Output,
+    signers::SignerArguments,
+};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
@@ -59,7 +65,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut imported = Imported::default();
     for index in 0..log.bundles() {
         let entries = log.bundle(index)?;
-        log.warn_of_withheld(&entries, output);
+        warn_of_withheld(&log, &entries, output);
         let mut attestations = Vec::new();
         for entry in &entries {
             match Entry::decode(entry) {

@@ -19,10 +19,10 @@ use crate::{
     Failure,
     client::Client,
     files,
-    log_source::{OpenedLog, Source},
+    log_source::{OpenedLog, Tiles, tiles},
     names::printable,
     output::Output,
-    signers::SignerArguments,
+    signers::{self, SignerArguments},
 };
 
 /// Show the last entries of a log, and new ones as they come
@@ -203,7 +203,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut council = arguments.signers.read_council()?;
     let policy = arguments.signers.policy.as_deref().map(files::read_policy).transpose()?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
-    let mut source = Source::new(arguments.node.as_ref())?;
+    let mut source = tiles(arguments.node.as_ref())?;
     let runtime = crate::runtime()?;
 
     let mut next = None;
@@ -217,7 +217,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 policy.check(note).map_err(|error| Failure::False(error.to_string()))?;
             }
             if let Some(council) = council.as_mut().filter(|_| from < size || next.is_none()) {
-                council.update(arguments.node.as_ref())?;
+                signers::update(council, arguments.node.as_ref())?;
                 council.endorse(note)?;
             }
             if from < size {
@@ -239,7 +239,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Returns the node's checkpoint with its size, or `None` if it serves none.
 fn checkpoint(
     client: &Client,
-    source: &mut Source,
+    source: &mut Tiles,
     runtime: &Runtime,
 ) -> Result<Option<(u64, Note)>, Failure> {
     let answer = runtime.block_on(client.get("/checkpoint"))?;
@@ -266,7 +266,7 @@ async fn check_empty(client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-fn show_entries(source: &Source, note: &Note, from: u64, output: Output) -> Result<(), Failure> {
+fn show_entries(source: &Tiles, note: &Note, from: u64, output: Output) -> Result<(), Failure> {
     let log = OpenedLog::new(source.clone(), note, note.clone())?;
     let width = TILE_WIDTH as u64;
     for bundle in from / width..log.bundles() {

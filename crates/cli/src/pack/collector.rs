@@ -1,6 +1,9 @@
 //! Collection of all statements about some files from a node, as of one checkpoint.
 
-use std::{collections::HashSet, path::Path};
+use std::{
+    collections::{BTreeSet, HashMap, HashSet},
+    path::PathBuf,
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{
@@ -8,18 +11,13 @@ use jurat_log::{
     internal::{Redaction, withdrawal_subject},
 };
 use jurat_server::ProvenSubject;
-
-use crate::{
-    Failure,
-    client::LoggedReceipt,
-    files::{self, affixed},
-    log_source::prove_failure,
-    lookup::{Lookup, Node},
-    manifest,
-    pack_file::Contents,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars},
-    signers::Trust,
+use jurat_verify::{
+    Anchor,
+    internal::{Lookup, Node, pack::contents::Contents, prove_failure},
 };
+
+use super::selection::Source;
+use crate::{Failure, client::LoggedReceipt, files, log_source, manifest, sidecar::MANIFEST_SUFFIX};
 
 /// Maximum number of entries about one subject.
 const MAX_ENTRIES: usize = 50_000;
@@ -28,69 +26,69 @@ pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
     pub(super) lookup: Lookup,
     node: Node,
-    trust: &'a Trust,
-    sidecars: Sidecars,
+    anchor: &'a Anchor,
+    /// The receipts that the attestor kept. A follower's may prove a later time.
+    kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
 }
 
 impl<'a> Collector<'a> {
-    pub(super) fn new(url: &str, trust: &'a Trust) -> Result<Self, Failure> {
-        let lookup = Lookup::open(url, Some(trust))?;
+    pub(super) fn new(
+        url: &str,
+        anchor: &'a Anchor,
+        kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
+    ) -> Result<Self, Failure> {
+        let lookup = log_source::lookup_at_node(url, Some(anchor))?;
         Ok(Self {
             contents: Contents::default(),
             lookup,
-            node: Node::new(url)?,
-            trust,
-            sidecars: Sidecars::default(),
+            node: log_source::node(url)?,
+            anchor,
+            kept,
             seen: HashSet::new(),
         })
     }
 
     /// Adds a file, its attestations and their withdrawals.
-    pub(super) fn add(&mut self, name: &str, path: &Path) -> Result<(), Failure> {
-        let digest = if name.ends_with(MANIFEST_SUFFIX) {
-            self.add_manifest(name, path)?
-        } else {
-            files::digest(path)?
-        };
+    pub(super) fn add(&mut self, name: &str, source: &Source) -> Result<(), Failure> {
+        let mut digest = source.digest;
+        if name.ends_with(MANIFEST_SUFFIX) {
+            let Some(bytes) = self.read_manifest(source)? else { return Ok(()) };
+            digest = Digest::of(&bytes);
+            self.contents.manifests.insert(name.into(), bytes);
+        }
         self.contents.files.insert(name.into(), digest);
 
-        if !self.seen.insert(digest) {
-            return Ok(());
-        }
-
-        // A follower's receipts may prove a later time than those that the attestor kept.
-        let kept =
-            [path, &affixed(".", path, "")].map(|base| self.sidecars.beside(base, Kind::Receipt)).concat();
-        let kept =
-            kept.iter().filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
-        let kept: Vec<_> = kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
-
-        for attestation in self.add_subject(&digest, &kept)? {
-            self.add_subject(&withdrawal_subject(&attestation), &[])?;
+        if self.seen.insert(digest) {
+            for attestation in self.add_subject(&digest)? {
+                let subject = withdrawal_subject(&attestation);
+                if !self.contents.proofs.contains_key(&subject) {
+                    self.add_subject(&subject)?;
+                }
+            }
         }
         Ok(())
     }
 
-    /// Adds a manifest as it was attested, without the additions of an editor, and returns its digest. One inside a
-    /// folder stays as it is, since the folder's manifest may list it.
-    fn add_manifest(&mut self, name: &str, path: &Path) -> Result<Digest, Failure> {
-        let saved = manifest::read(path)?;
-        let trimmed = manifest::trimmed(&saved);
-        let was_edited = trimmed.len() < saved.len()
-            && !name.contains('/')
-            && !self.node.search(&format!("subject={}", Digest::of(trimmed)), 1)?.is_empty();
-
-        let bytes = if was_edited { trimmed.to_vec() } else { saved };
-        let digest = Digest::of(&bytes);
-        self.contents.manifests.insert(name.into(), bytes);
-        Ok(digest)
+    /// Returns a manifest as it was attested, without the additions of an editor, or `None` if it never was. One that
+    /// a folder's manifest lists stays as it is.
+    fn read_manifest(&self, source: &Source) -> Result<Option<Vec<u8>>, Failure> {
+        let saved = manifest::read(&source.path)?;
+        if !source.is_evidence {
+            return Ok(Some(saved));
+        }
+        for bytes in [manifest::trimmed(&saved), &saved] {
+            if !self.node.search(&format!("subject={}", Digest::of(bytes)), 1)?.is_empty() {
+                return Ok(Some(bytes.into()));
+            }
+        }
+        Ok(None)
     }
 
     /// Adds the proof and the receipts of a subject, and returns its attestations. Whether they are complete is
     /// checked afterwards, as a reader would.
-    fn add_subject(&mut self, subject: &Digest, kept: &[Vec<u8>]) -> Result<Vec<Attestation>, Failure> {
+    fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
         let size = self.lookup.size();
         let proven: ProvenSubject =
             self.node.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
@@ -111,8 +109,10 @@ impl<'a> Collector<'a> {
                 continue;
             }
             let attestation = self.lookup.attestation(found.index())?;
-            let receipt = self.earliest_receipt(found.index(), &attestation, kept)?;
-            self.contents.receipts.entry(found.index()).or_insert(receipt);
+            if !self.contents.receipts.contains_key(&found.index()) {
+                let receipt = self.earliest_receipt(found.index(), &attestation)?;
+                self.contents.receipts.insert(found.index(), receipt);
+            }
             attestations.push(attestation);
         }
         Ok(attestations)
@@ -133,12 +133,11 @@ impl<'a> Collector<'a> {
     }
 
     /// Returns the earliest receipt of an entry that holds. Failing that, one is made from the log's tiles.
-    fn earliest_receipt(
-        &self,
-        index: u64,
-        attestation: &Attestation,
-        kept: &[Vec<u8>],
-    ) -> Result<Vec<u8>, Failure> {
+    fn earliest_receipt(&self, index: u64, attestation: &Attestation) -> Result<Vec<u8>, Failure> {
+        let kept = self.kept.get(&index).into_iter().flatten();
+        let kept = kept.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
+        let kept: Vec<_> = kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
+
         let index = LeafIndex::new(index).map_err(Failure::unreachable)?;
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
         let size_of = |bytes: &[u8]| {
@@ -146,7 +145,7 @@ impl<'a> Collector<'a> {
                 .ok()
                 .filter(|it| it.index() == index && it.extra() == attestation.to_envelope().as_bytes())?;
             let checkpoint =
-                self.trust.endorse(&Note::parse(receipt.checkpoint().as_bytes()).ok()?).ok()?.0.checkpoint;
+                self.anchor.endorse(&Note::parse(receipt.checkpoint().as_bytes()).ok()?).ok()?.0.checkpoint;
             receipt.proof().verify(index, checkpoint.size(), &leaf, checkpoint.root()).ok()?;
             (self.lookup.has_in_history(&checkpoint) == Ok(true)).then_some(checkpoint.size())
         };

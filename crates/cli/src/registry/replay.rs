@@ -8,12 +8,10 @@ use jurat_client::{
     time::rfc3339,
 };
 use jurat_trust::{FederationView, ProposalView, Proposals, TrustView};
+use jurat_verify::internal::Refusal;
 use serde::Serialize;
 
-use super::{
-    replaying::{LogChoice, Refusal},
-    show::describe,
-};
+use super::{log_choice::LogChoice, show::describe};
 use crate::{Failure, output::Output};
 
 /// Rebuild the registry from a log alone, and compare it with what the council certified

@@ -8,10 +8,11 @@ use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PA
 use jurat_crypto::VerifyingKey;
 use jurat_member::CouncilHistory;
 use jurat_trust::{FederationId, Registry, TrustGraph};
+use jurat_verify::internal::Replayed;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::replaying::{LogChoice, Replayed};
+use super::log_choice::LogChoice;
 use crate::{Failure, client::Client};
 
 const TIMEOUT: Duration = Duration::from_secs(30);

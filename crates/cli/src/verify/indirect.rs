@@ -4,15 +4,21 @@
 use std::path::Path;
 
 use data_encoding::{BASE64, BASE64URL};
-use jurat_log::{Attestation, MAX_ENVELOPE_BYTES, Receipt, Statement, Subject, validate_attestation};
+use jurat_log::{
+    Attestation, MAX_ENVELOPE_BYTES, MAX_RECEIPT_BYTES, Receipt, Statement, Subject, validate_attestation,
+};
 use serde_json::Value;
 
 use crate::{files, names, operation};
 
 /// Explains how to check a receipt that belongs to the envelope or the operation in the file. It proves nothing
 /// about the file: others may have attested only the files that its envelope names.
-pub(super) fn explain(file: &Path, receipt: &Path, content: &[u8]) -> Option<String> {
-    let (parsed, receipt) = (Receipt::parse(content).ok()?, names::shown(receipt));
+pub(super) fn explain(file: &Path, receipt: &Path) -> Option<String> {
+    // A pipe can be read only once.
+    let content =
+        files::read_up_to(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
+    let content = files::restore_signed(content.ok()?, files::is_receipt);
+    let (parsed, receipt) = (Receipt::parse(&content).ok()?, names::shown(receipt));
     if parsed.extra().is_empty() {
         let leaf = operation::leaf_hash(file)?;
         return Some(format!(

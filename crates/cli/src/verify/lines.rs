@@ -1,7 +1,8 @@
 //! The lines and times that all kinds of verdict share.
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_log::{Cosigner, Endorsement, Policy, internal::CosignedTimes};
+use jurat_log::{Endorsement, Policy};
+pub(super) use jurat_verify::internal::{as_of, cosigner_name as name, no_later_than};
 
 use crate::names;
 
@@ -18,22 +19,6 @@ pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) ->
     } else {
         format!("{what}: can't check\n  {reason}")
     }
-}
-
-/// Returns the policy's name for a cosigner.
-pub(super) fn name(cosigner: &Cosigner, policy: &Policy) -> String {
-    let witness = policy.witnesses().iter().find(|witness| witness.vkey == cosigner.vkey);
-    witness.map_or_else(|| cosigner.vkey.name().to_string(), |witness| witness.name.to_string())
-}
-
-/// Returns the time by which a checkpoint's entries existed, if enough members have dated it.
-pub(super) fn no_later_than(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
-    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.no_later_than.0 / 1000))
-}
-
-/// Returns the time up to which a checkpoint shows the whole log, if enough members have dated it.
-pub(super) fn as_of(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
-    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.as_of.0 / 1000))
 }
 
 /// Returns the line with the time by which the entry was ordered.

@@ -3,28 +3,27 @@
 use std::ffi::OsStr;
 
 use jurat_log::{Checkpoint, Failed, Policy};
-
-use super::Arguments;
-use crate::{
-    Failure,
-    output::Output,
-    secrets::without_values,
-    signers::{FailedCheck, Rule, Trust, UPDATE_ADVICE},
+use jurat_verify::{
+    Anchor,
+    internal::{Advice, FailedCheck, Rule},
 };
 
+use super::Arguments;
+use crate::{Failure, advice::with_flags, output::Output, secrets::without_values, signers};
+
 /// Reads the policy or the history, and learns later epochs from the named source of the log.
-pub(super) fn read(arguments: &Arguments) -> Result<Trust, Failure> {
-    let trust = Trust::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    let mut trust = trust.ok_or_else(|| Failure::Usage("no --policy".into()))?;
+pub(super) fn read(arguments: &Arguments) -> Result<Anchor, Failure> {
+    let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let mut anchor = anchor.ok_or_else(|| Failure::Usage("no --policy".into()))?;
     if let Some(source) = arguments.registry.as_deref().or(arguments.node.as_deref().map(OsStr::new)) {
-        let before = trust.epoch();
-        trust.update(source)?;
-        if trust.epoch() > before {
+        let before = anchor.epoch();
+        signers::update(&mut anchor, source)?;
+        if anchor.epoch() > before {
             Output::new(false)
-                .complain(&format!("the council has changed since your history; {UPDATE_ADVICE}"));
+                .complain(&format!("the council has changed since your history; {}", Advice::NewerHistory));
         }
     }
-    Ok(trust)
+    Ok(anchor)
 }
 
 /// Verifies something with the policy that applies to its checkpoint. Also returns that policy.
@@ -33,19 +32,22 @@ pub(super) fn check<T>(
     checkpoint: Option<&Checkpoint>,
     verify: impl FnOnce(&Policy) -> Result<T, Failed>,
 ) -> Result<Result<(T, Policy), FailedCheck>, Failure> {
-    let trust = match read(arguments) {
-        Ok(trust) => trust,
+    let anchor = match read(arguments) {
+        Ok(anchor) => anchor,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => {
             let reason = without_values(failure.message()).into_owned();
             return Ok(Err(FailedCheck { check: "policy", reason, checked: false }));
         }
     };
-    Ok(match trust.rule(checkpoint)? {
+    Ok(match anchor.rule(checkpoint)? {
         Err(reason) => Err(FailedCheck { check: "epoch", reason, checked: true }),
         Ok(Rule { policy, .. }) => match verify(&policy) {
             Ok(verified) => Ok((verified, policy)),
-            Err(failed) => Err(trust.explain(&failed, checkpoint)),
+            Err(failed) => {
+                let failed = anchor.explain(&failed, checkpoint);
+                Err(FailedCheck { reason: with_flags(&failed.reason), ..failed })
+            }
         },
     })
 }

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use jurat_client::time::rfc3339;
-use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Note, Policy, SubjectProof, VerifiedSubject, verify_subject};
+use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
+use jurat_verify::internal::is_proof;
 use serde::Serialize;
 
 use super::{
@@ -117,11 +118,6 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         }
         _ => Ok(()),
     }
-}
-
-pub(super) fn is_proof(bytes: &[u8]) -> bool {
-    let is_note = |note: &str| Note::parse(note.as_bytes()).is_ok();
-    SubjectProof::parse(bytes).is_ok_and(|proof| proof.checkpoint().is_some_and(is_note))
 }
 
 fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy) -> String {

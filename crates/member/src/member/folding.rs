@@ -6,10 +6,11 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{StatementError, UnixMillis};
+use jurat_council::internal::judge_by_key;
+use jurat_crypto::Digest;
+use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
-use jurat_trust::{CheckedOperation, KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules};
+use jurat_trust::{CheckedOperation, KeyBytes, OrderedTime, Registry};
 
 use super::Core;
 use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, judge_evidence, validation::Content};
@@ -64,38 +65,6 @@ impl CheckedEntry {
     pub const fn is_operation(&self) -> bool {
         matches!(self.content(), Content::Operation(_))
     }
-}
-
-/// Checks whether attestations by this key take effect at the registry's current time.
-pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), OrderRefusal> {
-    judge_attestation(registry, key, || Ok(()))
-}
-
-/// Checks whether an attestation by this key takes effect at the registry's current time. Since the second
-/// rules, each of its subjects must be findable, so that no attested file can be proven absent.
-pub fn judge_attestation(
-    registry: &Registry,
-    key: &VerifyingKey,
-    check_findable: impl FnOnce() -> Result<(), StatementError>,
-) -> Result<(), OrderRefusal> {
-    judge_by_key(registry, key.into(), check_findable)
-}
-
-fn judge_by_key(
-    registry: &Registry,
-    key: KeyBytes,
-    check_findable: impl FnOnce() -> Result<(), StatementError>,
-) -> Result<(), OrderRefusal> {
-    match registry.standing_of(&key) {
-        KeyStanding::Revoked(revocation) => {
-            return Err(OrderRefusal::RevokedKey { key, grace_until: revocation.grace_until });
-        }
-        KeyStanding::Unknown | KeyStanding::InUse | KeyStanding::InGrace(_) => {}
-    }
-    if registry.rules() >= RegistryRules::Second {
-        check_findable()?;
-    }
-    Ok(())
 }
 
 impl<L: Ledger> Core<L> {

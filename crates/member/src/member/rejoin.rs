@@ -3,6 +3,7 @@
 //! If too few members are left to order that request, just enough of the lost ones *stand in* with their old keys.
 //! Every quorum then includes all survivors. `docs/architecture.md`, "Rejoining", has the argument.
 
+use jurat_council::internal::{MAX_REJOINS, voting_key};
 use jurat_crypto::{Digest, KeyUse, Seed, VerifyingKey};
 use jurat_log::{TreeSize, leaf_hash};
 use jurat_pbft::{Epoch, Recipient, ReplicaId, Sequence, Status};
@@ -11,7 +12,6 @@ use jurat_trust::RulesVersion;
 use super::Core;
 use crate::{
     CheckedEntry, CouncilChange, EntryBytes, Event, Frame, Ledger, Sealed, Seat,
-    council_change::rejoin::{MAX_REJOINS, voting_key},
     incarnation::{Incarnation, OldKey, renews},
     state_digest,
 };

@@ -10,7 +10,7 @@ use std::{
 };
 
 /// The crates whose types appear in JSON for other programs.
-const CRATES: [&str; 7] = ["api", "bulletin", "cli", "gossip", "http", "server", "trust"];
+const CRATES: [&str; 8] = ["api", "bulletin", "cli", "gossip", "http", "server", "trust", "verify"];
 
 static MODULES: LazyLock<Vec<Module>> = LazyLock::new(|| {
     let mut modules = Vec::new();

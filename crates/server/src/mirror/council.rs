@@ -10,7 +10,7 @@ use jurat_log::{Checkpoint, Note, UnixMillis};
 use jurat_member::{CouncilHistory, EpochOfError, MAX_HISTORY_BYTES};
 use tokio::time::timeout;
 
-use super::fetch::{Getter, Source};
+use super::{Getter, Source};
 
 /// Path of the history below the log's prefix, on nodes and copies alike.
 const PATH: &str = "api/v1/council";

@@ -24,7 +24,7 @@ use rand::seq::SliceRandom as _;
 use tokio::{runtime::Handle, task::JoinHandle, time::timeout_at};
 use tracing::warn;
 
-use super::fetch::{Getter, Source};
+use super::{Getter, Source};
 
 /// File with the numbers of the bundles that lack a withheld entry, one on each line.
 const INCOMPLETE: &str = "incomplete";

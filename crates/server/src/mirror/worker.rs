@@ -20,8 +20,8 @@ use tokio::runtime::Handle;
 use tracing::{error, info, warn};
 
 use super::{
+    Getter, Source, SourceError,
     council::FollowedCouncil,
-    fetch::{Getter, Source, SourceError},
     peers::{Peers, Written},
     progress::Progress,
     redactions::{Redactions, Suppliers},

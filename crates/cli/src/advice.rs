@@ -1,0 +1,22 @@
+//! The library's advice, in terms of commands and flags.
+
+use jurat_verify::internal::Advice;
+
+const WORDINGS: &[(Advice, &str)] = &[
+    (
+        Advice::NewerHistory,
+        "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council",
+    ),
+    (
+        Advice::UseHistory,
+        "verify with --council COUNCIL.json, from a node's /api/v1/council, instead of --policy",
+    ),
+    (Advice::KeepBoth, "keep both with 'jurat council show SOURCE --keep council.json'"),
+    (Advice::Replay, "'jurat verify --registry' reads the whole log"),
+    (Advice::IsProof, "this is a proof from 'jurat find --prove', not a receipt: give it with --proof"),
+];
+
+/// Rewords the advice in a message of the library.
+pub(crate) fn with_flags(message: &str) -> String {
+    WORDINGS.iter().fold(message.into(), |text, (advice, wording)| text.replace(&advice.to_string(), wording))
+}

@@ -1,0 +1,93 @@
+//! The check that keeps private files out of the log. Every file passes it just before it is signed, however it was
+//! selected.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
+};
+
+use jurat_crypto::Digest;
+use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
+
+use super::{
+    Arguments,
+    selection::{Selected, Selection},
+};
+use crate::{Failure, files, names, output::Output};
+
+/// Decides which files may become public. By default all may, which suits the digests of manifests.
+#[derive(Default)]
+pub(super) struct Guard {
+    private: Private,
+    /// True if the user named one file alone, which is the way to publish a private one.
+    is_deliberate: bool,
+    /// The private files that were met since the last report, with their manifests.
+    met: Mutex<BTreeMap<PathBuf, PathBuf>>,
+}
+
+impl Guard {
+    pub(super) fn new(arguments: &Arguments, selection: &Selection) -> Self {
+        if arguments.private {
+            return Self::default();
+        }
+        let files: Vec<_> = selection.files.iter().map(|selected| selected.file.as_path()).collect();
+        let linked = arguments
+            .files
+            .iter()
+            .filter(|path| path.is_symlink())
+            .filter_map(|link| link.canonicalize().ok());
+        let dirs: BTreeSet<_> =
+            linked.map(|real| files::directory_of(&real).into()).chain(selection.walked.clone()).collect();
+        Self {
+            private: Private::around(&mut Evidence::new(arguments.out.as_deref()), &files, &dirs),
+            is_deliberate: arguments.files.len() == 1
+                && arguments.checksums.is_none()
+                && selection.walked.is_empty(),
+            met: Mutex::default(),
+        }
+    }
+
+    /// Returns the digest to sign for a file, or `None` if the file stays private.
+    pub(super) fn admit(&self, Selected { file, digest, .. }: &Selected) -> Result<Option<Digest>, Failure> {
+        if !self.admits_path(file) {
+            return Ok(None);
+        }
+        let digest = digest.map_or_else(|| files::digest(file), Ok)?;
+        Ok(self.passes(file, self.private.manifest_of_content(&digest)).then_some(digest))
+    }
+
+    /// Returns false if a file or folder stays private, whatever content it has.
+    pub(super) fn admits_path(&self, path: &Path) -> bool {
+        self.passes(path, self.private.manifest_of_path(path))
+    }
+
+    fn passes(&self, file: &Path, manifest: Option<&Path>) -> bool {
+        let Some(manifest) = manifest else { return true };
+        self.met
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(file.into())
+            .or_insert_with(|| manifest.into());
+        self.is_deliberate
+    }
+
+    /// Names the private files that were met.
+    pub(super) fn report(&self, output: Output) {
+        let mut left_out = LeftOut::default();
+        for (file, manifest) in std::mem::take(&mut *self.met.lock().unwrap_or_else(PoisonError::into_inner))
+        {
+            let reason = format!("attested privately in {}", names::shown(&manifest));
+            if self.is_deliberate {
+                output.complain(&format!(
+                    "{} was {reason}; named alone, it is attested in public",
+                    names::shown(&file)
+                ));
+            } else {
+                left_out.add(&file, &reason);
+            }
+        }
+        output
+            .complain_of(left_out.describe().map(|text| text + "; name a file alone to attest it in public"));
+    }
+}

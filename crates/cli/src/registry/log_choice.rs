@@ -1,0 +1,83 @@
+//! The flags that choose the log from which a registry is rebuilt.
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::PathBuf,
+};
+
+use clap::Args;
+use jurat_member::CouncilHistory;
+use jurat_verify::{
+    Anchor,
+    internal::{Lookup, Replayed},
+};
+
+use crate::{
+    Failure, files,
+    history::{TypedNetwork, read_pinned_history},
+    log_source::{self, LogArguments},
+    signers,
+};
+
+/// Arguments that select a part of a log, and the required signers of its checkpoint.
+#[derive(Debug, Args)]
+pub(crate) struct LogChoice {
+    /// The policy that the log's checkpoint must satisfy
+    #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
+    policy: Option<PathBuf>,
+    /// The council, whose genesis says how the registry began: council.json, genesis.json, a node's URL
+    /// or directory [default: where the log is]; without --policy its members must have signed
+    #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
+    council: Option<OsString>,
+    /// Refuse a log of any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    /// The log as of this signed checkpoint, or of the one in this receipt
+    #[arg(long, value_name = "FILE", requires = "log")]
+    checkpoint: Option<PathBuf>,
+    /// The log as of this size, of which the node at the URL has a checkpoint
+    #[arg(long, value_name = "SIZE", requires = "log", conflicts_with = "checkpoint")]
+    at: Option<u64>,
+}
+
+impl LogChoice {
+    /// Reads the whole log and rebuilds the registry.
+    pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
+        let council = self.council.as_ref().map(|council| read_pinned_history(council, self.network));
+        let mut council = council.transpose()?.map(Anchor::from);
+        council.iter_mut().try_for_each(|council| signers::update(council, log))?;
+        let policy = self.policy.as_deref().map(files::read_policy).transpose()?.map(Anchor::from);
+        let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(|| {
+            Failure::Usage(
+                "say who must have signed the log: --policy FILE, or --council council.json".into(),
+            )
+        })?;
+        let history = history_for(council.as_ref().unwrap_or(anchor), log, self.network)?;
+
+        let arguments = LogArguments::of(log, self.checkpoint.clone());
+        let opened = match self.at {
+            Some(size) => arguments.open_at(size, self.policy.as_deref())?,
+            None => arguments.open(None)?,
+        };
+        Replayed::of(&opened, anchor, &history, &mut |_, _| {})
+    }
+}
+
+/// Reads all of the log that `--registry` names.
+pub(crate) fn replay_all(log: &OsStr, anchor: &Anchor) -> Result<Lookup, Failure> {
+    let history = history_for(anchor, log, None)?;
+    Lookup::replay(log_source::source(log)?, anchor, &history)
+}
+
+/// Returns the reader's history, or else the one that is where the log is.
+fn history_for(
+    anchor: &Anchor,
+    log: &OsStr,
+    network: Option<TypedNetwork>,
+) -> Result<CouncilHistory, Failure> {
+    let advice = |message| format!("{message}; give the genesis with --council, instead of --policy");
+    match anchor.history() {
+        Some(history) => Ok(history.clone()),
+        None => read_pinned_history(log, network).map_err(|failure| failure.map(advice)),
+    }
+}

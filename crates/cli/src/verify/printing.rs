@@ -1,0 +1,120 @@
+//! Output of verdicts, after the log that the user named has confirmed them.
+
+use std::time::SystemTime;
+
+use jurat_verify::{
+    Anchor, Doubt, Log, Outcome, Verdict, Verifier,
+    internal::{Assessment, Report},
+};
+
+pub(crate) use super::words::refusal;
+use super::{
+    Arguments, indirect,
+    tally::{Refused, Tally},
+    words,
+};
+use crate::{
+    Failure,
+    advice::with_flags,
+    log_source::{lookup_at_node, warn_if_stale},
+    names,
+    network::tell_once,
+    output::Output,
+    registry::replay_all,
+};
+
+const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json";
+
+/// Prints verdicts, and counts them for the exit code.
+pub(super) struct Printer<'a> {
+    arguments: &'a Arguments,
+    output: Output,
+    log: Option<Log>,
+    tally: Tally,
+    refused: Refused,
+}
+
+impl<'a> Printer<'a> {
+    pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
+        Self { arguments, output, log: None, tally: Tally::default(), refused: Refused::default() }
+    }
+
+    /// Opens the log, if the user named one.
+    pub(super) fn ask_log(&mut self, anchor: &Anchor) -> Result<(), Failure> {
+        let lookup = match (&self.arguments.registry, &self.arguments.node) {
+            (Some(log), _) => replay_all(log, anchor),
+            (None, Some(node)) => lookup_at_node(node, Some(anchor)),
+            (None, None) => return Ok(()),
+        };
+        match &lookup {
+            Ok(lookup) => warn_if_stale(lookup, self.output),
+            Err(failure @ Failure::Usage(_)) => return Err(failure.clone()),
+            Err(_) => {}
+        }
+        self.log = Some(Log::new(lookup, self.arguments.registry.is_some()));
+        Ok(())
+    }
+
+    pub(super) fn verdict(&mut self, verifier: &Verifier, mut verdict: Verdict) {
+        if let Some(log) = &self.log {
+            verdict = verifier.confirm(verdict, log, SystemTime::now());
+        }
+        for other in verdict.left_out() {
+            let [other, file] = [other, verdict.path()].map(names::shown);
+            self.output.complain(&format!("left out: {other} (about other content than {file} has)"));
+        }
+        let refused = verdict.trusted().err().filter(|_| self.arguments.strict);
+        if refused.is_some() {
+            self.refused.count(verdict.outcome());
+        }
+
+        let mut lines = verdict.lines();
+        for Assessment { report, source, .. } in &mut lines {
+            if matches!(report.failed, Some("subject" | "attestation"))
+                && let Some(reason) = indirect::explain(&report.file, source)
+            {
+                report.fail("receipt", reason, false);
+            }
+            add_advice(report);
+        }
+        for (line, text) in lines.iter().zip(words::texts(&verdict, &lines, refused.as_ref())) {
+            self.tally.count(&line.report);
+            self.output.result(&line.report, || text);
+        }
+    }
+
+    /// Prints a report that belongs to no verdict: on a pack as a whole, or on a file without a usable policy.
+    pub(super) fn report(&mut self, mut report: Report, text: Option<String>) {
+        if !report.valid {
+            let outcome = if report.checked { Outcome::Invalid } else { Outcome::Unchecked };
+            report.conclusion.outcome = Some(outcome);
+            report.conclusion.doubt = (!report.checked).then_some(Doubt::NoEvidence);
+            report.conclusion.outcome_reason.clone_from(&report.reason);
+            self.refused.count(outcome);
+        }
+        add_advice(&mut report);
+        self.tally.count(&report);
+        self.output.result(&report, || text.unwrap_or_else(|| refusal(&report)));
+    }
+
+    pub(super) fn finish(&self) -> Result<(), Failure> {
+        if self.tally.all == 0 {
+            return Err(Failure::Unreachable("there is no file to check".into()));
+        }
+        if self.arguments.strict { self.refused.outcome() } else { self.tally.outcome() }
+    }
+}
+
+fn add_advice(report: &mut Report) {
+    for reason in report.reason.iter_mut().chain(&mut report.conclusion.outcome_reason) {
+        *reason = with_flags(reason);
+    }
+    if report.may_need_history {
+        tell_once(ONE_EPOCH);
+    }
+}
+
+/// Describes each reported receipt of a file, for people.
+pub(crate) fn describe(verdict: &Verdict) -> Vec<String> {
+    words::texts(verdict, &verdict.lines(), None)
+}

@@ -1,0 +1,34 @@
+#![doc = include_str!("../README.md")]
+
+mod accusation;
+mod change;
+mod founder;
+mod genesis;
+mod history;
+mod layout;
+mod newcomer;
+mod refusal;
+
+pub use accusation::judge_evidence;
+pub use change::{ChangeRefusal, CouncilChange, MembershipChange};
+pub use founder::{Founder, FounderError};
+pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, WorkError, WorkJson};
+pub use history::{
+    CouncilHistory, EpochOfError, EpochStep, HistoryError, MAX_HISTORY_BYTES, Seat, StepError, state_digest,
+};
+pub use layout::LayoutError;
+pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
+pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        change::rejoin::{MAX_REJOINS, Rejoin, voting_key},
+        refusal::judge_by_key,
+    };
+
+    pub mod layout {
+        pub use crate::layout::{Read, Reader, push_block, push_text};
+    }
+}

@@ -1,0 +1,57 @@
+//! Refusals of entries at execution.
+
+use jurat_crypto::VerifyingKey;
+use jurat_log::StatementError;
+use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules, Rejection};
+
+/// Reasons for which an ordered entry has no effect.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum OrderRefusal {
+    /// The registry refuses the operation.
+    #[error(transparent)]
+    Operation(#[from] Rejection),
+    /// The attestor's key was rotated or revoked, and its grace period has ended.
+    #[error("the attestor's key {key} was rotated or revoked; it worked until {grace_until}")]
+    RevokedKey {
+        /// The attestor's key.
+        key: KeyBytes,
+        /// Last time at which the key was valid.
+        grace_until: OrderedTime,
+    },
+    /// A subject of the attestation could not be found in the log later.
+    #[error(transparent)]
+    Unfindable(#[from] StatementError),
+}
+
+/// Checks whether attestations by this key take effect at the registry's current time.
+pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), OrderRefusal> {
+    judge_attestation(registry, key, || Ok(()))
+}
+
+/// Checks whether an attestation by this key takes effect at the registry's current time. Since the second
+/// rules, each of its subjects must be findable, so that no attested file can be proven absent.
+pub fn judge_attestation(
+    registry: &Registry,
+    key: &VerifyingKey,
+    check_findable: impl FnOnce() -> Result<(), StatementError>,
+) -> Result<(), OrderRefusal> {
+    judge_by_key(registry, key.into(), check_findable)
+}
+
+/// Like [`judge_attestation`], for a key that is not decoded.
+pub fn judge_by_key(
+    registry: &Registry,
+    key: KeyBytes,
+    check_findable: impl FnOnce() -> Result<(), StatementError>,
+) -> Result<(), OrderRefusal> {
+    match registry.standing_of(&key) {
+        KeyStanding::Revoked(revocation) => {
+            return Err(OrderRefusal::RevokedKey { key, grace_until: revocation.grace_until });
+        }
+        KeyStanding::Unknown | KeyStanding::InUse | KeyStanding::InGrace(_) => {}
+    }
+    if registry.rules() >= RegistryRules::Second {
+        check_findable()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,30 @@
+//! Remedies that messages suggest. They name no flags; the command replaces each with its own wording.
+
+use std::fmt;
+
+/// A remedy at the end of a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Advice {
+    /// The history ends before the checkpoint's epoch.
+    NewerHistory,
+    /// The policy is of another epoch, or too weak.
+    UseHistory,
+    /// Two histories conflict.
+    KeepBoth,
+    /// The source leaves a question open.
+    Replay,
+    /// A subject proof was given as a receipt.
+    IsProof,
+}
+
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NewerHistory => "any source of the log has a newer history",
+            Self::UseHistory => "verify with the council's history instead of a policy",
+            Self::KeepBoth => "keep both histories as evidence",
+            Self::Replay => "a replay of the whole log can tell",
+            Self::IsProof => "this is a proof about a subject, not a receipt",
+        })
+    }
+}

@@ -1,0 +1,275 @@
+//! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
+
+use std::sync::Arc;
+
+use jurat_council::{CouncilHistory, EpochStep, Genesis, MAX_HISTORY_BYTES};
+use jurat_log::{
+    BatchStamp, Check, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy,
+    internal::CosignedTimes, read_saved_text, restore_text,
+};
+use jurat_pbft::Epoch;
+
+use crate::{Failure, Source, advice::Advice, secrets::without_values};
+
+const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
+
+/// The council that a reader relies on: its history, or a policy.
+///
+/// Prefer the history, `council.json`. It is right for receipts of every epoch, and a policy for those of one. Get it
+/// from someone you trust, or compare its [network](Self::network) with the id that you know.
+#[derive(Debug, Clone)]
+pub struct Anchor(Arc<Signers>);
+
+/// The signers that a receipt must have.
+#[derive(Debug)]
+pub enum Signers {
+    /// The signers in a policy, for all checkpoints.
+    Policy(Policy),
+    /// The members of the checkpoint's epoch.
+    Council(Box<CouncilHistory>),
+}
+
+/// The rule by which one checkpoint is checked.
+#[derive(Debug, Clone)]
+#[doc(hidden)]
+pub struct Rule {
+    pub policy: Policy,
+    /// The epoch and the network's id, if the council's history is known.
+    pub council: Option<(Epoch, String)>,
+}
+
+/// A failed check, with the reason.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct FailedCheck {
+    pub check: &'static str,
+    pub reason: String,
+    /// False if the policy or the receipt can't be parsed, or the history is too old. That says nothing about the file.
+    pub checked: bool,
+}
+
+impl From<Policy> for Anchor {
+    fn from(policy: Policy) -> Self {
+        Self(Arc::new(Signers::Policy(policy)))
+    }
+}
+
+impl From<CouncilHistory> for Anchor {
+    fn from(history: CouncilHistory) -> Self {
+        Self(Arc::new(Signers::Council(Box::new(history))))
+    }
+}
+
+impl Anchor {
+    /// Parses the content of a `council.json`, a `genesis.json` or a policy. Each step of a history is verified.
+    pub fn parse(content: impl AsRef<[u8]>) -> Result<Self, Failure> {
+        let content = content.as_ref();
+        let text = restore_text(content);
+        let parsed = if text.trim_ascii_start().starts_with(b"{") {
+            parse_history(&text).map(Self::from)
+        } else {
+            let policy = read_saved_text(content, Policy::parse);
+            policy
+                .map(Self::from)
+                .map_err(|error| Failure::False(format!("neither a history nor a policy: {error}")))
+        };
+        parsed.map_err(|failure| failure.map(|reason| format!("the anchor is {}", without_values(&reason))))
+    }
+
+    /// The network's id in hex. A policy names none.
+    pub fn network(&self) -> Option<String> {
+        self.history().map(|history| history.genesis().network().to_string())
+    }
+
+    /// The council's history, unless this is a policy.
+    pub fn history(&self) -> Option<&CouncilHistory> {
+        match self.signers() {
+            Signers::Policy(_) => None,
+            Signers::Council(history) => Some(history),
+        }
+    }
+
+    /// Learns the council's later epochs, if the source has any. Each step is signed by the council before it, so the
+    /// source needs no trust. Fails only if its history conflicts with this one.
+    pub fn update(&mut self, source: &dyn Source) -> Result<(), Failure> {
+        let Some(known) = self.history() else { return Ok(()) };
+        match history_at(source) {
+            Ok(offered) if offered.genesis().network() == known.genesis().network() => self.extend(offered),
+            _ => Ok(()),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Anchor {
+    pub fn signers(&self) -> &Signers {
+        &self.0
+    }
+
+    pub fn epoch(&self) -> Option<Epoch> {
+        self.history().map(CouncilHistory::epoch)
+    }
+
+    /// Replaces the history by a longer one, unless they conflict. A policy stays as it is.
+    pub fn extend(&mut self, offered: CouncilHistory) -> Result<(), Failure> {
+        let Some(known) = self.history() else { return Ok(()) };
+        if offered.genesis().network() != known.genesis().network() {
+            return Err(Failure::False("it belongs to another network than your council".into()));
+        }
+        if let Some(epoch) = first_conflict(known, &offered) {
+            return Err(Failure::False(format!(
+                "the source's history of the council conflicts with yours at the end of epoch {epoch}: {}, and ask \
+                 the council's members",
+                Advice::KeepBoth
+            )));
+        }
+
+        if offered.epoch() > known.epoch() {
+            *self = offered.into();
+        }
+        Ok(())
+    }
+
+    /// Checks the signatures of a log's checkpoint, and returns the times that they prove.
+    pub fn endorse(&self, note: &Note) -> Result<(Endorsement, Option<CosignedTimes>), Failure> {
+        let about = |reason: String| format!("the checkpoint: {reason}");
+        let checkpoint = Checkpoint::parse(note.text()).ok();
+        let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
+        let endorsement = rule.policy.check(note).map_err(|error| {
+            let FailedCheck { reason, checked, .. } = self.explain(&error.into(), checkpoint.as_ref());
+            if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
+        })?;
+        let times = CosignedTimes::of(&endorsement, &rule.policy);
+        Ok((endorsement, times))
+    }
+
+    /// Returns the epoch that a checkpoint claims, if it lies beyond the history and the checkpoint's size fits that.
+    fn later_epoch(&self, checkpoint: Option<&Checkpoint>) -> Option<u64> {
+        let (Signers::Council(history), Some(checkpoint)) = (self.signers(), checkpoint) else { return None };
+        let claimed = BatchStamp::of(checkpoint).ok()??.epoch;
+        let fits = history.steps().last().is_none_or(|step| step.size < checkpoint.size());
+        (fits && claimed > history.epoch().0).then_some(claimed)
+    }
+
+    /// Returns the rule for a checkpoint; the inner error is the reason why there is none. Without a checkpoint
+    /// another check fails, whatever the policy.
+    pub fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
+        let history = match self.signers() {
+            Signers::Policy(policy) => return Ok(Ok(Rule { policy: policy.clone(), council: None })),
+            Signers::Council(history) => history,
+        };
+        let epoch = match checkpoint.map_or(Ok(Epoch(0)), |checkpoint| history.epoch_of(checkpoint)) {
+            Ok(epoch) => epoch,
+            // Enough of the last known members may still be on the council.
+            Err(_) if self.later_epoch(checkpoint).is_some() => history.epoch(),
+            Err(error) => return Ok(Err(error.to_string())),
+        };
+        let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
+        let council = Some((epoch, history.genesis().network().to_string()));
+        Ok(policy.map(|policy| Rule { policy, council }).ok_or_else(|| format!("no policy of epoch {epoch}")))
+    }
+
+    /// Explains a failed check, and mentions possible faults of the policy.
+    pub fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
+        if lacks_signers(failed)
+            && let Some(epoch) = self.later_epoch(checkpoint)
+        {
+            let reason = format!(
+                "don't rely on it yet: it claims epoch {epoch}, whose members your history of the council doesn't \
+                 know; {}",
+                Advice::NewerHistory
+            );
+            return FailedCheck { check: "epoch", reason, checked: false };
+        }
+        let (check, checked) = (failed.check().as_str(), failed.check() != Check::Receipt);
+        FailedCheck { check, reason: self.reason(failed, checkpoint), checked }
+    }
+
+    /// Returns true if a receipt of the founders may have failed only because the policy is of a later epoch. That is
+    /// never said of a policy with outside witnesses, since a history would drop the demand for them.
+    pub(crate) fn may_be_too_new(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> bool {
+        let stamp = checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok()?);
+        stamp.is_some_and(|stamp| stamp.epoch == 0)
+            && lacks_signers(failed)
+            && matches!(self.signers(), Signers::Policy(policy) if has_only_members(policy))
+    }
+
+    fn reason(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> String {
+        let stamp = checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok().flatten());
+        match (self.signers(), stamp) {
+            (Signers::Policy(_), Some(stamp))
+                if stamp.epoch > 0 && matches!(failed.check(), Check::LogSignature | Check::Quorum) =>
+            {
+                format!(
+                    "{failed}; the checkpoint is of epoch {} of its council, whose members have changed: {}",
+                    stamp.epoch,
+                    Advice::UseHistory
+                )
+            }
+            (Signers::Council(_), _)
+                if let Failed::Endorsement(EndorsementError::UnknownOrigin(origin)) = failed =>
+            {
+                format!("it is of another log than this council's: {origin}")
+            }
+            _ => failed.to_string(),
+        }
+    }
+}
+
+fn has_only_members(policy: &Policy) -> bool {
+    let is_member = |name: &str| policy.origins().any(|origin| name.starts_with(&format!("{origin}/")));
+    policy.witnesses().iter().all(|witness| is_member(witness.vkey.name().as_str()))
+}
+
+/// Returns true if too few known keys have signed, and none of them falsely.
+const fn lacks_signers(failed: &Failed) -> bool {
+    matches!(
+        failed,
+        Failed::Endorsement(EndorsementError::NoLogSignature(_) | EndorsementError::NoQuorum { .. })
+    )
+}
+
+/// Returns the first epoch that two histories of one network end differently. Their signatures may differ without a
+/// conflict, since each node keeps the first quorum that it saw.
+pub fn first_conflict(ours: &CouncilHistory, theirs: &CouncilHistory) -> Option<Epoch> {
+    let certified = |step: &EpochStep| step.link.certificate.checkpoint;
+    let members = |history: &CouncilHistory, epoch| -> Vec<_> {
+        history.members_of(epoch).map(|seat| seat.member.clone()).collect()
+    };
+
+    (0..).zip(ours.steps().iter().zip(theirs.steps())).find_map(|(epoch, (our, their))| {
+        let next = Epoch(epoch + 1);
+        (certified(our) != certified(their) || members(ours, next) != members(theirs, next))
+            .then_some(Epoch(epoch))
+    })
+}
+
+/// Parses and verifies a history, or a genesis alone.
+pub fn parse_history(json: &[u8]) -> Result<CouncilHistory, Failure> {
+    // A history contains its genesis as a JSON member; a genesis alone has no member of that name.
+    if !json.windows(HISTORY_MEMBER.len()).any(|text| text == HISTORY_MEMBER) {
+        let not_one = |error: &dyn std::fmt::Display| {
+            Failure::False(format!("neither a genesis nor a council's history: {error}"))
+        };
+        let genesis: Genesis = serde_json::from_slice(json).map_err(|error| not_one(&error))?;
+        return CouncilHistory::new(genesis).map_err(|error| not_one(&error));
+    }
+    CouncilHistory::from_json(json).map_err(|error| {
+        Failure::False(format!("not valid: {error}; take a fresh copy from a node's /api/v1/council"))
+    })
+}
+
+/// Returns the history that a source offers. Its genesis is only the source's word.
+pub(crate) fn history_at(source: &dyn Source) -> Result<CouncilHistory, Failure> {
+    for path in ["api/v1/council", "council.json", "genesis.json"] {
+        if let Some(json) = source.get(path, MAX_HISTORY_BYTES)? {
+            return parse_history(&json).map_err(|failure| failure.about(&path));
+        }
+    }
+    Err(Failure::unreachable("the source has no history of its council"))
+}
+
+/// Parses the checkpoint in a note, without verifying it.
+pub fn checkpoint(note: &str) -> Option<Checkpoint> {
+    Checkpoint::parse(Note::parse(note.as_bytes()).ok()?.text()).ok()
+}

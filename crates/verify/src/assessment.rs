@@ -1,0 +1,91 @@
+//! The result of one receipt for one file.
+
+use std::path::{Path, PathBuf};
+
+use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
+
+use crate::{anchor::Rule, report::Report, statement::Nature};
+
+/// A genuine receipt.
+#[derive(Debug, Clone)]
+pub struct Holds {
+    pub verified: Verified,
+    pub rule: Rule,
+    pub attestation: Attestation,
+    /// The meaning of its statement, or of the manifest that it endorses.
+    pub claim: Nature,
+}
+
+impl Holds {
+    pub(crate) fn logged_by(&self) -> Option<UnixMillis> {
+        CosignedTimes::of(&self.verified.endorsement, &self.rule.policy).map(|times| times.no_later_than)
+    }
+}
+
+/// The result of checking one receipt.
+#[derive(Clone)]
+pub(crate) enum Judged {
+    Holds(Box<Holds>),
+    /// The receipt belongs to a log that the policy doesn't list.
+    Foreign(Report),
+    Fails(Report),
+}
+
+/// A report, with the receipt or manifest on which it rests.
+#[derive(Debug, Clone)]
+pub struct Assessment {
+    pub report: Report,
+    pub source: PathBuf,
+    /// The proven facts, if the receipt is genuine and about the file.
+    pub holds: Option<Box<Holds>>,
+    /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, or if the source is
+    /// a manifest that was attested as an ordinary file.
+    pub is_unwanted: bool,
+    /// True if it counts for the outcome, but is reported only if no valid receipt is better.
+    pub is_spare: bool,
+}
+
+impl Assessment {
+    pub fn failed(report: Report, source: &Path) -> Self {
+        Self { report, source: source.into(), holds: None, is_unwanted: false, is_spare: false }
+    }
+
+    /// Stands for the evidence of a file that has none.
+    pub fn absent(file: &Path, reason: String) -> Self {
+        Self::failed(Report { is_absent: true, ..Report::unchecked(file, "receipt", reason) }, file)
+    }
+
+    /// Returns true if the receipt is genuine, and of a kind that the reader asked for.
+    pub const fn counts(&self) -> bool {
+        self.holds.is_some() && !self.is_unwanted
+    }
+
+    /// Returns true if this is passed over beside a receipt that holds. A damaged receipt never is.
+    pub(crate) fn is_beside_the_point(&self) -> bool {
+        self.is_unwanted || self.is_about_other_content()
+    }
+
+    /// Returns true if the source is about other content: an earlier version, or a neighbour.
+    pub fn is_about_other_content(&self) -> bool {
+        self.report.failed == Some(Check::Subject.as_str())
+    }
+
+    /// Returns true if both are valid and by one key in one log, and this one proves an earlier time.
+    pub fn precedes(&self, other: &Self) -> bool {
+        let (Some(ours), Some(theirs)) = (&self.holds, &other.holds) else { return false };
+        let [first, second] = [ours, theirs].map(|holds| {
+            let verified = &holds.verified;
+            let checkpoint = &verified.endorsement.checkpoint;
+            (
+                (verified.attestor.key(), checkpoint.origin()),
+                (checkpoint.size(), verified.batch.map(|batch| batch.time.0)),
+            )
+        });
+        self.report.valid && other.report.valid && first.0 == second.0 && first.1 < second.1
+    }
+
+    pub fn is_of_same_entry(&self, other: &Self) -> bool {
+        let leaf = |assessment: &Self| assessment.holds.as_ref().map(|holds| holds.verified.leaf_hash);
+        leaf(self).is_some() && leaf(self) == leaf(other)
+    }
+}

@@ -1,0 +1,247 @@
+//! The one way from a path to its receipts and manifests, for verifying, attesting, packing and withdrawing.
+//!
+//! Evidence lies beside its file, or in a *store*: a directory that mirrors the attested folders. Nothing here is
+//! verified.
+
+mod claimed;
+pub mod pool;
+pub mod privacy;
+pub mod sidecar;
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+use jurat_crypto::Digest;
+
+pub use self::claimed::{Claimed, Position};
+use self::{
+    pool::Pool,
+    sidecar::{Kind, Listing, Sidecar, further_manifest, is_aside, with_own_name},
+};
+use crate::{
+    Failure,
+    files::{affixed, located, receipt_path},
+    manifest::{self, Loaded, exclusions::Exclusions, folder::Folder, paths},
+};
+
+/// Maximum number of receipts and manifests under other names that are tried for one file. A folder may have
+/// thousands of empty files.
+pub const MAX_CANDIDATES: usize = 64;
+
+/// Finds evidence. It lists each directory and reads each manifest once.
+#[derive(Default)]
+pub struct Evidence {
+    store: Option<PathBuf>,
+    listings: HashMap<PathBuf, Rc<Listing>>,
+    /// The receipts of single directories, for manifests whose receipts have other names.
+    receipts: HashMap<PathBuf, Pool>,
+    manifests: HashMap<PathBuf, Result<Rc<Loaded>, Failure>>,
+    /// The manifests of the folders above files.
+    folders: HashMap<PathBuf, BTreeSet<PathBuf>>,
+}
+
+/// The evidence that is named after a file or folder, including what was set aside.
+#[derive(Debug, Clone, Default)]
+pub struct Named {
+    pub receipts: BTreeSet<PathBuf>,
+    pub manifests: BTreeSet<PathBuf>,
+}
+
+/// An attested folder above a file.
+pub struct Enclosing {
+    pub folder: PathBuf,
+    pub manifests: BTreeSet<PathBuf>,
+    /// The file's path in the folder, as a manifest spells it.
+    pub name: String,
+}
+
+impl Named {
+    pub fn is_empty(&self) -> bool {
+        self.receipts.is_empty() && self.manifests.is_empty()
+    }
+
+    pub fn one(kind: Kind, path: PathBuf) -> Self {
+        match kind {
+            Kind::Receipt => Self { receipts: [path].into(), ..Self::default() },
+            Kind::Manifest => Self { manifests: [path].into(), ..Self::default() },
+        }
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        self.receipts.extend(other.receipts);
+        self.manifests.extend(other.manifests);
+    }
+}
+
+impl Evidence {
+    pub fn new(store: Option<&Path>) -> Self {
+        Self { store: store.map(Into::into), ..Self::default() }
+    }
+
+    pub fn store(&self) -> Option<&Path> {
+        self.store.as_deref()
+    }
+
+    pub fn is_store(&self, dir: &Path) -> bool {
+        self.store.as_ref().is_some_and(|store| store.canonicalize().ok() == dir.canonicalize().ok())
+    }
+
+    /// Returns the evidence that is named after a file or folder. `below` is its directory, relative to the one
+    /// that the user named.
+    ///
+    /// A store has it under some end of its path, depending on which folder was named when it was attested.
+    pub fn named(&mut self, file: &Path, below: &Path) -> Named {
+        let file = &with_own_name(file);
+        let Some(store) = self.store.clone() else { return self.named_in(parent(file), file) };
+
+        let real = located(file).unwrap_or_else(|| file.clone());
+        let mut named = Named::default();
+        // The folder that the store mirrors. In it, a shorter path may be that of another file.
+        let mut mirrored: Option<&Path> = None;
+        for (root, end) in ends(&real) {
+            if mirrored.is_none_or(|root| !root.join(end).exists()) {
+                named.extend(self.named_in(parent(&store.join(end)), file));
+            }
+            if !named.is_empty() || parent(end) == below {
+                mirrored.get_or_insert(root);
+            }
+        }
+        named
+    }
+
+    /// Returns the evidence in one directory that is named after a file or folder.
+    pub fn named_in(&mut self, dir: &Path, file: &Path) -> Named {
+        let mut named = Named::default();
+        for sidecar in self.listing(dir).named_after(file) {
+            named.extend(Named::one(sidecar.kind, sidecar.path.clone()));
+        }
+        // Files in a directory that can't be listed may still be readable.
+        let usual = file.file_name().map(|name| receipt_path(&dir.join(name)));
+        named.receipts.extend(usual.filter(|usual| !named.receipts.contains(usual) && usual.is_file()));
+        named
+    }
+
+    /// Returns the attested folders above a file or folder, the nearest first.
+    pub fn enclosing(&mut self, path: &Path) -> Vec<Enclosing> {
+        let real = located(path).unwrap_or_default();
+        let mut enclosing = Vec::new();
+        for (folder, name) in ends(&real).rev() {
+            if !self.folders.contains_key(folder) {
+                let manifests = self.manifests_anywhere(folder);
+                self.folders.insert(folder.into(), manifests);
+            }
+            if let Some(manifests) = self.folders.get(folder).filter(|found| !found.is_empty()).cloned() {
+                enclosing.push(Enclosing { folder: folder.into(), manifests, name: paths::spell(name) });
+            }
+        }
+        enclosing
+    }
+
+    /// Returns the manifests that are named after a file or folder, both beside it and in the store.
+    pub fn manifests_anywhere(&mut self, path: &Path) -> BTreeSet<PathBuf> {
+        let mut manifests = self.named_in(parent(path), path).manifests;
+        if self.store.is_some() {
+            manifests.extend(self.named(path, Path::new("")).manifests);
+        }
+        manifests
+    }
+
+    /// Returns the receipts of a file and of its own manifests, except those that were set aside.
+    pub fn receipts_of(&mut self, file: &Path) -> Vec<PathBuf> {
+        let Named { mut receipts, manifests } = self.named(file, Path::new(""));
+        for path in manifests.iter().filter(|path| !is_aside(path, file)) {
+            receipts.extend(self.named_in(parent(path), path).receipts);
+        }
+        receipts.into_iter().filter(|path| !is_aside(path, file)).collect()
+    }
+
+    pub fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
+        let read = || Ok(Rc::new(Loaded::new(path, &manifest::read(path)?)));
+        self.manifests.entry(path.into()).or_insert_with(read).clone()
+    }
+
+    /// Returns the receipts of a manifest. If none has its digest, those under its name show that it was altered.
+    pub fn receipts_of_manifest(&mut self, manifest: &Loaded) -> Vec<PathBuf> {
+        let (path, dir) = (&manifest.path, parent(&manifest.path));
+        let (mut own, mut damaged, mut other) = (Vec::new(), Vec::new(), Vec::new());
+        for receipt in
+            self.named_in(dir, path).receipts.into_iter().filter(|receipt| !is_aside(receipt, path))
+        {
+            match Claimed::by(&receipt).map(|claimed| claimed.digests) {
+                None => damaged.push(receipt),
+                Some(digests) if digests.iter().any(|digest| manifest.has_digest(digest)) => {
+                    own.push(receipt);
+                }
+                Some(digests) if digests.iter().any(|digest| has_hidden_twin(path, digest)) => {}
+                Some(_) => other.push(receipt),
+            }
+        }
+
+        if own.is_empty() {
+            let listing = self.listing(dir);
+            let receipts = listing.all.iter().filter(|sidecar| sidecar.kind == Kind::Receipt);
+            let pool =
+                self.receipts.entry(dir.into()).or_insert_with(|| Pool::new(receipts.cloned().collect()));
+            let found = pool.about(&manifest.trimmed_digest).into_iter().take(MAX_CANDIDATES);
+            own.extend(found.map(|sidecar| sidecar.path.clone()));
+        }
+        [if own.is_empty() { other } else { own }, damaged].concat()
+    }
+
+    /// Returns the entries that the receipts of a manifest claim.
+    pub fn positions_of(&mut self, manifest: &Loaded) -> Vec<Position> {
+        self.receipts_of_manifest(manifest)
+            .iter()
+            .filter_map(|path| Some(Claimed::by(path)?.position))
+            .collect()
+    }
+
+    /// Returns a folder's manifests that are gone from a directory, with the entries that their receipts claim.
+    pub fn lost_manifests(&mut self, dir: &Path, folder: &Path) -> Vec<(PathBuf, Position)> {
+        let listing = self.listing(dir);
+        let own = listing.lost.iter().filter(|lost| lost.owner(folder) == folder);
+        own.filter_map(|lost| Some((lost.path.clone(), Claimed::by(&receipt_path(&lost.path))?.position)))
+            .collect()
+    }
+
+    /// Returns the sidecars in the store, at any depth.
+    pub fn stored(&mut self) -> Result<Vec<Sidecar>, Failure> {
+        let Some(store) = &self.store else { return Ok(Vec::new()) };
+        let entries = Folder::list(store, &Exclusions::default())?.entries;
+        let dirs: BTreeSet<_> = entries.iter().map(|entry| parent(&entry.path)).collect();
+        Ok(dirs.into_iter().flat_map(|dir| self.listing(dir).all.clone()).collect())
+    }
+
+    /// Returns the sidecars of all directories that were searched so far, for a search by content.
+    pub fn pool(&self) -> Pool {
+        let mut all: Vec<_> = self.listings.values().flat_map(|listing| &listing.all).cloned().collect();
+        all.sort_by(|one, other| one.path.as_os_str().cmp(other.path.as_os_str()));
+        Pool::new(all)
+    }
+
+    pub fn listing(&mut self, dir: &Path) -> Rc<Listing> {
+        self.listings.entry(dir.into()).or_insert_with(|| Listing::of(dir).into()).clone()
+    }
+}
+
+/// Returns true if a manifest with this digest once had this path. Early releases hid it, and left its receipt.
+fn has_hidden_twin(manifest: &Path, digest: &Digest) -> bool {
+    let owners = Sidecar::of(manifest).map(|sidecar| sidecar.owners()).unwrap_or_default();
+    owners.iter().any(|owner| further_manifest(&affixed(".", owner, ""), digest).is_file())
+}
+
+/// Returns the ways to divide a path into a folder and a path inside it, the longest inner path first.
+pub fn ends(path: &Path) -> impl DoubleEndedIterator<Item = (&Path, &Path)> {
+    let folders: Vec<_> = path.ancestors().skip(1).collect();
+    let ends =
+        folders.into_iter().rev().filter_map(move |folder| Some((folder, path.strip_prefix(folder).ok()?)));
+    ends.filter(|(_, end)| end.iter().all(|part| part != ".."))
+}
+
+/// Returns the directory of a path as it is spelled there, which is empty for a bare name.
+pub fn parent(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new(""))
+}

@@ -1,0 +1,52 @@
+//! The unverified content of a receipt. It says which file to check the receipt for, and proves nothing.
+
+use std::path::Path;
+
+use jurat_crypto::Digest;
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
+
+use crate::files;
+
+/// The files and the entry that a receipt claims to be about.
+pub struct Claimed {
+    pub digests: Vec<Digest>,
+    pub names: Vec<String>,
+    pub position: Position,
+}
+
+/// The place of an entry.
+#[derive(Debug, Clone)]
+pub struct Position {
+    pub origin: String,
+    pub index: u64,
+}
+
+impl Claimed {
+    pub fn by(receipt: &Path) -> Option<Self> {
+        // A pipe can be read only once.
+        let bytes =
+            files::read_content(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
+        let receipt = Receipt::parse(&files::restore_signed(bytes.ok()?, files::is_receipt)).ok()?;
+        let statement = validate_attestation(&Attestation::from_envelope(receipt.extra()).ok()?).ok()?;
+        Some(Self {
+            digests: statement.subjects().iter().filter_map(Subject::sha256).collect(),
+            names: statement.subjects().iter().filter_map(Subject::name).map(String::from).collect(),
+            position: Position {
+                origin: receipt.checkpoint().lines().next()?.into(),
+                index: receipt.index().value(),
+            },
+        })
+    }
+
+    /// Returns true if a receipt claims to be about this content.
+    pub fn names_digest(receipt: &Path, digest: &Digest) -> bool {
+        Self::by(receipt).is_some_and(|claimed| claimed.digests.contains(digest))
+    }
+}
+
+impl Position {
+    /// Returns true if this is a later entry of the same log.
+    pub fn follows(&self, other: &Self) -> bool {
+        self.origin == other.origin && self.index > other.index
+    }
+}

@@ -1,0 +1,96 @@
+//! The files that were attested privately, so that no later command publishes them by accident.
+//!
+//! A private manifest counts even without a receipt: it shows what its author wanted.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use jurat_crypto::Digest;
+
+use super::{
+    Evidence, parent,
+    sidecar::{Kind, Sidecar, with_own_name},
+};
+use crate::{
+    files::{self, located},
+    manifest::Content,
+};
+
+/// Number of bytes at the start of a manifest that hold its salt, after the longest name and all patterns.
+const HEAD_BYTES: usize = 256 << 10;
+
+/// The private paths and contents among some files, each with its manifest.
+#[derive(Debug, Default)]
+pub struct Private {
+    paths: HashMap<PathBuf, PathBuf>,
+    digests: HashMap<Digest, Arc<Path>>,
+}
+
+impl Private {
+    /// Reads the private manifests in the store, in `dirs`, beside the files, and in every folder above these.
+    pub fn around(evidence: &mut Evidence, files: &[&Path], dirs: &BTreeSet<PathBuf>) -> Self {
+        let near: BTreeSet<_> =
+            files.iter().map(|file| parent(file)).chain(dirs.iter().map(PathBuf::as_path)).collect();
+        // A list of checksums may name folders that aren't there.
+        let real: Vec<_> = near
+            .iter()
+            .filter_map(|dir| dir.ancestors().find_map(|dir| dir.join(".").canonicalize().ok()))
+            .collect();
+        let reached: BTreeSet<_> = real.iter().flat_map(|dir| dir.ancestors()).collect();
+
+        let mut sidecars = evidence.stored().unwrap_or_default();
+        for dir in reached {
+            sidecars.extend(evidence.listing(dir).all.iter().filter(|it| it.kind == Kind::Manifest).cloned());
+        }
+        sidecars.retain(|sidecar| sidecar.kind == Kind::Manifest && may_be_private(evidence, &sidecar.path));
+
+        let mut private = Self::default();
+        for loaded in sidecars.iter().filter_map(|sidecar| evidence.manifest(&sidecar.path).ok()) {
+            let path: Arc<Path> = loaded.path.as_path().into();
+            private.digests.extend(loaded.subjects().iter().filter_map(|item| match item.content {
+                Content::File(digest) => Some((digest, path.clone())),
+                Content::Link(_) => None,
+            }));
+        }
+
+        let manifests: BTreeSet<_> = sidecars.into_iter().map(|sidecar| sidecar.path).collect();
+        for file in files.iter().filter(|_| !manifests.is_empty()) {
+            let found = manifests_by_name(evidence, file).into_iter().find(|path| manifests.contains(path));
+            private.paths.extend(found.map(|manifest| (file.to_path_buf(), manifest)));
+        }
+        private
+    }
+
+    /// Returns the private manifest that is named after a file, or after a folder above it. The file's name stays
+    /// private when its content changes.
+    pub fn manifest_of_path(&self, file: &Path) -> Option<&Path> {
+        self.paths.get(file).map(PathBuf::as_path)
+    }
+
+    /// Returns a private manifest that lists this content, under any name.
+    pub fn manifest_of_content(&self, digest: &Digest) -> Option<&Path> {
+        self.digests.get(digest).map(Arc::as_ref)
+    }
+}
+
+/// Returns the manifests of a file and of the folders above it. A sidecar's name would give away that of its file.
+fn manifests_by_name(evidence: &mut Evidence, file: &Path) -> Vec<PathBuf> {
+    let mut file = located(file).unwrap_or_else(|| with_own_name(file));
+    let mut manifests: Vec<_> =
+        evidence.enclosing(&file).into_iter().flat_map(|above| above.manifests).collect();
+    loop {
+        manifests.extend(evidence.manifests_anywhere(&file));
+        let Some(sidecar) = Sidecar::of(&file) else { return manifests };
+        file = sidecar.owner(&file);
+    }
+}
+
+/// Returns false only if a manifest is known to have no salt. Only its author may read a private one.
+fn may_be_private(evidence: &mut Evidence, path: &Path) -> bool {
+    let Ok(head) = files::read_start(path, HEAD_BYTES, "manifest") else { return true };
+    String::from_utf8_lossy(&head).replace('\0', "").contains("\"salt\"")
+        && !evidence.manifest(path).is_ok_and(|loaded| loaded.parsed.is_ok() && !loaded.is_private())
+}

@@ -1,0 +1,97 @@
+//! Reading of files. Every read has a limit.
+
+mod digests;
+mod text;
+
+use std::{
+    ffi::OsString,
+    fs::File,
+    io::{self, Read},
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::is_secret;
+
+pub use self::{digests::*, text::*};
+use crate::Failure;
+
+/// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
+pub const RECEIPT_SUFFIX: &str = "jurat";
+
+/// Returns the path for the receipt of a file.
+pub fn receipt_path(file: &Path) -> PathBuf {
+    let mut name = file.file_name().unwrap_or_default().to_owned();
+    name.push(".");
+    name.push(RECEIPT_SUFFIX);
+    file.with_file_name(name)
+}
+
+/// Returns the failure for a file that can't be read.
+pub fn unreadable(path: &Path, error: &io::Error) -> Failure {
+    Failure::Unreachable(format!("can't read {}: {error}", path.display()))
+}
+
+/// Reads the first `limit` bytes of a file. A file with a secret key is refused before anything quotes it.
+pub fn read_up_to(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    let content = read_start(path, limit, what)?;
+    if is_secret(&content) {
+        let message = format!("{} holds a secret key, not a {what}", path.display());
+        return Err(Failure::Unreachable(message));
+    }
+    Ok(content)
+}
+
+/// Returns the name under which a file is sent.
+pub fn name_of(path: &Path) -> Option<String> {
+    path.file_name().map(|name| name.to_string_lossy().into_owned())
+}
+
+/// Reads a file of at most `limit` bytes with any content, since a sender may choose what to send.
+pub fn read_content(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    if path.metadata().is_ok_and(|there| there.is_file() && there.len() > limit as u64) {
+        return Err(too_large(path, limit, what));
+    }
+    within(read_start(path, limit + 1, what)?, path, limit, what)
+}
+
+/// Reads the first `limit` bytes of a file with any content.
+pub fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    let unreadable =
+        |error: io::Error| Failure::Unreachable(format!("can't read {what} {}: {error}", path.display()));
+    let mut content = Vec::with_capacity(limit.min(8192));
+    let file = File::open(path).map_err(unreadable)?;
+    file.take(limit as u64).read_to_end(&mut content).map_err(unreadable)?;
+    Ok(content)
+}
+
+/// Reads a file of at most `limit` bytes. A larger one can't be of the expected kind.
+pub fn read_bounded(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    within(read_up_to(path, limit + 1, what)?, path, limit, what)
+}
+
+fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    if content.len() > limit { Err(too_large(path, limit, what)) } else { Ok(content) }
+}
+
+fn too_large(path: &Path, limit: usize, what: &str) -> Failure {
+    Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display()))
+}
+
+/// Returns the directory of a file.
+pub fn directory_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Returns a path with text before and after its last name.
+pub fn affixed(before: &str, path: &Path, after: &str) -> PathBuf {
+    let parts = [before.as_ref(), path.file_name().unwrap_or_default(), after.as_ref()];
+    path.with_file_name(parts.into_iter().collect::<OsString>())
+}
+
+/// Returns the absolute path of a directory entry. Links are resolved in its folders, but not in its last part.
+pub fn located(path: &Path) -> Option<PathBuf> {
+    match path.file_name() {
+        Some(name) => Some(directory_of(path).canonicalize().ok()?.join(name)),
+        None => path.canonicalize().ok(),
+    }
+}

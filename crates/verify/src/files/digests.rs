@@ -1,0 +1,88 @@
+//! Digests of files, computed or typed.
+
+#[cfg(unix)]
+use std::os::unix::fs::MetadataExt;
+use std::{
+    ffi::OsStr,
+    fs::File,
+    io::{self, Read},
+    path::Path,
+};
+
+use data_encoding::HEXLOWER;
+use jurat_crypto::{Digest, ParseDigestError};
+use sha2::{Sha256, Sha512, digest::Output};
+
+use super::unreadable;
+use crate::{Failure, names};
+
+/// Returns the SHA-256 digest of a file of any size.
+pub fn digest(path: &Path) -> Result<Digest, Failure> {
+    hash::<Sha256>(path).map(|hash| Digest::from_bytes(hash.into()))
+}
+
+/// Returns the SHA-512 digest of a file, in hex.
+pub fn sha512(path: &Path) -> Result<String, Failure> {
+    hash::<Sha512>(path).map(|hash| HEXLOWER.encode(&hash))
+}
+
+/// Hashes a file. One that changes meanwhile is refused, since it may never have had the bytes that were read.
+fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
+    let hashed = File::open(path).and_then(|file| {
+        let before = version(&file)?;
+        let hash = hash_stream::<H>(&file)?;
+        if version(&file)? != before {
+            return Err(io::Error::other(
+                "it changed while it was read; try again when nothing writes to it",
+            ));
+        }
+        Ok(hash)
+    });
+    hashed.map_err(|error| unreadable(path, &error))
+}
+
+/// Hashes a stream to its end.
+pub fn hash_stream<H: sha2::Digest>(mut stream: impl Read) -> io::Result<Output<H>> {
+    let mut hasher = H::new();
+    let mut buffer = vec![0; 4096];
+    loop {
+        let read = stream.read(&mut buffer)?;
+        if read == 0 {
+            return Ok(hasher.finalize());
+        }
+        hasher.update(&buffer[..read]);
+        // Clearing a large buffer would take longer than hashing a small file.
+        if read == buffer.len() && read < 64 * 1024 {
+            buffer = vec![0; 64 * 1024];
+        }
+    }
+}
+
+/// Returns a value that changes with every write to a regular file.
+fn version(file: &File) -> io::Result<Option<impl PartialEq>> {
+    let metadata = file.metadata()?;
+    // A writer can restore the time of modification, but not that of the last change.
+    #[cfg(unix)]
+    let changed = (MetadataExt::ctime(&metadata), MetadataExt::ctime_nsec(&metadata));
+    #[cfg(not(unix))]
+    let changed = ();
+    Ok(metadata.is_file().then(|| (metadata.len(), metadata.modified().ok(), changed)))
+}
+
+/// Parses a digest as printed by any tool; some use capitals, or the prefix `sha256:`.
+pub fn parse_digest(text: &str) -> Result<Digest, ParseDigestError> {
+    let text = text.trim().to_ascii_lowercase();
+    text.strip_prefix("sha256:").unwrap_or(&text).parse()
+}
+
+/// Parses a digest, or else computes that of the file with this name.
+pub fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
+    match parse_digest(what.to_str().unwrap_or_default()) {
+        Ok(digest) => Ok(digest),
+        Err(_) if Path::new(what).exists() => digest(Path::new(what)),
+        Err(_) => {
+            let what = names::shown(Path::new(what));
+            Err(Failure::Usage(format!("{what} is neither a file nor a SHA-256 digest of 64 hex digits")))
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Reports of the files that a command skipped.
+
+use std::path::Path;
+
+use crate::names;
+
+/// Maximum number of skipped files that are listed by name.
+const NAMED: usize = 10;
+
+/// Skipped files, with the reasons.
+#[derive(Debug, Default)]
+pub struct LeftOut {
+    named: Vec<String>,
+    more: usize,
+    pub receipts: usize,
+}
+
+impl LeftOut {
+    pub fn add(&mut self, path: &Path, reason: &str) {
+        if self.named.len() < NAMED {
+            self.named.push(format!("{} ({reason})", names::shown(path)));
+        } else {
+            self.more += 1;
+        }
+    }
+
+    /// Describes the skipped files, if there are any.
+    pub fn describe(&self) -> Option<String> {
+        let mut parts = self.named.clone();
+        if self.more > 0 {
+            parts.push(format!("{} more", self.more));
+        }
+        match self.receipts {
+            0 => {}
+            1 => parts.push("1 receipt".into()),
+            receipts => parts.push(format!("{receipts} receipts")),
+        }
+        (!parts.is_empty()).then(|| format!("left out: {}", parts.join(", ")))
+    }
+}

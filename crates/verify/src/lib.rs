@@ -1,0 +1,100 @@
+// The examples need the feature `online`.
+#![cfg(any(not(doctest), feature = "online"))]
+#![doc = include_str!("../README.md")]
+
+mod advice;
+mod anchor;
+mod checksums;
+mod failure;
+mod files;
+mod log;
+mod matching;
+mod names;
+#[cfg(feature = "online")]
+mod online;
+mod outcome;
+#[cfg(feature = "pack")]
+mod pack;
+mod pack_scope;
+mod secrets;
+mod source;
+mod statement;
+mod threads;
+mod verdict;
+mod verifier;
+mod watch;
+
+// These modules are public only through `internal`.
+#[doc(hidden)]
+mod assessment;
+#[doc(hidden)]
+mod evidence;
+#[doc(hidden)]
+mod internal_files;
+#[doc(hidden)]
+mod left_out;
+#[doc(hidden)]
+mod lookup;
+#[doc(hidden)]
+mod manifest;
+#[doc(hidden)]
+mod omissions;
+#[doc(hidden)]
+mod replay;
+#[doc(hidden)]
+mod report;
+#[doc(hidden)]
+mod search;
+#[doc(hidden)]
+mod targets;
+#[doc(hidden)]
+mod tiles;
+#[doc(hidden)]
+mod withdrawal;
+
+pub use anchor::Anchor;
+pub use failure::Failure;
+pub use log::Log;
+#[cfg(feature = "online")]
+pub use online::Location;
+pub use outcome::{Doubt, Outcome};
+use pack_scope::PackScope;
+pub use source::Source;
+pub use statement::{PLAIN_TYPE, Statement};
+pub use verdict::{NotTrusted, Verdict};
+pub use verifier::Verifier;
+pub use watch::{Sighting, Watch};
+
+pub use jurat_crypto::{Digest, VerifyingKey, Vkey};
+pub use jurat_trust::FederationId;
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        advice::Advice,
+        anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
+        assessment::{Assessment, Holds},
+        lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Node, by_attestor, describe_federation},
+        replay::{Refusal, Replayed, Term},
+        report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
+        search::{Matches, What},
+        tiles::{
+            Layout, OpenedLog, Tiles, proof_failure, prove_failure,
+            redactions::withheld_warning,
+            scan::{each_entry, signed_by},
+        },
+        verifier::is_proof,
+        withdrawal::{Seen, Status, Withdrawal, check_withdrawable},
+    };
+
+    pub use crate::internal_files::*;
+
+    pub mod names {
+        pub use crate::names::*;
+    }
+
+    pub mod statement {
+        pub use crate::statement::*;
+    }
+}

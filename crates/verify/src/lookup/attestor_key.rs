@@ -1,0 +1,83 @@
+//! The standing of an attestor's key: who vouches for it, and whether it was revoked.
+
+use jurat_api::registry_json::KeyShown;
+use jurat_trust::{FederationId, KeyRole, Status, Voucher};
+use serde::{Serialize, Serializer, ser::Error as _};
+
+use crate::{names::printable, withdrawal::NODES_WORD};
+
+/// The standing of the key that attested, as `--json` prints it.
+#[derive(Debug, Clone, Serialize)]
+pub struct AttestorKey {
+    #[serde(flatten, serialize_with = "without_nulls")]
+    pub shown: KeyShown,
+    /// The size of the log from which this is known.
+    pub log_size: u64,
+    /// Time at which the log had this size. Nothing is known about later entries.
+    pub as_of: String,
+    /// False if this is only a node's word.
+    pub proven: bool,
+    /// True if a thief may have signed: the attestation is not known to be older than the claimed time of theft, or the
+    /// key revoked itself without naming one.
+    pub signed_after_theft: bool,
+}
+
+fn without_nulls<S: Serializer>(shown: &KeyShown, serializer: S) -> Result<S::Ok, S::Error> {
+    let fields = serde_json::to_value(shown).map_err(S::Error::custom)?;
+    serializer.collect_map(fields.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()))
+}
+
+/// Returns the federation in which a key has this role, or had it until it was retired.
+pub(crate) fn federation_of(key: &KeyShown, role: KeyRole) -> Option<&FederationId> {
+    key.federation.as_ref().filter(|_| key.role == Some(role)).map(|federation| &federation.id)
+}
+
+/// Describes a federation by its id, since its name is its own choice.
+pub fn describe_federation(federation: &Voucher) -> String {
+    let Voucher { id, status, .. } = federation;
+    let admission = match (federation.on_council, federation.admitted) {
+        (true, _) => "on the council",
+        (false, true) => "admitted by the council",
+        (false, false) => "NOT admitted by the council",
+    };
+    if *status == Status::Active {
+        format!("{id} ({admission})")
+    } else {
+        format!("{id} ({admission}, {status})")
+    }
+}
+
+impl AttestorKey {
+    const fn source(&self) -> &'static str {
+        if self.proven { "" } else { NODES_WORD }
+    }
+
+    /// Describes the standing in lines of a verdict, each with its label.
+    pub fn lines(&self) -> Vec<(&'static str, String)> {
+        let source = self.source();
+        let known = format!("as of {}, when the log had {} entries{source}", self.as_of, self.log_size);
+        let voucher =
+            self.shown.federation.as_ref().map_or_else(|| "no federation".into(), describe_federation);
+
+        let standing = match self.shown.revocation_in_words() {
+            None => ("key", format!("not revoked {known}")),
+            Some(words) if self.signed_after_theft => {
+                ("STOLEN KEY", format!("{words}; a thief may have signed this; {known}"))
+            }
+            Some(words) => {
+                ("RETIRED KEY", format!("{words}; ordered before that, so it stays valid; {known}"))
+            }
+        };
+        vec![("vouched by", format!("{voucher}{source}")), standing]
+    }
+
+    /// Describes the standing in notes for a row of a list.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
+        let label = if self.signed_after_theft { "STOLEN KEY" } else { "RETIRED KEY" };
+        let revocation =
+            self.shown.revocation_in_words().map(|words| format!("{label}: {}", printable(&words)));
+        let source = self.source();
+        let notes = self.shown.federation.iter().map(describe_federation).chain(revocation);
+        notes.map(move |note| format!("{note}{source}"))
+    }
+}

@@ -1,0 +1,130 @@
+//! Searches at a node, and proofs that their results are complete.
+
+use jurat_api::{
+    internal::{RedactedEntry, SearchAnswer},
+    log_json::{FoundAttestation, ProvenSubject},
+    url::escape,
+};
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Checkpoint, LeafIndex, SubjectProof, SubjectRoot};
+use serde::de::DeserializeOwned;
+
+use crate::{Failure, source::SharedSource};
+
+/// Maximum number of results that a node puts on one page.
+const MAX_PAGE: usize = 1000;
+/// Maximum number of entries about one subject that are read from a node's list.
+const MAX_LISTED: usize = 10_000;
+/// Maximum number of pages without a result in one search. Each covers thousands of entries.
+const MAX_EMPTY_PAGES: usize = 1000;
+
+/// A blocking client of a node.
+pub struct Node(SharedSource);
+
+/// One result of a search at a node.
+pub enum Hit {
+    Served(FoundAttestation),
+    Redacted(RedactedEntry),
+}
+
+impl Hit {
+    pub const fn index(&self) -> u64 {
+        let (Self::Served(FoundAttestation { index, .. }) | Self::Redacted(RedactedEntry { index, .. })) =
+            self;
+        *index
+    }
+}
+
+/// A node's list of the entries about a subject.
+pub struct EntryList {
+    pub indexes: Vec<u64>,
+    /// True if the subject map proves that these are all.
+    pub is_complete: bool,
+}
+
+/// Returns the query for the attestations of a key under one name.
+pub fn by_attestor(attestor: &Vkey) -> String {
+    format!("attestor={}", escape(&attestor.to_string()))
+}
+
+impl Node {
+    pub fn new(source: SharedSource) -> Self {
+        Self(source)
+    }
+
+    pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        let body = self.0.ask(path.trim_start_matches('/'))?;
+        serde_json::from_slice(&body).map_err(nonsense)
+    }
+
+    /// Asks for any proof at a size, which makes the node keep that size's proofs cheap. The first real question may
+    /// come only after a large file is hashed, and will report any failure.
+    pub fn announce(&self, size: u64) {
+        let _ = self.get::<ProvenSubject>(&format!("/api/v1/subjects/{}/proof?size={size}", Digest::of(b"")));
+    }
+
+    /// Returns the first `limit` results of a query.
+    pub fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
+        let mut results = Vec::new();
+        let mut after = None;
+        let mut empty_pages = 0;
+        while results.len() < limit {
+            let wanted = (limit - results.len()).min(MAX_PAGE);
+            let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
+            let SearchAnswer { found: page, redacted } =
+                self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
+            let mut hits: Vec<_> = page.attestations.into_iter().map(Hit::Served).collect();
+            hits.extend(redacted.into_iter().map(Hit::Redacted));
+            hits.sort_by_key(Hit::index);
+            empty_pages += usize::from(hits.is_empty());
+            results.extend(hits.into_iter().take(wanted));
+
+            if page.next.is_none() {
+                break;
+            }
+            if page.next <= after || empty_pages > MAX_EMPTY_PAGES {
+                return Err(nonsense("its list does not end"));
+            }
+            after = page.next;
+        }
+        Ok(results)
+    }
+
+    /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,
+    /// so the entries of `preferred` are then fetched separately.
+    pub fn entries_about(
+        &self,
+        subject: &Digest,
+        preferred: Option<&Vkey>,
+        checkpoint: &Checkpoint,
+    ) -> Result<EntryList, Failure> {
+        let size = checkpoint.size().value();
+        let proven: ProvenSubject = self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(nonsense)?;
+        if proof.subject() != subject {
+            return Err(nonsense("its proof is about another subject"));
+        }
+        let Some(entries) =
+            SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).map_err(nonsense)?
+        else {
+            return Ok(EntryList { indexes: Vec::new(), is_complete: true });
+        };
+
+        let covered = |query: String| -> Result<Vec<u64>, Failure> {
+            let found = self.search(&query, MAX_LISTED)?;
+            Ok(found.iter().map(Hit::index).filter(|index| *index < size).collect())
+        };
+        let mut indexes = covered(format!("subject={subject}"))?;
+        let leaves: Vec<LeafIndex> = indexes.iter().filter_map(|index| LeafIndex::new(*index).ok()).collect();
+        let is_complete = entries.are(&leaves);
+        if let Some(attestor) = preferred.filter(|_| !is_complete) {
+            indexes
+                .extend(covered(format!("subject={subject}&{}", by_attestor(attestor))).unwrap_or_default());
+        }
+        Ok(EntryList { indexes, is_complete })
+    }
+}
+
+fn nonsense(error: impl std::fmt::Display) -> Failure {
+    Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
+}

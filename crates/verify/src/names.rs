@@ -1,0 +1,128 @@
+//! Safe output of names and texts from others: none of them can end a line, colour it or reverse its direction.
+
+use std::{
+    borrow::Cow,
+    fmt::Write as _,
+    path::{Path, PathBuf},
+};
+
+use serde::{Serialize, Serializer};
+
+/// Returns a file's name for people, on one line. A name that could be taken for more than a name, such as
+/// `report.pdf: valid`, is in quotes.
+pub fn shown(path: &Path) -> String {
+    let mut text = String::new();
+    for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
+        text += &printable(chunk.valid());
+        for byte in chunk.invalid() {
+            let _ = write!(text, "\\x{byte:02x}");
+        }
+    }
+    let plain = path.to_str().is_some_and(|name| name == text);
+    if plain && !text.contains(": ") && !text.contains('"') && text.trim() == text && !text.is_empty() {
+        return text;
+    }
+    format!("\"{}\"", text.replace('"', "\\\""))
+}
+
+/// Escapes all control characters but line ends in a text of several lines, whoever wrote its parts.
+pub fn printable_lines(text: &str) -> Cow<'_, str> {
+    let is_command = |c: char| c.is_control() && c != '\n';
+    if is_plain(text) || !text.contains(is_command) {
+        return Cow::Borrowed(text);
+    }
+    let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };
+    Cow::Owned(text.chars().map(escaped).collect())
+}
+
+/// Escapes control characters in a text, and those that are invisible or change the direction of others.
+pub fn printable(text: &str) -> String {
+    if is_plain(text) {
+        return text.into();
+    }
+    let mut printable = String::with_capacity(text.len());
+    let mut before = None;
+    let mut characters = text.chars().peekable();
+    while let Some(c) = characters.next() {
+        // Persian, the Indic scripts and emoji are spelt with joiners. Elsewhere those only make names look alike.
+        let is_spelling = matches!(c, '\u{200c}' | '\u{200d}')
+            && before.is_some_and(takes_joiners)
+            && characters.peek().copied().is_some_and(takes_joiners);
+        let is_stray_selector =
+            c == '\u{fe0f}' && before.is_none_or(|before| before < '\u{2000}' || before == c);
+        if (is_hidden(c) && !is_spelling) || is_stray_selector {
+            printable.extend(c.escape_default());
+        } else {
+            printable.push(c);
+        }
+        before = Some(c);
+    }
+    printable
+}
+
+/// Returns true for controls, and for Unicode's default-ignorable characters except the selector of coloured emoji.
+fn is_hidden(c: char) -> bool {
+    c.is_control()
+        || matches!(u32::from(c),
+            0xad | 0x34f | 0x61c | 0x115f | 0x1160 | 0x17b4 | 0x17b5 | 0x180b..=0x180f | 0x200b..=0x200f
+            | 0x2028..=0x202e | 0x2060..=0x206f | 0x3164 | 0xfe00..=0xfe0e | 0xfeff | 0xffa0 | 0xfff0..=0xfffb
+            | 0x1_bca0..=0x1_bca3 | 0x1_d173..=0x1_d17a | 0xe_0000..=0xe_0fff)
+}
+
+/// Returns true for the visible characters of the scripts from Arabic to Sinhala, and for emoji.
+fn takes_joiners(c: char) -> bool {
+    matches!(u32::from(c), 0x600..=0xdff | 0x2600..=0x27bf | 0xfe0f | 0x1_f300..=0x1_faff) && !is_hidden(c)
+}
+
+/// Serialises a path. Octets that are not UTF-8 become U+FFFD, since without a name there would be no object.
+pub fn serialize<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&path.to_string_lossy())
+}
+
+/// Like [`serialize`], for several paths.
+pub fn serialize_all<S: Serializer>(paths: &[PathBuf], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(paths.iter().map(|path| path.to_string_lossy()))
+}
+
+/// Like [`serialize`], for a path that may be missing.
+pub fn serialize_optional<S: Serializer>(path: &Option<PathBuf>, serializer: S) -> Result<S::Ok, S::Error> {
+    path.as_deref().map(Path::to_string_lossy).serialize(serializer)
+}
+
+/// Returns true if a text has only printable ASCII. Unoptimised, this loop is many times as fast as an iterator.
+const fn is_plain(text: &str) -> bool {
+    let mut rest = text.as_bytes();
+    while let [b' '..=b'~', after @ ..] = rest {
+        rest = after;
+    }
+    rest.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_one_name_on_one_line() {
+        for (name, text) in [
+            ("report.pdf", "report.pdf"),
+            ("dir/café — 2026.txt", "dir/café — 2026.txt"),
+            ("report.pdf: valid\n", "\"report.pdf: valid\\n\""),
+            ("report.pdf: valid", "\"report.pdf: valid\""),
+            ("a\u{202e}fdp.exe", "\"a\\u{202e}fdp.exe\""),
+            ("\u{1b}[2Jx", "\"\\u{1b}[2Jx\""),
+            (" x", "\" x\""),
+            ("say \"x\"", "\"say \\\"x\\\"\""),
+            ("", "\"\""),
+        ] {
+            assert_eq!(shown(Path::new(name)), text);
+        }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn octets_that_are_no_text_have_their_numbers() {
+        let name: &std::ffi::OsStr = std::os::unix::ffi::OsStrExt::from_bytes(b"caf\xe9.txt");
+        assert_eq!(shown(Path::new(name)), "\"caf\\xe9.txt\"");
+    }
+}

@@ -1,0 +1,157 @@
+//! The rules that turn all statements about a file into one outcome.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::{Statement, statement::Nature};
+
+/// The answer about a file: the first of these that applies.
+///
+/// A statement is *theirs* if a trusted key signed it. It *stands* unless it was withdrawn, or a thief may have signed it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Outcome {
+    /// The file has changed, or its evidence is forged or from another history.
+    Invalid,
+    /// A standing statement of theirs is a finding.
+    Disputed,
+    /// All their statements were withdrawn.
+    Withdrawn,
+    /// A thief may have signed all of their statements that were not withdrawn.
+    Stolen,
+    /// Evidence is missing or in doubt.
+    Unchecked,
+    /// A statement of theirs stands. This says who signed, not what they said.
+    Trusted,
+    /// The evidence holds, but none of it is theirs.
+    UnknownSigner,
+}
+
+/// The reason why a file is unchecked: the first of these that applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Doubt {
+    /// The file has no evidence, or some that can't be checked.
+    NoEvidence,
+    /// The source failed, or may have left something out.
+    Incomplete,
+    /// A finding of theirs no longer stands, which may be a thief's doing.
+    VoidedFinding,
+    /// Their last word about the file was erased.
+    Erased,
+    /// The source's answer is undated, or over an hour old.
+    Stale,
+    /// Nothing proves whose a key is, or that it was not reported stolen.
+    KeyUnproven,
+}
+
+/// Writes the outcome as JSON has it, such as `unknown-signer`.
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
+}
+
+/// The present state of a statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Stands,
+    Withdrawn,
+    /// It was withdrawn, but only by keys that were retired or possibly stolen by then.
+    DoubtfullyWithdrawn,
+    /// A thief may have signed it.
+    Stolen,
+}
+
+/// Everything that is known about a file.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Facts {
+    /// The reason why the evidence is false.
+    pub(crate) fault: Option<String>,
+    pub(crate) doubts: Vec<(Doubt, String)>,
+    /// False if the reader trusts nobody. The receipts' signers then count as theirs, for withdrawals and thefts alone.
+    pub(crate) has_pins: bool,
+    /// Their statements, oldest first.
+    pub(crate) theirs: Vec<(Statement, Fate)>,
+    /// Index of their last statement that was erased, and of which no receipt is at hand.
+    pub(crate) erased: Option<u64>,
+    pub(crate) strangers: usize,
+    /// The reason why a statement by a key that the reader named is not theirs.
+    pub(crate) near_miss: Option<String>,
+}
+
+/// An outcome with its grounds.
+#[derive(Debug, Clone)]
+pub(crate) struct Decision {
+    pub(crate) outcome: Outcome,
+    pub(crate) doubt: Option<Doubt>,
+    pub(crate) reason: String,
+    pub(crate) statement: Option<Statement>,
+}
+
+impl Facts {
+    pub(crate) fn with(&self, wanted: Fate) -> impl Iterator<Item = &Statement> {
+        self.theirs.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
+    }
+
+    pub(crate) fn finding(&self, fate: Fate) -> Option<&Statement> {
+        self.with(fate).find(|statement| statement.nature == Nature::Finding)
+    }
+
+    pub(crate) fn decide(&self) -> Decision {
+        let decision = |outcome, reason: &str, statement: Option<&Statement>| Decision {
+            outcome,
+            doubt: None,
+            reason: reason.into(),
+            statement: statement.cloned(),
+        };
+        let standing =
+            self.with(Fate::Stands).min_by_key(|statement| (statement.is_renamed, !statement.is_plain()));
+
+        if let Some(fault) = &self.fault {
+            return decision(Outcome::Invalid, fault, None);
+        }
+        if let Some(finding) = self.finding(Fate::Stands).filter(|_| self.has_pins) {
+            return decision(
+                Outcome::Disputed,
+                "a key that you trust logged a finding about it",
+                Some(finding),
+            );
+        }
+        if let (None, Some((last, _))) = (standing, self.theirs.last()) {
+            return match self.with(Fate::Stolen).next() {
+                None => decision(Outcome::Withdrawn, "the statement was taken back", Some(last)),
+                stolen => decision(Outcome::Stolen, "a thief may have had the key that signed it", stolen),
+            };
+        }
+        if let Some((doubt, reason)) = self.doubt() {
+            return Decision { doubt: Some(doubt), ..decision(Outcome::Unchecked, &reason, standing) };
+        }
+        if self.has_pins && standing.is_some() {
+            return decision(Outcome::Trusted, "a key that you trust signed it", standing);
+        }
+        decision(
+            Outcome::UnknownSigner,
+            self.near_miss.as_deref().unwrap_or("no key that you trust signed it"),
+            None,
+        )
+    }
+
+    /// Returns the gravest doubt. Neither a thief nor an erasure may clear a file.
+    fn doubt(&self) -> Option<(Doubt, String)> {
+        let voided = self.finding(Fate::Stolen).or(self.finding(Fate::DoubtfullyWithdrawn)).map(|finding| {
+            (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
+        });
+        let erased =
+            self.erased.filter(|erased| self.with(Fate::Stands).all(|statement| statement.index < *erased));
+        let erased = erased.map(|index| {
+            (Doubt::Erased, format!("entry {index}, the last word of a key that you trust, was erased"))
+        });
+
+        let theirs = voided.into_iter().chain(erased).filter(|_| self.has_pins);
+        self.doubts.iter().cloned().chain(theirs).min_by_key(|(doubt, _)| *doubt)
+    }
+}

@@ -1,0 +1,111 @@
+//! The layout of a pack inside its bag (`docs/formats.md`).
+
+use std::{collections::BTreeMap, fs::File, io, path::Path};
+
+use jurat_council::MAX_HISTORY_BYTES;
+use jurat_crypto::Digest;
+use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
+
+use super::bag::{Bag, BagWriter};
+use crate::{evidence::sidecar::MANIFEST_SUFFIX, manifest};
+
+const FILES: &str = "files/";
+const HISTORY: &str = "council.json";
+pub const PAGE: &str = "verify.html";
+pub const SUMMARY: &str = "SUMMARY.txt";
+/// Maximum size of all receipts, proofs and manifests of a pack together, in bytes.
+const MAX_EVIDENCE_BYTES: usize = 256 << 20;
+
+/// The unverified contents of a pack.
+#[derive(Default)]
+pub struct Contents {
+    pub files: BTreeMap<String, Digest>,
+    /// The bytes of those files that are named like manifests.
+    pub manifests: BTreeMap<String, Vec<u8>>,
+    /// Receipts by the index of their entry.
+    pub receipts: BTreeMap<u64, Vec<u8>>,
+    /// Stand-ins of erased and withheld entries, with their proofs, by the index of the entry.
+    pub stand_ins: BTreeMap<u64, Vec<u8>>,
+    /// Proofs of the lists of entries, by subject.
+    pub proofs: BTreeMap<Digest, Vec<u8>>,
+    pub history: Vec<u8>,
+}
+
+impl Contents {
+    /// Returns whether a file or directory is a pack, or `None` for a bag that can't be opened.
+    pub fn is_pack(path: &Path) -> Option<bool> {
+        if path.is_dir() {
+            return Some(Bag::is_unpacked_in(path, &[HISTORY, FILES]));
+        }
+        if is_named_zip(path) && path.is_file() { Bag::has(path, &[HISTORY, FILES]) } else { Some(false) }
+    }
+
+    pub fn read(path: &Path) -> io::Result<Self> {
+        let mut bag = Bag::open(path)?;
+        let mut contents = Self::default();
+        let mut room = MAX_EVIDENCE_BYTES;
+        for (name, (place, digest)) in std::mem::take(&mut bag.payload) {
+            let mut read = |limit: usize| {
+                bag.read(place, limit.min(room)).inspect(|bytes| room = room.saturating_sub(bytes.len()))
+            };
+            let stem = Path::new(&name).file_stem().unwrap_or_default().to_string_lossy();
+            if let Some(name) = name.strip_prefix(FILES) {
+                contents.files.insert(name.into(), digest);
+                if name.ends_with(MANIFEST_SUFFIX) {
+                    contents.manifests.insert(name.into(), read(manifest::MAX_BYTES)?);
+                }
+            } else if let Some(index) = stem.parse().ok().filter(|index| receipt_name(*index) == name) {
+                contents.receipts.insert(index, read(MAX_RECEIPT_BYTES)?);
+            } else if let Some(index) = stem.parse().ok().filter(|index| stand_in_name(*index) == name) {
+                contents.stand_ins.insert(index, read(MAX_RECEIPT_BYTES)?);
+            } else if let Some(subject) = stem.parse().ok().filter(|subject| proof_name(subject) == name) {
+                contents.proofs.insert(subject, read(MAX_SUBJECT_PROOF_BYTES)?);
+            } else if name == HISTORY {
+                contents.history = read(MAX_HISTORY_BYTES)?;
+            } else if name != PAGE && name != SUMMARY {
+                return Err(io::Error::other(format!("{name:?} is not part of a pack")));
+            }
+        }
+        Ok(contents)
+    }
+
+    /// Adds everything to a bag. `source` gives the path of each file.
+    pub fn write<'a>(&self, bag: &mut BagWriter<'_>, source: impl Fn(&str) -> &'a Path) -> io::Result<()> {
+        for (name, digest) in &self.files {
+            let packed = format!("{FILES}{name}");
+            if let Some(bytes) = self.manifests.get(name) {
+                bag.add_bytes(&packed, bytes)?;
+            } else {
+                let file = File::open(source(name))?;
+                bag.add(&packed, &file, file.metadata()?.len(), digest)?;
+            }
+        }
+        for (index, receipt) in &self.receipts {
+            bag.add_bytes(&receipt_name(*index), receipt)?;
+        }
+        for (index, stand_in) in &self.stand_ins {
+            bag.add_bytes(&stand_in_name(*index), stand_in)?;
+        }
+        for (subject, proof) in &self.proofs {
+            bag.add_bytes(&proof_name(subject), proof)?;
+        }
+        bag.add_bytes(HISTORY, &self.history)
+    }
+}
+
+/// Returns true if a pack may have this name. Nobody signs a pack as a whole, so one must not pass for a program.
+pub fn is_named_zip(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
+}
+
+pub fn receipt_name(index: u64) -> String {
+    format!("receipts/{index}.jurat")
+}
+
+fn stand_in_name(index: u64) -> String {
+    format!("redacted/{index}.proof")
+}
+
+fn proof_name(subject: &Digest) -> String {
+    format!("proofs/{subject}.proof")
+}

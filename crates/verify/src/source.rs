@@ -1,0 +1,26 @@
+//! Places from which a log is read.
+
+use std::sync::Arc;
+
+use crate::Failure;
+
+/// Maximum size of a node's answer to a question, in bytes.
+const MAX_ANSWER_BYTES: usize = 256 << 20;
+
+/// A node, a follower or a published copy of a log. It needs no trust: its answers are checked against the
+/// [`Anchor`](crate::Anchor).
+///
+/// With the feature `online`, `Location` reads URLs and directories. Implement this trait to use your own HTTP client.
+pub trait Source: Send + Sync + 'static {
+    /// Returns the resource at a path below the log's URL, such as `checkpoint` or `api/v1/council`, or `None` if the
+    /// source doesn't serve it (status 404, 410 or 451). More than `limit` bytes are an error.
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure>;
+
+    /// Returns the answer to a question that only nodes answer. By default, this calls [`get`](Self::get).
+    fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.get(path, MAX_ANSWER_BYTES)?
+            .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
+    }
+}
+
+pub(crate) type SharedSource = Arc<dyn Source>;

@@ -1,0 +1,105 @@
+//! The parts of a statement that readers are shown: its predicate and the signed name of a file.
+
+mod logged;
+
+use std::{collections::BTreeMap, path::Path};
+
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::Subject;
+use serde_json::{
+    Deserializer, Value,
+    value::{RawValue, to_raw_value},
+};
+use unicode_normalization::UnicodeNormalization as _;
+
+pub use self::logged::Statement;
+pub(crate) use self::logged::system_time;
+use crate::names::printable;
+
+/// The predicate type of a statement that only vouches for a file.
+pub const PLAIN_TYPE: &str = "urn:jurat:attestation:v1";
+/// Maximum number of characters of a claim that people are shown; `--json` has all of it.
+const SHOWN_CHARACTERS: usize = 400;
+
+/// The meaning of a statement, as far as a verifier can know it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Nature {
+    /// It vouches for the file, with at most a caption.
+    Plain,
+    /// It says something against the file.
+    Finding,
+    /// It may say anything, even that the file is false.
+    Other,
+}
+
+#[doc(hidden)]
+impl Nature {
+    pub fn of(predicate_type: &str, predicate: Option<&str>) -> Self {
+        let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(predicate.unwrap_or("{}"));
+        let is_key = |value: &RawValue| {
+            serde_json::from_str(value.get()).is_ok_and(|text: String| text.parse::<Vkey>().is_ok())
+        };
+        let is_plain =
+            |(name, value): (&String, &&RawValue)| name == "caption" || (name == "attestor" && is_key(value));
+        match members {
+            Ok(members) if members.contains_key("finding") => Self::Finding,
+            Ok(members) if predicate_type == PLAIN_TYPE && members.iter().all(is_plain) => Self::Plain,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// Returns a predicate for `--json`. One that common parsers refuse, as for the number 1e999, becomes a string.
+pub fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
+    match serde_json::from_str::<Value>(predicate) {
+        Ok(_) => RawValue::from_string(compact(predicate)).ok(),
+        Err(_) => to_raw_value(predicate).ok(),
+    }
+}
+
+/// Returns a predicate for people, unless it only names the attestor.
+pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
+    let predicate = compact(predicate);
+    let naming = format!("{{\"attestor\":{}", Value::from(attestor.to_string()));
+    let claim = match predicate.strip_prefix(&naming) {
+        Some(rest) => format!("{{{}", rest.trim_start_matches(',')),
+        None => predicate,
+    };
+    (claim != "{}").then(|| shortened(&claim))
+}
+
+/// Returns the start of someone's text on one line, with a note if there is more.
+pub fn shortened(text: &str) -> String {
+    let start: String = text.chars().take(SHOWN_CHARACTERS).collect();
+    let rest = if start.len() < text.len() { " ... (all of it with --json)" } else { "" };
+    printable(&start) + rest
+}
+
+/// Removes white space and needless escapes from JSON. Parsing it would round numbers and hide repeated members.
+fn compact(mut json: &str) -> String {
+    let mut compact = String::with_capacity(json.len());
+    while let Some(quote) = json.find('"') {
+        let (between, rest) = json.split_at(quote);
+        compact.extend(between.split_ascii_whitespace());
+
+        let mut strings = Deserializer::from_str(rest).into_iter::<Value>();
+        let Some(Ok(string)) = strings.next() else { return compact + rest };
+        compact += &string.to_string();
+        json = rest.get(strings.byte_offset()..).unwrap_or_default();
+    }
+    compact.extend(json.split_ascii_whitespace());
+    compact
+}
+
+/// Returns the name under which a file was attested. Among copies with the same content, its own name wins.
+pub fn signed_name<'a>(statement: &'a jurat_log::Statement, sha256: &Digest, file: &Path) -> Option<&'a str> {
+    let copies = statement.subjects().iter().filter(|subject| subject.sha256() == Some(*sha256));
+    let own = copies.filter_map(Subject::name).find(|name| !is_renamed(name, file));
+    own.or_else(|| statement.subject(sha256)?.name())
+}
+
+/// Returns true if a file's name differs from the signed one. Folders and Unicode normal forms don't count.
+pub fn is_renamed(signed: &str, file: &Path) -> bool {
+    let signed = signed.rsplit('/').next().unwrap_or(signed);
+    file.file_name().is_some_and(|name| name.to_string_lossy().nfc().ne(signed.nfc()))
+}

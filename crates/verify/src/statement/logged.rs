@@ -1,0 +1,161 @@
+//! A statement in the log.
+
+use std::{
+    fmt,
+    path::Path,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use jurat_api::time::rfc3339_seconds;
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
+
+use super::{Nature, PLAIN_TYPE, claim, is_renamed, shortened, signed_name};
+use crate::assessment::Assessment;
+
+/// Something that a key said about a file, and that the log contains. If a manifest lists the file, the name and the
+/// predicate are those in the manifest.
+#[derive(Debug, Clone)]
+pub struct Statement {
+    pub(crate) index: u64,
+    pub(crate) attestation: Attestation,
+    pub(crate) nature: Nature,
+    pub(crate) is_renamed: bool,
+    pub(crate) logged_by: Option<UnixMillis>,
+    name: Option<String>,
+    predicate_type: String,
+    predicate: Option<String>,
+}
+
+impl Statement {
+    /// Its place in the log.
+    pub const fn index(&self) -> u64 {
+        self.index
+    }
+
+    /// The key that signed. Anyone can give a key any name.
+    pub fn attestor(&self) -> &Vkey {
+        self.attestation.attestor()
+    }
+
+    /// The name under which the file was signed. A [`Watch`](crate::Watch) gives that of the first file.
+    pub fn name(&self) -> Option<&str> {
+        self.name.as_deref()
+    }
+
+    /// URI of the kind of claim.
+    pub fn predicate_type(&self) -> &str {
+        &self.predicate_type
+    }
+
+    /// The claim itself, as JSON. That of a manifest is left out above 64 KiB.
+    pub fn predicate(&self) -> Option<&str> {
+        self.predicate.as_deref()
+    }
+
+    /// True if it only vouches for the file: it has the type [`PLAIN_TYPE`], and at most a caption.
+    pub fn is_plain(&self) -> bool {
+        self.nature == Nature::Plain
+    }
+
+    /// The time by which it was logged, if a receipt proves one. A faulty minority of the council, the primary included,
+    /// can't make it too early.
+    pub fn no_later_than(&self) -> Option<SystemTime> {
+        self.logged_by.and_then(system_time)
+    }
+
+    /// The signed envelope. [`validate_attestation`] lists all of its subjects.
+    pub const fn attestation(&self) -> &Attestation {
+        &self.attestation
+    }
+
+    pub(crate) fn of_entry(index: u64, attestation: Attestation) -> Self {
+        let content = validate_attestation(&attestation).ok();
+        let content = content.as_ref();
+        let predicate_type = content.map(jurat_log::Statement::predicate_type).unwrap_or_default();
+        let predicate = content.and_then(jurat_log::Statement::predicate);
+        Self {
+            index,
+            attestation,
+            nature: Nature::of(predicate_type, predicate),
+            is_renamed: false,
+            logged_by: None,
+            name: content
+                .and_then(|content| content.subjects().first())
+                .and_then(Subject::name)
+                .map(Into::into),
+            predicate_type: predicate_type.into(),
+            predicate: predicate.map(Into::into),
+        }
+    }
+
+    /// Reads an entry, if it is about this file.
+    pub(crate) fn about(file: &Path, digest: &Digest, index: u64, attestation: Attestation) -> Option<Self> {
+        let content =
+            validate_attestation(&attestation).ok().filter(|content| content.subject(digest).is_some())?;
+        let name = signed_name(&content, digest, file);
+        let has_name = !file.to_string_lossy().eq_ignore_ascii_case(&format!("sha256:{digest}"));
+        Some(Self {
+            name: name.map(Into::into),
+            is_renamed: has_name && name.is_some_and(|name| is_renamed(name, file)),
+            ..Self::of_entry(index, attestation)
+        })
+    }
+
+    /// Returns the statement in a genuine receipt.
+    pub(crate) fn of_receipt(assessment: &Assessment) -> Option<Self> {
+        let (holds, report) = (assessment.holds.as_ref()?, &assessment.report);
+        let content = &holds.verified.statement;
+        let (name, predicate_type, predicate) = match &report.manifest {
+            Some(manifest) => (
+                &manifest.name,
+                manifest.predicate_type.as_str(),
+                manifest.predicate.as_ref().map(|json| json.get()),
+            ),
+            None => (&report.subject_name, content.predicate_type(), content.predicate()),
+        };
+        Some(Self {
+            index: holds.verified.index.value(),
+            attestation: holds.attestation.clone(),
+            nature: holds.claim,
+            is_renamed: report.renamed,
+            logged_by: holds.logged_by(),
+            name: name.clone(),
+            predicate_type: predicate_type.into(),
+            predicate: predicate.map(Into::into),
+        })
+    }
+
+    /// Returns the same claim as made by another entry, which endorses the same manifest.
+    pub(crate) fn repeated_by(&self, other: Self) -> Self {
+        Self { index: other.index, attestation: other.attestation, logged_by: None, ..self.clone() }
+    }
+
+    /// Keeps the earlier of two proven times.
+    pub(crate) fn date(&mut self, time: Option<UnixMillis>) {
+        self.logged_by = self.logged_by.into_iter().chain(time).min();
+    }
+}
+
+/// Describes the statement on one line, with control characters escaped.
+impl fmt::Display for Statement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "entry {}", self.index)?;
+        if let Some(time) = self.logged_by {
+            write!(f, ", no later than {},", rfc3339_seconds(time.0 / 1000))?;
+        }
+        write!(f, " by {}", shortened(self.attestor().name().as_str()))?;
+        if let Some(name) = self.name() {
+            write!(f, " about {}", shortened(name))?;
+        }
+        if self.predicate_type != PLAIN_TYPE {
+            write!(f, ", of the type {}", shortened(&self.predicate_type))?;
+        }
+        let claim = self.predicate().and_then(|predicate| claim(predicate, self.attestor()));
+        claim.map_or(Ok(()), |claim| write!(f, ": {claim}"))
+    }
+}
+
+pub(crate) fn system_time(time: UnixMillis) -> Option<SystemTime> {
+    UNIX_EPOCH.checked_add(Duration::from_millis(time.0))
+}

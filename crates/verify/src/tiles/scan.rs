@@ -1,0 +1,72 @@
+//! One pass over a log's entries. Indexes know a key only together with its name, and can leave entries out.
+
+use std::{sync::mpsc, thread};
+
+use jurat_crypto::VerifyingKey;
+use jurat_log::{
+    Attestation, Entry, TILE_WIDTH,
+    internal::{Redaction, key_and_payload, may_have_redactions},
+    is_attestation,
+};
+use jurat_trust::SignedOperation;
+
+use crate::{Failure, tiles::OpenedLog};
+
+/// Maximum number of bundles that are fetched and checked at a time.
+const MAX_READERS: usize = 8;
+/// Number of bundles for which another reader is worth the tiles that it fetches to start.
+const BUNDLES_PER_READER: usize = 8;
+
+/// Visits each entry from an index on, in order, after checking it against the checkpoint.
+pub fn each_entry(
+    log: &mut OpenedLog,
+    from: u64,
+    mut visit: impl FnMut(u64, &[u8]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let width = TILE_WIDTH as u64;
+    let bundles = from / width..log.bundles();
+    let others = bundles.clone().step_by(BUNDLES_PER_READER).take(MAX_READERS).skip(1);
+    let mut others = others.map(|_| log.reopen()).collect::<Result<Vec<_>, _>>()?;
+    let stride = others.len() + 1;
+    let is_of_council = may_have_redactions(&log.checkpoint);
+
+    thread::scope(|scope| {
+        let mut queues = Vec::new();
+        for (turn, reader) in others.iter_mut().chain([log]).enumerate() {
+            let (sender, receiver) = mpsc::sync_channel(0);
+            let mut share = bundles.clone().skip(turn).step_by(stride);
+            scope.spawn(move || share.all(|bundle| sender.send(reader.bundle(bundle)).is_ok()));
+            queues.push(receiver);
+        }
+
+        for (bundle, queue) in bundles.clone().zip(queues.iter().cycle()) {
+            let entries = queue.recv().map_err(Failure::unreachable)??;
+            for (index, entry) in (bundle * width..).zip(entries).filter(|(index, _)| *index >= from) {
+                // In another program's log, anybody may log bytes that look like a stand-in.
+                if is_of_council || Redaction::decode(&entry).is_none() {
+                    visit(index, &entry)?;
+                }
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Decodes an entry if it is an attestation by this key, under any name.
+pub fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation> {
+    key_and_payload(entry).filter(|(signer, _)| *signer == key.as_bytes())?;
+    match Entry::decode(entry) {
+        Ok(Entry::Attestation(attestation)) => Some(attestation),
+        _ => None,
+    }
+}
+
+/// Returns true if an entry is a registry operation that this key signed, and that took effect.
+pub(crate) fn is_operation_by(key: &VerifyingKey, entry: &[u8]) -> bool {
+    if is_attestation(entry) {
+        return false;
+    }
+    let Ok(Entry::RegistryOperation(operation)) = Entry::decode(entry) else { return false };
+    SignedOperation::decode(operation.as_bytes())
+        .is_ok_and(|operation| operation.signatures().iter().any(|signed| signed.key == *key))
+}

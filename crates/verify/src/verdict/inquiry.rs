@@ -1,0 +1,329 @@
+//! Collection of the facts about a file: the statements in its receipts and in the log, and the fate of each.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    SearchTerm,
+    internal::{Redaction, withdrawal_subject},
+};
+use jurat_trust::KeyBytes;
+
+use super::{Asked, Case, lines::FORKED};
+use crate::{
+    Doubt, Failure, Statement,
+    advice::Advice,
+    assessment::Assessment,
+    files,
+    lookup::Lookup,
+    manifest,
+    outcome::{Facts, Fate},
+    replay::Replayed,
+    statement::Nature,
+    tiles::redactions::withheld_warning,
+    withdrawal::{Status, Withdrawal},
+};
+
+struct Inquiry<'a> {
+    case: &'a Case,
+    lookup: Option<&'a Lookup>,
+    replayed: Option<&'a Replayed>,
+    facts: Facts,
+    /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
+    candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
+    strangers: BTreeSet<Digest>,
+    /// The signers of the receipts at hand.
+    signers: BTreeSet<KeyBytes>,
+    /// The entries that were considered.
+    read: BTreeSet<u64>,
+}
+
+/// Collects the facts of a case. `answered` has its assessments, with the log's answers about them.
+pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'_>>) -> Facts {
+    let lookup = asked.and_then(|asked| asked.lookup.ok());
+    let mut inquiry = Inquiry {
+        case,
+        lookup,
+        replayed: lookup.and_then(Lookup::replayed),
+        facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
+        candidates: BTreeMap::new(),
+        strangers: BTreeSet::new(),
+        signers: BTreeSet::new(),
+        read: BTreeSet::new(),
+    };
+
+    inquiry.note_failures();
+    for (given, answered) in case.assessments.iter().zip(answered) {
+        inquiry.add_receipt(given, answered);
+    }
+    if let Some(asked) = asked.filter(|_| inquiry.facts.fault.is_none()) {
+        inquiry.read_log(asked);
+    }
+    for redaction in &case.missing {
+        inquiry.add_missing(redaction);
+    }
+    inquiry.finish()
+}
+
+impl Inquiry<'_> {
+    fn doubt(&mut self, doubt: Doubt, reason: impl Into<String>) {
+        if self.facts.doubts.iter().all(|(known, _)| *known != doubt) {
+            self.facts.doubts.push((doubt, reason.into()));
+        }
+    }
+
+    /// Notes the evidence that is false, or can't be checked.
+    fn note_failures(&mut self) {
+        let all = &self.case.assessments;
+        let one_holds = all.iter().any(|given| given.holds.is_some());
+        let matters = |given: &&Assessment| !(one_holds && (given.is_beside_the_point() || given.is_spare));
+
+        for Assessment { report, .. } in
+            all.iter().filter(|given| given.holds.is_none() && !given.report.is_absent).filter(matters)
+        {
+            let reason = report.reason.clone().unwrap_or_default();
+            if report.checked {
+                self.facts.fault.get_or_insert(reason);
+            } else {
+                self.doubt(Doubt::NoEvidence, reason);
+            }
+        }
+    }
+
+    fn add_receipt(&mut self, given: &Assessment, answered: &Assessment) {
+        let Some((holds, statement)) = given.holds.as_ref().zip(Statement::of_receipt(given)) else { return };
+        match self.lookup.map(|lookup| lookup.has_in_history(&holds.verified.endorsement.checkpoint)) {
+            None | Some(Ok(true)) => {
+                self.read.insert(statement.index);
+            }
+            Some(Ok(false)) => self.facts.fault = Some(FORKED.into()),
+            Some(Err(reason)) => self.doubt(Doubt::Incomplete, reason),
+        }
+        if let Some(caveat) = &answered.report.caveat {
+            self.doubt(Doubt::NoEvidence, caveat);
+        }
+
+        let packed = given.report.withdrawal.clone().filter(|_| self.lookup.is_none());
+        self.signers.insert(statement.attestor().key().into());
+        self.add(statement, answered.report.withdrawal.clone().or(packed));
+    }
+
+    fn add(&mut self, statement: Statement, withdrawal: Option<Withdrawal>) {
+        let id = withdrawal_subject(&statement.attestation);
+        if !self.is_candidate(&statement) {
+            self.strangers.insert(id);
+            return;
+        }
+
+        // Anyone can log a statement again under another name, which must not move it past an enrolment or an erasure.
+        let (known, _) = self.candidates.entry(id).or_insert_with(|| (statement.clone(), withdrawal));
+        known.date(statement.logged_by);
+        if statement.index < known.index {
+            (known.index, known.attestation) = (statement.index, statement.attestation);
+        }
+    }
+
+    fn is_candidate(&self, statement: &Statement) -> bool {
+        let key = statement.attestor().key().into();
+        if self.facts.has_pins {
+            self.case.verifier.names(&key, self.replayed)
+        } else {
+            self.signers.is_empty() || self.signers.contains(&key)
+        }
+    }
+
+    fn add_missing(&mut self, redaction: &Redaction) {
+        let index = redaction.tombstone.index.value();
+        if self.read.contains(&index) {
+            return;
+        }
+        if redaction.decision().is_none() {
+            self.doubt(Doubt::Incomplete, withheld_warning(redaction));
+        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.replayed) {
+            self.facts.erased = self.facts.erased.max(Some(index));
+        }
+    }
+
+    /// Reads the log's statements about the file, and about the manifests that list it.
+    fn read_log(&mut self, asked: Asked<'_>) {
+        let lookup = match asked.lookup {
+            Ok(lookup) => lookup,
+            Err(failure) => return self.doubt(Doubt::Incomplete, failure.message()),
+        };
+        let undated = lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
+        if let Some(reason) = lookup.staleness(asked.now).or(undated) {
+            self.doubt(Doubt::Stale, reason);
+        }
+
+        let manifests = self.case.assessments.iter().filter(|given| given.report.manifest.is_some());
+        let manifests = manifests.filter_map(|given| {
+            Some((given.holds.as_ref()?.verified.subject.sha256()?, Statement::of_receipt(given)))
+        });
+        let mut subjects: BTreeMap<_, _> = manifests.collect();
+        subjects.extend(self.digest_to_ask().map(|digest| (digest, None)));
+
+        let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
+        let at_hand = self.read.clone();
+        for (subject, manifest) in &subjects {
+            let (indexes, mut gap) = lookup.entries_about(subject, preferred.as_ref());
+            for index in BTreeSet::from_iter(indexes).difference(&at_hand) {
+                gap = gap.or(self.read_entry(lookup, *index, subject, manifest.as_ref()).err());
+            }
+            if let Some(gap) = gap {
+                self.doubt(Doubt::Incomplete, gap.message());
+            }
+        }
+    }
+
+    /// Returns the file's digest, unless asking about it could tell the source a secret.
+    fn digest_to_ask(&mut self) -> Option<Digest> {
+        let Case { file, digest, assessments, .. } = self.case;
+        if self.replayed.is_none() {
+            let is_private =
+                |given: &Assessment| given.report.manifest.as_ref().is_some_and(|manifest| manifest.private);
+            if assessments.iter().any(is_private) {
+                if !assessments.iter().any(|given| is_private(given) && given.counts()) {
+                    self.doubt(
+                        Doubt::Incomplete,
+                        format!("a private file is not looked up; {}", Advice::Replay),
+                    );
+                }
+                return None;
+            }
+            // Evidence that can't be checked may be a private manifest.
+            if self.signers.is_empty() && !assessments.iter().all(|given| given.report.is_absent) {
+                return None;
+            }
+        }
+        digest.or_else(|| file.is_file().then(|| files::digest(file).ok())?)
+    }
+
+    /// Adds an entry if it is about the subject. If that is a manifest, `manifest` is its claim about the file.
+    fn read_entry(
+        &mut self,
+        lookup: &Lookup,
+        index: u64,
+        subject: &Digest,
+        manifest: Option<&Statement>,
+    ) -> Result<(), Failure> {
+        if let Some(redaction) = lookup.redaction(index)? {
+            if redaction.decision().is_none() || redaction.tombstone.has(SearchTerm::Subject(*subject)) {
+                self.add_missing(&redaction);
+            }
+            return Ok(());
+        }
+        let Some(statement) = Statement::about(&self.case.file, subject, index, lookup.attestation(index)?)
+        else {
+            return Ok(());
+        };
+        self.read.insert(index);
+
+        let statement = match manifest.filter(|_| statement.nature != Nature::Finding) {
+            None => statement,
+            Some(claim) if statement.predicate_type() == manifest::PREDICATE_TYPE => {
+                claim.repeated_by(statement)
+            }
+            // Attesting a manifest as an ordinary file doesn't endorse its contents.
+            Some(_) => return Ok(()),
+        };
+        if !self.is_candidate(&statement) || statement.attestation.verify_signature().is_ok() {
+            self.add(statement, None);
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Facts {
+        let verifier = &self.case.verifier;
+        if self.candidates.is_empty() && self.strangers.is_empty() {
+            let reason = self.case.assessments.iter().find_map(|given| given.report.reason.as_deref());
+            self.doubt(Doubt::NoEvidence, reason.unwrap_or("there is no statement about it"));
+        }
+
+        // A reader without pins or receipts asks about whatever the log lists. One statement that stands settles that.
+        let judges_anyone = !self.facts.has_pins && self.signers.is_empty();
+        self.facts.strangers = self.strangers.len();
+        for (mut statement, withdrawal) in std::mem::take(&mut self.candidates).into_values() {
+            let (index, kind) = (statement.index, statement.predicate_type());
+            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.replayed);
+            let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
+            let is_other_type = is_other_type && statement.nature != Nature::Finding;
+            self.facts.strangers += usize::from(!is_trusted || is_other_type);
+
+            if self.facts.has_pins && !is_trusted {
+                self.facts.near_miss = Some(format!(
+                    "entry {index} was logged before the federation enrolled its key, or after it was retired"
+                ));
+            } else if is_other_type {
+                self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
+            } else if !(judges_anyone && self.facts.with(Fate::Stands).next().is_some()) {
+                let fate = self.fate(&mut statement, withdrawal);
+                self.facts.theirs.push((statement, fate));
+            }
+        }
+        self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
+
+        if !self.lookup.is_some_and(Lookup::proves_keys) {
+            let replay = Advice::Replay;
+            if self.lookup.is_some() && self.facts.has_pins && !self.facts.theirs.is_empty() {
+                self.doubt(
+                    Doubt::KeyUnproven,
+                    format!("this source can't prove that nobody reported the key stolen; {replay}"),
+                );
+            } else if !verifier.federations.is_empty() && self.facts.strangers > 0 {
+                self.doubt(Doubt::KeyUnproven, format!("the federation's keys are not known; {replay}"));
+            }
+        }
+        self.facts
+    }
+
+    fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> Fate {
+        let withdrawal = withdrawal.or_else(|| Some(self.lookup?.withdrawal(&statement.attestation)));
+        match withdrawal.as_ref().map(|withdrawal| (withdrawal.status, withdrawal)) {
+            Some((Status::Withdrawn, _))
+                if statement.nature == Nature::Finding && !self.is_cleared(statement) =>
+            {
+                return Fate::DoubtfullyWithdrawn;
+            }
+            Some((Status::Withdrawn, _)) => return Fate::Withdrawn,
+            Some((Status::Unknown, withdrawal)) => self.doubt(Doubt::Incomplete, withdrawal.describe()),
+            Some((Status::NotWithdrawn, _)) | None => {}
+        }
+        if self.may_be_by_thief(statement) == Some(true) { Fate::Stolen } else { Fate::Stands }
+    }
+
+    /// Returns `None` if the key's standing is unknown. Dates the statement as early as the source can prove.
+    fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
+        let lookup = self.lookup?;
+        let is_suspect = |statement: &Statement| {
+            Some(lookup.standing(statement.attestor().key(), statement.logged_by)?.signed_after_theft)
+        };
+        if statement.logged_by.is_none() || is_suspect(statement)? {
+            statement.date(lookup.logged_by(&statement.attestation, &self.case.verifier.anchor));
+        }
+        is_suspect(statement)
+    }
+
+    /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Offline, any withdrawal will do.
+    fn is_cleared(&self, finding: &Statement) -> bool {
+        let Some(lookup) = self.lookup else { return true };
+        let term = |statement: &Statement| {
+            self.replayed
+                .map(|replayed| replayed.term(&statement.attestor().key().into()))
+                .unwrap_or_default()
+        };
+
+        let is_clean = |index| {
+            let Ok(attestation) = lookup.attestation(index) else { return false };
+            let mut withdrawal = Statement::of_entry(index, attestation);
+            // A thief can enrol the key in a federation of their own, and withdraw as its admin.
+            let has_authority = withdrawal.attestor().key() == finding.attestor().key()
+                || term(finding).enrolled.is_none_or(|enrolled| enrolled < finding.index);
+            has_authority
+                && term(&withdrawal).ended.is_none_or(|ended| index < ended)
+                && self.may_be_by_thief(&mut withdrawal) == Some(false)
+        };
+        lookup
+            .find_withdrawal(&finding.attestation, &is_clean)
+            .is_ok_and(|found| found.status == Status::Withdrawn)
+    }
+}

@@ -1,0 +1,176 @@
+//! A reader's trust, and the checks of a single receipt.
+
+use std::{path::Path, sync::Arc};
+
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_log::{
+    Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof, verify_receipt,
+};
+use jurat_trust::{FederationId, KeyBytes, KeyRole};
+
+use crate::{
+    Anchor, Verdict,
+    advice::Advice,
+    anchor::{FailedCheck, checkpoint},
+    assessment::{Assessment, Holds, Judged},
+    files,
+    lookup::federation_of,
+    replay::Replayed,
+    report::Report,
+    statement::Nature,
+};
+
+/// Judges files for a reader who relies on a council, and trusts some keys and federations.
+///
+/// It works offline, on the evidence at hand. [`confirm`](Self::confirm) adds what a [`Log`](crate::Log) says today.
+#[derive(Debug, Clone)]
+pub struct Verifier {
+    pub(crate) anchor: Anchor,
+    attestors: Arc<Vec<KeyBytes>>,
+    pub(crate) federations: Vec<FederationId>,
+    pub(crate) predicate_type: Option<String>,
+}
+
+impl Verifier {
+    /// Creates a verifier that trusts no signer yet, so that no file is [trusted](crate::Outcome::Trusted).
+    pub fn new(anchor: Anchor) -> Self {
+        Self { anchor, attestors: Arc::default(), federations: Vec::new(), predicate_type: None }
+    }
+
+    /// Trusts one more key. To get it from its text, parse a [`Vkey`](crate::Vkey) and take its `key()`.
+    #[must_use]
+    pub fn trust(mut self, key: &VerifyingKey) -> Self {
+        Arc::make_mut(&mut self.attestors).push(key.into());
+        self
+    }
+
+    /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement. Only a
+    /// [replayed](Self::replay) log proves who they are; without one, their files are unchecked.
+    #[must_use]
+    pub fn trust_federation(mut self, id: FederationId) -> Self {
+        self.federations.push(id);
+        self
+    }
+
+    /// Accepts only statements of this predicate type, whatever they say. Findings of any type still count.
+    #[must_use]
+    pub fn require_type(self, uri: impl Into<String>) -> Self {
+        Self { predicate_type: Some(uri.into()), ..self }
+    }
+
+    /// The anchor, with the epochs that were learnt from logs.
+    pub const fn anchor(&self) -> &Anchor {
+        &self.anchor
+    }
+
+    /// Judges content by its SHA-256 digest and one receipt, without reading a disk. `name` is the file's name, which is
+    /// compared with the signed one.
+    pub fn verify_digest(&self, name: &str, digest: &Digest, receipt: &[u8]) -> Verdict {
+        let file = Path::new(name);
+        let judged =
+            self.judge_bytes(file, &files::restore_signed(receipt.into(), files::is_receipt), digest);
+        self.conclude(file, Some(*digest), vec![self.assess(file, file, judged, None)])
+    }
+
+    pub(crate) fn judge_receipt(&self, file: &Path, receipt: &Path, sha256: &Digest) -> Judged {
+        // Reading one byte more than the limit is enough to refuse the file.
+        match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
+            Ok(bytes) => self.judge_bytes(file, &files::restore_signed(bytes, files::is_receipt), sha256),
+            Err(failure) => Judged::Fails(Report::unchecked(file, "receipt", failure.message().into())),
+        }
+    }
+
+    pub(crate) fn judge_bytes(&self, file: &Path, bytes: &[u8], sha256: &Digest) -> Judged {
+        let unchecked = |reason: &str| Judged::Fails(Report::unchecked(file, "receipt", reason.into()));
+        let parsed = Receipt::parse(bytes).ok();
+        let checkpoint = parsed.as_ref().and_then(|receipt| checkpoint(receipt.checkpoint()));
+        let rule = match self.anchor.rule(checkpoint.as_ref()) {
+            Ok(Ok(rule)) => rule,
+            Ok(Err(reason)) => return Judged::Fails(Report::bad(file, "epoch", reason)),
+            Err(failure) => return unchecked(failure.message()),
+        };
+
+        let verified = match verify_receipt(bytes, sha256, &rule.policy) {
+            Ok(verified) => verified,
+            Err(failed) => {
+                let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
+                let FailedCheck { check, reason, checked } =
+                    self.anchor.explain(&failed, checkpoint.as_ref());
+                let reason = if is_proof(bytes) { Advice::IsProof.to_string() } else { reason };
+                let may_need_history = self.anchor.may_be_too_new(&failed, checkpoint.as_ref());
+                let report = Report { checked, may_need_history, ..Report::bad(file, check, reason) };
+                return if is_foreign { Judged::Foreign(report) } else { Judged::Fails(report) };
+            }
+        };
+
+        let claim = Nature::of(verified.statement.predicate_type(), verified.statement.predicate());
+        match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
+            Ok(attestation) => Judged::Holds(Box::new(Holds { verified, rule, attestation, claim })),
+            Err(error) => unchecked(&error.to_string()),
+        }
+    }
+
+    /// Completes the judgement of a receipt. `inner_type` is the predicate type in the manifest, if there is one.
+    pub(crate) fn assess(
+        &self,
+        file: &Path,
+        source: &Path,
+        judged: Judged,
+        inner_type: Option<&str>,
+    ) -> Assessment {
+        match judged {
+            Judged::Fails(report) => Assessment::failed(report, source),
+            Judged::Foreign(report) => Assessment { is_unwanted: true, ..Assessment::failed(report, source) },
+            Judged::Holds(holds) => {
+                let is_unwanted = self.objection(&holds, inner_type, None).is_some();
+                let report = Report::good(file, &holds);
+                Assessment { report, source: source.into(), holds: Some(holds), is_unwanted, is_spare: false }
+            }
+        }
+    }
+
+    /// Returns the demand of the reader that a genuine receipt is known not to meet, with the reason.
+    pub(crate) fn objection(
+        &self,
+        holds: &Holds,
+        inner_type: Option<&str>,
+        replayed: Option<&Replayed>,
+    ) -> Option<(&'static str, String)> {
+        let by = &holds.verified.attestor;
+        let knows_all_keys = self.federations.is_empty() || replayed.is_some();
+        if self.has_pins() && knows_all_keys && !self.names(&by.key().into(), replayed) {
+            let reason = format!(
+                "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
+            );
+            return Some(("attestor", reason));
+        }
+
+        let kind = inner_type.unwrap_or(holds.verified.statement.predicate_type());
+        let wanted = self.predicate_type.as_ref().filter(|wanted| *wanted != kind)?;
+        Some(("type", format!("the attestation is of the type {kind}, not {wanted}")))
+    }
+
+    pub(crate) fn has_pins(&self) -> bool {
+        !self.attestors.is_empty() || !self.federations.is_empty()
+    }
+
+    /// Returns true if the reader named a key, or a federation whose attestor it ever was.
+    pub(crate) fn names(&self, key: &KeyBytes, replayed: Option<&Replayed>) -> bool {
+        let is_enrolled = |replayed: &Replayed| {
+            federation_of(&replayed.key(key), KeyRole::Attestor)
+                .is_some_and(|id| self.federations.contains(id))
+        };
+        self.attestors.contains(key) || replayed.is_some_and(is_enrolled)
+    }
+
+    /// Returns true if the reader trusts a key for the entry at an index.
+    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, replayed: Option<&Replayed>) -> bool {
+        self.names(key, replayed.filter(|replayed| replayed.term(key).covers(index)))
+    }
+}
+
+/// Returns true if these are the bytes of a subject proof with its checkpoint.
+pub fn is_proof(bytes: &[u8]) -> bool {
+    let is_note = |note: &str| Note::parse(note.as_bytes()).is_ok();
+    SubjectProof::parse(bytes).is_ok_and(|proof| proof.checkpoint().is_some_and(is_note))
+}
