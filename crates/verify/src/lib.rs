@@ -1,6 +1,6 @@
+#![doc = include_str!("../README.md")]
 // The examples need the feature `online`.
 #![cfg(any(not(doctest), feature = "online"))]
-#![doc = include_str!("../README.md")]
 
 mod advice;
 mod anchor;

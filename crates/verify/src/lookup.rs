@@ -7,7 +7,7 @@ use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use jurat_api::{
     registry_json::{AsOf, KeyQuery, KeyShown},
-    time::rfc3339_seconds,
+    time::{parse_rfc3339, rfc3339_seconds},
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
@@ -19,7 +19,7 @@ use jurat_log::{
 use jurat_trust::{FederationId, KeyRole, Revoker};
 
 use crate::{
-    Anchor, Failure,
+    Anchor, Failure, Statement,
     advice::Advice,
     anchor::checkpoint,
     replay::Replayed,
@@ -237,6 +237,18 @@ impl Lookup {
         let signed_after_theft =
             is_undated || shown.is_claimed_stolen_at(existed_by.map_or(u64::MAX, |time| time.0));
         Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft })
+    }
+
+    /// Returns true if a statement may have been logged after its key was rotated or revoked.
+    pub(crate) fn was_in_grace(&self, statement: &Statement) -> bool {
+        let key = statement.attestor().key();
+        if let Some(replayed) = self.replayed() {
+            return replayed.term(&key.into()).ended.is_some_and(|ended| ended < statement.index);
+        }
+        self.key(key).is_some_and(|AsOf { answer, .. }| {
+            let [ended, until] = [answer.revoked_at, answer.grace_until].map(|time| parse_rfc3339(&time?));
+            ended < until && statement.logged_by.is_none_or(|time| ended <= Some(time.0))
+        })
     }
 
     /// Finds out whether the signer or their federation has withdrawn a statement.

@@ -215,9 +215,7 @@ impl Verdict {
 
     /// Returns a standing finding by a trusted key or, if the reader trusts nobody, by a receipt's signer.
     pub fn finding(&self) -> Option<&Statement> {
-        self.facts
-            .finding(Fate::Stands)
-            .filter(|_| self.facts.has_pins || self.lines.iter().any(Assessment::counts))
+        self.facts.finding(Fate::Stands)
     }
 
     /// Says for people whether the log was asked, and as of when.

@@ -69,6 +69,12 @@ pub(super) fn step_seeds() -> Vec<Seed> {
 
 /// Parses `council.json`.
 pub(super) fn document(input: &[u8]) -> Option<()> {
+    // Readers also take a genesis alone, and a text that an editor has saved.
+    let anchor = jurat_verify::Anchor::parse(input);
+    if let (Ok(anchor), Ok(history)) = (anchor, jurat_verify::internal::parse_history(input)) {
+        assert_eq!(anchor.history(), Some(&history));
+    }
+
     let kept = CouncilHistory::from_kept_json(input).ok()?;
     let history = CouncilHistory::from_json(input).ok()?;
     assert_eq!(history, kept);

@@ -34,7 +34,10 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
     let reason = with_flags(verdict.reason());
     let is_said = lines.iter().any(|line| line.report.reason.as_ref() == Some(&reason));
     let reason = if is_said { String::new() } else { format!(": {reason}") };
-    ending += &line("outcome", &format!("{} ({}){reason}", verdict.outcome(), verdict.basis()));
+    // A refusal needs no second line that repeats it.
+    if lines.iter().any(|line| line.holds.is_some()) || verdict.log_asked() {
+        ending += &line("outcome", &format!("{} ({}){reason}", verdict.outcome(), verdict.basis()));
+    }
     match refused {
         None | Some(NotTrusted::Outcome(..)) => {}
         Some(reason @ NotTrusted::NotPlain(_)) => {

@@ -100,14 +100,13 @@ impl Node {
     ) -> Result<EntryList, Failure> {
         let size = checkpoint.size().value();
         let proven: ProvenSubject = self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
-        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(nonsense)?;
-        if proof.subject() != subject {
-            return Err(nonsense("its proof is about another subject"));
-        }
-        let Some(entries) =
-            SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).map_err(nonsense)?
-        else {
-            return Ok(EntryList { indexes: Vec::new(), is_complete: true });
+        let proof =
+            SubjectProof::parse(proven.proof.as_bytes()).ok().filter(|proof| proof.subject() == subject);
+        let entries =
+            proof.and_then(|proof| SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).ok());
+        let Some(Some(entries)) = entries else {
+            // Either the proof is false, or it shows that there are no entries.
+            return Ok(EntryList { indexes: Vec::new(), is_complete: entries.is_some() });
         };
 
         let covered = |query: String| -> Result<Vec<u64>, Failure> {

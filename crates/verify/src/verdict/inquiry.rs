@@ -128,7 +128,7 @@ impl Inquiry<'_> {
         if self.facts.has_pins {
             self.case.verifier.names(&key, self.replayed)
         } else {
-            self.signers.is_empty() || self.signers.contains(&key)
+            self.signers.contains(&key)
         }
     }
 
@@ -239,8 +239,6 @@ impl Inquiry<'_> {
             self.doubt(Doubt::NoEvidence, reason.unwrap_or("there is no statement about it"));
         }
 
-        // A reader without pins or receipts asks about whatever the log lists. One statement that stands settles that.
-        let judges_anyone = !self.facts.has_pins && self.signers.is_empty();
         self.facts.strangers = self.strangers.len();
         for (mut statement, withdrawal) in std::mem::take(&mut self.candidates).into_values() {
             let (index, kind) = (statement.index, statement.predicate_type());
@@ -255,7 +253,7 @@ impl Inquiry<'_> {
                 ));
             } else if is_other_type {
                 self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
-            } else if !(judges_anyone && self.facts.with(Fate::Stands).next().is_some()) {
+            } else {
                 let fate = self.fate(&mut statement, withdrawal);
                 self.facts.theirs.push((statement, fate));
             }
@@ -319,8 +317,8 @@ impl Inquiry<'_> {
             let has_authority = withdrawal.attestor().key() == finding.attestor().key()
                 || term(finding).enrolled.is_none_or(|enrolled| enrolled < finding.index);
             has_authority
-                && term(&withdrawal).ended.is_none_or(|ended| index < ended)
                 && self.may_be_by_thief(&mut withdrawal) == Some(false)
+                && !lookup.was_in_grace(&withdrawal)
         };
         lookup
             .find_withdrawal(&finding.attestation, &is_clean)

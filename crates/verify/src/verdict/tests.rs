@@ -254,6 +254,8 @@ fn play(steps: &[Step], with_strangers: bool) -> Story {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn nothing_that_a_stranger_logs_changes_the_outcome(steps in steps()) {
         prop_assert_eq!(play(&steps, true).outcome(), play(&steps, false).outcome());

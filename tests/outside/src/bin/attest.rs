@@ -1,4 +1,4 @@
-// Attests a file and keeps the receipt: `attest FILE KEY_FILE NODE`
+//! Attests a file and keeps the receipt: `attest FILE KEY_FILE NODE`
 
 use std::{env, error::Error, fs, time::Duration};
 
@@ -8,7 +8,7 @@ use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_verify::{Anchor, Digest, PLAIN_TYPE, Verifier, Vkey};
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), Box<dyn Error>> {
+pub async fn main() -> Result<(), Box<dyn Error>> {
     let [_, file, key, node] = &env::args().collect::<Vec<_>>()[..] else { Err("give FILE KEY_FILE NODE")? };
     let SecretKey::Key { name, kind, key } = key_file::read(key.as_ref(), None)? else { Err("a seed")? };
     let (vkey, digest) = (Vkey::new(name.clone(), kind, key.verifying_key()), Digest::of(&fs::read(file)?));

@@ -1,10 +1,10 @@
-// Verifies a download: `download FILE VKEY LOG`
+//! Verifies a download: `download FILE VKEY LOG`
 
 use std::{env, error::Error, fs, time::SystemTime};
 
 use jurat_verify::{Anchor, Location, Verifier, Vkey};
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, file, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give FILE VKEY LOG")? };
     let anchor = Anchor::parse(fs::read("council.json")?)?;
     let mut verifier = Verifier::new(anchor).trust(key.parse::<Vkey>()?.key());

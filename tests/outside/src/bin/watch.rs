@@ -1,10 +1,10 @@
-// Prints everything that a key signs, and each withheld entry: `watch VKEY LOG`
+//! Prints everything that a key signs, and each withheld entry: `watch VKEY LOG`
 
 use std::{env, error::Error, fs, thread, time::Duration};
 
 use jurat_verify::{Anchor, Failure, Location, Vkey, Watch};
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give VKEY LOG")? };
     let anchor = Anchor::parse(fs::read("council.json")?)?;
     let mut watch = Watch::new(anchor, key.parse::<Vkey>()?.key(), Location::new(log)?);
