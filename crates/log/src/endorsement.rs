@@ -73,6 +73,9 @@ pub enum EndorsementError {
 impl Endorsement {
     /// Time of the checkpoint: the one agreed on by the log's members, or else the [date](Self::quorum_date)
     /// given by a quorum.
+    ///
+    /// A council's primary chooses the agreed time, and a faulty one can backdate it. For the time by which an entry
+    /// is proven to have existed, use `jurat_verify::Statement::no_later_than`.
     #[must_use]
     pub fn time(&self) -> Option<UnixMillis> {
         let agreed = BatchStamp::of(&self.checkpoint).ok().flatten().filter(|_| self.extensions_agreed);

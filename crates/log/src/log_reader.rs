@@ -172,6 +172,9 @@ impl<F: Fetch> LogReader<F> {
     }
 
     /// Reads and verifies the entries of bundle `index`: 256 of them, or fewer in the last bundle.
+    ///
+    /// This fails at a bundle with a withheld or erased entry. A monitor of a council's log should use
+    /// `jurat_verify::Watch`, which reports such an entry and goes on.
     pub fn entries(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
         self.read_bundle(index, false)
     }

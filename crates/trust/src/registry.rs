@@ -82,6 +82,9 @@ impl Registry {
     /// Creates the registry of a network's genesis under the [first rules](RegistryRules::First). Each
     /// founder becomes a federation on the council, with one admin key, its id as its name, and the Unix
     /// epoch as its time of registration. The order of the founders matters.
+    ///
+    /// New networks begin with later rules, so their logs don't replay from this registry. Use
+    /// [`founded_with`](Self::founded_with), or `jurat_council::Genesis::registry` for an existing network.
     pub fn founded_by(
         network: NetworkId,
         founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,

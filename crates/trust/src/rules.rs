@@ -43,7 +43,8 @@ pub enum RegistryRules {
 impl RegistryRules {
     /// All versions, oldest first.
     pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
-    /// The last version that this type names. New networks begin with [`RulesVersion::LATEST`].
+    /// The last version that this type names, which is not the latest one. New networks begin with
+    /// [`RulesVersion::LATEST`].
     pub const LATEST: Self = Self::Third;
 
     /// Returns the version's number.
