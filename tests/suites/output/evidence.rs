@@ -97,6 +97,11 @@ fn a_manifest_that_an_early_release_hid_is_read() {
     assert_eq!(["dir", "dir/a"].map(|path| solo.verify(path).success().json()["index"].clone()), [1, 0]);
     solo.remove("dir/b");
     assert_says(&solo.verify("dir"), 1, &hidden);
+
+    solo.remove("dir.jurat.json");
+    solo.remove("dir.jurat.json.jurat");
+    solo.attest("--manifest dir").success();
+    assert_eq!(solo.verify("dir").success().json()["manifest"]["path"], "dir.jurat.json");
 }
 
 #[test]

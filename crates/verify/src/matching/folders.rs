@@ -97,7 +97,13 @@ pub(crate) fn settle(folder: &Path, states: &[State]) -> Vec<Assessment> {
     }
 
     let mut assessments = Vec::new();
-    for one in &matching {
+    for (place, one) in matching.iter().enumerate() {
+        // Early releases left a hidden copy of a manifest that became current again.
+        let has_copy =
+            matching[place + 1..].iter().any(|other| other.verified.leaf_hash == one.verified.leaf_hash);
+        if one.state.is_hidden && has_copy {
+            continue;
+        }
         let own = || matching.iter().filter(|other| other.has_signer_of(one));
         // A signer who moved on to another state doesn't vouch for this one, whoever else does.
         if own().any(|own| !differing.iter().any(|other| other.has_signer_of(own) && other.follows(own))) {
