@@ -57,14 +57,14 @@ cp -R "$outside/src" unpacked/outside
 sed -e '/^\[workspace\]/d' -e 's/path = "[^"]*"/version = "*"/' "$outside/Cargo.toml" >unpacked/outside/Cargo.toml
 cargo check --package macros --package jurat-outside --target-dir "$target/crates-checked"
 
-# A verdict needs no runtime, groups, database or argument parser.
-needed=$(cargo tree --package jurat-verify --edges normal,build --prefix none)
-if echo "$needed" | grep -E '^(tokio|openmls|redb|clap) '; then
-    echo "error: jurat-verify must build without these" >&2
-    exit 1
-fi
-
 # Checking a receipt must stay light.
 packages=$(cargo tree --package jurat-log --no-default-features --edges normal,build --prefix none | cut -d' ' -f1,2 | sort -u | wc -l)
 echo "jurat-log without its default features needs $packages packages; the limit is 40"
 test "$packages" -le 40
+
+# So must the whole verdict, without features.
+packages=$(cargo tree --package jurat-verify --edges normal,build --prefix none | cut -d' ' -f1)
+if echo "$packages" | grep -xE 'tokio|rustls|openmls|redb|clap|bincode'; then
+    echo "jurat-verify without features must not need the packages above" >&2
+    exit 1
+fi

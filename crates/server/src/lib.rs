@@ -79,7 +79,7 @@ pub mod internal {
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;
     pub use crate::member::run_with;
-    pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+    pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{LogCopy, Salvage};
 }

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { Log } from "../../js/test/log.js";
 import { expectVerdict, launch, open } from "./browser.js";
 
-test("a missing statement is named, and only a stranger's erased one leaves a file green", async (t) => {
+test("a missing statement is named, and only a stranger's erased one raises no doubt", async (t) => {
   const log = new Log();
   await log.start();
   t.after(() => log.remove());
@@ -32,7 +32,7 @@ test("a missing statement is named, and only a stranger's erased one leaves a fi
   t.after(() => browser.close());
   const { page } = await open(browser, pathToFileURL(log.path("verify.html")).href);
   for (const [file, tone, headline, words] of [
-    ["sound", "good", /Signed by/, `erased by decision ${decisions[0]}`],
+    ["sound", "unchecked", /shows nothing against it/, `erased by decision ${decisions[0]}`],
     ["corrected", "unchecked", /what else was said/, `erased by decision ${decisions[1]}`],
     ["gone", "unchecked", /a statement was erased/, `erased by decision ${decisions[2]}`],
     ["disputed", "unchecked", /what else was said/, "withheld: order"],
@@ -49,7 +49,7 @@ test("a missing statement is named, and only a stranger's erased one leaves a fi
   const { index } = log.run(`withdraw regretted --reason wrong --key desk.key --node ${log.url}`);
   log.run(`log withhold log ${index} --reason order`);
   for (const file of ["regretted", "disputed", "corrected", "sound"]) {
-    log.run(`pack ${file} --node ${log.url} -o ${file}.zip`);
+    log.run(`pack ${file} --node ${log.url} -o ${file}.zip`, ["regretted", "disputed"].includes(file) ? 3 : 0);
     execFileSync("python3", ["-m", "zipfile", "-e", `${file}.zip`, `${file}.d`], { cwd: log.folder });
     const names = readdirSync(log.path(`${file}.d`), { recursive: true });
     const packed = names.filter((name) => /(receipts|redacted).\d/.test(name)).map((name) => `${file}.d/${name}`);
