@@ -243,18 +243,23 @@ impl Pool {
     }
 
     /// Returns entries that have waited for `age`, until they exceed `bytes`, and restarts their wait. Those of the
-    /// account `first` have precedence, and then the oldest.
+    /// account `own` have precedence, and then the oldest. Its entries above `max_own` bytes are left out.
     pub(super) fn overdue(
         &mut self,
         age: u64,
         now: u64,
         bytes: usize,
-        first: Account,
+        own: Account,
+        max_own: usize,
     ) -> Vec<(Digest, EntryBytes)> {
-        let mut overdue: Vec<_> =
-            self.entries.iter_mut().filter(|waiting| now.saturating_sub(waiting.since) >= age).collect();
+        let mut overdue: Vec<_> = self
+            .entries
+            .iter_mut()
+            .filter(|waiting| now.saturating_sub(waiting.since) >= age)
+            .filter(|waiting| waiting.account != own || waiting.entry.bytes().0.len() <= max_own)
+            .collect();
         overdue
-            .sort_unstable_by_key(|waiting| (waiting.account != first, waiting.since, *waiting.entry.leaf()));
+            .sort_unstable_by_key(|waiting| (waiting.account != own, waiting.since, *waiting.entry.leaf()));
 
         let mut left = Some(bytes);
         overdue
@@ -311,8 +316,9 @@ mod tests {
         }
         let bytes = entries.map(|entry| (*entry.leaf(), entry.bytes().clone()));
         let (size, own) = (bytes[0].1.0.len(), Account::Share(ReplicaId(1)));
-        assert_eq!(pool.overdue(5, 10, 0, own), bytes[3..]);
-        assert_eq!(pool.overdue(5, 10, size, own), bytes[..2]);
-        assert_eq!(pool.overdue(5, 10, usize::MAX, own), bytes[2..3]);
+        assert_eq!(pool.overdue(5, 10, 0, own, size), bytes[3..]);
+        assert_eq!(pool.overdue(5, 10, size, own, size), bytes[..2]);
+        assert_eq!(pool.overdue(5, 10, usize::MAX, own, size), bytes[2..3]);
+        assert_eq!(pool.overdue(5, 20, usize::MAX, own, size - 1).len(), 3);
     }
 }

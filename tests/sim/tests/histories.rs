@@ -199,6 +199,17 @@ fn a_member_that_was_cut_off_catches_up_under_load() {
 }
 
 #[test]
+fn a_load_of_bulky_entries_on_thin_lines_is_sent_once_and_outlasts_an_outage() {
+    let calm = under_load("kbit=2000 padding=60000 seconds=10");
+    assert!(calm.bytes.get("copies").is_none_or(|bytes| *bytes < 60_000) && calm.views == 0, "{calm}");
+
+    let report = under_load("kbit=2000 padding=60000 outage=15 cut=1 seconds=100");
+    let [before, after] = report.medians();
+    assert!(after <= 2 * before && report.longest_wait(90) < 4_000, "{report}");
+    assert!(report.bytes["copies"] < report.bytes["entries"] / 4, "{report}");
+}
+
+#[test]
 fn an_overload_leaves_two_thirds_of_the_lines_to_entries_and_refuses_the_rest() {
     let report = under_load("load=300 seconds=30");
     assert!(report.used >= 67 && report.refused > 0, "{report}");

@@ -178,8 +178,7 @@ impl<L: Ledger> Core<L> {
         }
         // An entry named by a proposal is probably still in transit from the member that received it, unless
         // a link broke. While catching up, however, nobody sends entries without a request, and a new view can't wait.
-        let begins_view = self.replica.is_changing_view() && self.replica.primary() == self.replica.id();
-        let delay = if self.is_catching_up() || begins_view { 0 } else { self.limits.fetch_delay };
+        let delay = if self.is_catching_up() || self.begins_view() { 0 } else { self.limits.fetch_delay };
         let due = self.now.elapsed + delay;
         // Requests keep their order, because the replica's first suggestion is its best.
         for (earlier, ..) in &mut self.fetches {
@@ -231,14 +230,20 @@ impl<L: Ledger> Core<L> {
                 connected.min_by_key(|id| (id <= last, *id))
             },
         );
-        let until = self.now.elapsed.saturating_add(self.limits.overdue);
+        // A new view has one timeout in all, which a silent member must not use up.
+        let patience = self.limits.overdue / if self.begins_view() { 4 } else { 1 };
+        let until = self.now.elapsed.saturating_add(patience);
         let ask = ask.unwrap_or(suggested);
         self.requested.extend(missing.iter().map(|leaf| (*leaf, (until, ask))));
         ask
     }
 
+    fn begins_view(&self) -> bool {
+        self.replica.is_changing_view() && self.replica.primary() == self.replica.id()
+    }
+
     /// Returns true if this node fetches decisions, and not just because a liar claims to have some.
-    fn is_catching_up(&self) -> bool {
+    pub(super) fn is_catching_up(&self) -> bool {
         self.replica.is_behind()
             && (self.replica.is_following() || self.replica.reached() > self.replica.executed())
     }

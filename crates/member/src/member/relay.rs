@@ -17,6 +17,9 @@ use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
 
 /// Approximate size of the entries that are repeated in one timeout, in bytes.
 const REPEATED_BYTES: usize = 64 << 10;
+/// Size in bytes above which a client's entry is repeated only after a term. If the council stalls sooner, it is
+/// probably waiting for the original to cross a thin line.
+const BULKY: usize = 4 << 10;
 /// Minimum time between two searches of the pool, in milliseconds.
 const SEARCH_INTERVAL: u64 = 100;
 
@@ -44,16 +47,22 @@ impl<L: Ledger> Core<L> {
     /// They go to the primary. The others get only the first, which is enough to make them join a complaint.
     pub(super) fn repeat_overdue(&mut self) {
         let now = self.now.elapsed;
-        if now < self.next_repeat || self.replica.is_following() {
+        // The entries of a member that is behind are probably logged already.
+        if now < self.next_repeat || self.replica.is_following() || self.is_catching_up() {
             return;
         }
 
         let in_transit = self.limits.fetch_delay;
-        let mut overdue =
-            self.pool.overdue(self.replica.term_length(), now, REPEATED_BYTES, self.own_account());
+        let mut overdue = self.pool.overdue(
+            self.replica.term_length(),
+            now,
+            REPEATED_BYTES,
+            self.own_account(),
+            usize::MAX,
+        );
         // Otherwise an entry that only this member holds would end views for lack of progress, and double the timeout.
         if overdue.is_empty() && self.replica.stalled_for() >= in_transit {
-            overdue = self.pool.overdue(in_transit, now, 0, self.own_account());
+            overdue = self.pool.overdue(in_transit, now, 0, self.own_account(), BULKY);
         }
         if overdue.is_empty() {
             self.next_repeat = now + SEARCH_INTERVAL;

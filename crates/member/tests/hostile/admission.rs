@@ -2,8 +2,8 @@
 
 use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{CheckedEntry, EntryBytes, Limits, State, check_entries, internal::Denial};
-use jurat_pbft::Config;
+use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits, State, check_entries, internal::Denial};
+use jurat_pbft::{Config, Epoch, Message, View};
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
     OrderedTime, Registration, RegistryRules, RevocationTerms, Settings, SignedOperation, TeamId,
@@ -248,19 +248,27 @@ fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
     net.run(4_000);
     let before = net.cores[&1].view().head.0.value();
 
-    for round in 0..6 {
+    for round in 0..40 {
         for member in BACKUPS {
             net.hand_in(&[member], &many((1 << 20) + 1_000 * round + 300 * u64::from(member), 300));
         }
+        net.say(&BACKUPS, &Frame::Consensus(Message::Complaint(Epoch(0), View(net.view()))));
         net.run(500);
         let honest = commitment(round);
         net.submit(BACKUPS[round as usize % 3], &honest);
         net.run(500);
-        assert!(net.is_logged(&honest), "{round}{}", net.describe());
+        assert!(round >= 6 || net.is_logged(&honest), "{round}{}", net.describe());
+
+        // Each node has one ration for the flooder as a backup, and two as the primary. Leading again renews neither.
+        let logged = net.cores[&1].view().head.0.value() - before;
+        let limit = match net.view() {
+            1 => 500,
+            2 => 700,
+            _ => 9 * (100 + round),
+        };
+        assert!(logged < limit, "{logged} in round {round}{}", net.describe());
     }
-    assert_eq!(net.view(), 2, "entries that one backup holds end one term");
-    // The second primary has a ration of its own for the flooder.
-    assert!(net.cores[&1].view().head.0.value() - before < 500 + 200, "{}", net.describe());
+    assert!(net.view() >= 7, "each honest member leads twice{}", net.describe());
 }
 
 #[test]

@@ -29,6 +29,21 @@ fn an_entry_is_ordered_although_its_member_died_after_reaching_one_backup() {
 }
 
 #[test]
+fn a_slow_link_carries_an_entry_only_if_its_sender_has_died() {
+    for has_died in [false, true] {
+        let mut net = Net::new(3, 50);
+        net.cores.get_mut(&2).unwrap().set_slow_links([0, 1].map(ReplicaId));
+        net.hand_in(&[2], &[commitment(0)]);
+        net.run(100);
+        if has_died {
+            net.step(2, Event::Down(ReplicaId(3)));
+        }
+        net.run(2_000);
+        assert_eq!(net.is_logged(&commitment(0)), has_died, "{}", net.describe());
+    }
+}
+
+#[test]
 fn the_waits_for_entries_that_only_the_primary_was_given_do_not_add_up() {
     let (mut net, mut clients) = (Net::new(3, 50), Clients::default());
     for number in 0..50 {

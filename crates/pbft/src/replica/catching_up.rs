@@ -160,7 +160,9 @@ impl Replica {
         if may_repeat && lacks_view {
             self.help_with_view(from);
         }
-        if (stands_still || arrives) && self.is_active() && status.view == self.view && !status.changing {
+        // A member that is further behind fetches decisions, and needs its line for them.
+        let lacks_votes = stands_still && self.executed <= status.executed.plus(self.config.max_in_flight);
+        if (lacks_votes || arrives) && self.is_active() && status.view == self.view && !status.changing {
             self.resend_votes(from, status.executed, may_repeat);
         }
         if may_repeat && self.ready.sealed.len() > sent {

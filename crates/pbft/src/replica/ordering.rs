@@ -421,11 +421,13 @@ impl Replica {
             return server;
         }
         let primary = self.primary();
-        let mut callers = self.valid_calls().filter(|call| call.signer != self.voter.id);
-        if let Some(call) =
-            callers.find(|call| call.statement.prepared.iter().any(|of| of.sequence == sequence))
-        {
-            return call.signer;
+        // The member that proposed a batch comes last, because it may have withheld the bodies.
+        let callers = self.valid_calls().filter(|call| call.signer != self.voter.id).filter_map(|call| {
+            let prepared = call.statement.prepared.iter().find(|of| of.sequence == sequence)?;
+            Some((call.signer == self.council.primary(prepared.view), call.signer))
+        });
+        if let Some((_, caller)) = callers.min() {
+            return caller;
         }
         // A primary that has proposed another batch here than the decided one is unlikely to help.
         if let Some(slot) = self.slots.get(&sequence)

@@ -2,8 +2,8 @@
 
 use std::{cell::RefCell, rc::Rc};
 
-use jurat_member::{Event, Frame};
-use jurat_pbft::Message;
+use jurat_member::{Event, Frame, internal::entries_in};
+use jurat_pbft::{Message, Phase};
 
 use crate::net::{Net, commitment, id};
 
@@ -77,4 +77,27 @@ fn the_entries_of_a_large_decided_batch_are_requested_slowly_and_from_each_membe
 #[test]
 fn one_unanswered_request_causes_no_complaint() {
     assert_eq!(asked_in_vain(4, 1), (vec![0, 1], false));
+}
+
+#[test]
+fn a_primary_that_withholds_a_prepared_batch_does_not_cost_its_successor_the_view() {
+    // In the larger council, the first member that the successor asks is silent too.
+    for (members, silent) in [(4, [0, 0]), (7, [0, 2])] {
+        let mut net = Net::new(members);
+        let asked = RefCell::new(Vec::new());
+        net.filter = Box::new(move |from, to, frame| match frame {
+            Frame::Consensus(Message::Vote(vote)) => {
+                vote.statement.phase != Phase::Commit || vote.statement.view.0 > 0
+            }
+            Frame::Consensus(Message::PrePrepare(..)) => to != 1,
+            Frame::FetchEntries(_) if !silent.contains(&to) => {
+                asked.borrow_mut().push(to);
+                true
+            }
+            _ => to != 1 || entries_in(frame).is_none() || asked.borrow().contains(&from),
+        });
+        net.submit(0, vec![commitment(1)]);
+        net.run_until(5_000, |net| net.size(1) == 1);
+        assert_eq!(net.cores[1].replica().view().0, 1, "{members} members");
+    }
 }

@@ -71,6 +71,8 @@ pub(super) struct Link {
     unsent: u64,
     /// The times at which the waiting answers were queued.
     answers: VecDeque<u64>,
+    /// True if the first answer is being written. It counts as waiting until the buffer has taken all of it.
+    writes_answer: bool,
     asked_at: Option<u64>,
     busy_since: Option<u64>,
     drained_at: Option<u64>,
@@ -126,6 +128,7 @@ impl Link {
     /// Writes frames until the `buffer` is full. Returns true if any bytes wait for the line.
     fn write(&mut self, buffer: u64, now: u64) -> bool {
         while self.unsent < buffer {
+            self.answers.drain(..usize::from(std::mem::take(&mut self.writes_answer)));
             let lane = usize::from(self.queued[0] == 0);
             let Some((parcel, is_answer)) = self.queues[lane].pop_front() else {
                 if self.busy_since.take().is_some_and(|at| now - at > BUSY) {
@@ -133,7 +136,7 @@ impl Link {
                 }
                 break;
             };
-            self.answers.drain(..usize::from(is_answer));
+            self.writes_answer = is_answer;
             self.queued[lane] -= parcel.size;
             self.unsent += parcel.size;
             self.wire.push_back((parcel.clone(), parcel.size));
