@@ -101,6 +101,11 @@ impl Facts {
         self.with(fate).find(|statement| statement.nature == Nature::Finding)
     }
 
+    /// Returns the standing statement that vouches best for the file under its present name.
+    pub(crate) fn voucher(&self) -> Option<&Statement> {
+        self.with(Fate::Stands).min_by_key(|statement| (statement.is_renamed, !statement.is_plain()))
+    }
+
     pub(crate) fn decide(&self) -> Decision {
         let decision = |outcome, reason: &str, statement: Option<&Statement>| Decision {
             outcome,
@@ -108,8 +113,8 @@ impl Facts {
             reason: reason.into(),
             statement: statement.cloned(),
         };
-        let standing =
-            self.with(Fate::Stands).min_by_key(|statement| (statement.is_renamed, !statement.is_plain()));
+        // A statement that has to be read is never hidden behind a plain one.
+        let standing = self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher());
 
         if let Some(fault) = &self.fault {
             return decision(Outcome::Invalid, fault, None);
@@ -121,9 +126,9 @@ impl Facts {
                 Some(finding),
             );
         }
-        if let (None, Some((last, _))) = (standing, self.theirs.last()) {
+        if let (None, Some((first, _))) = (standing, self.theirs.first()) {
             return match self.with(Fate::Stolen).next() {
-                None => decision(Outcome::Withdrawn, "the statement was taken back", Some(last)),
+                None => decision(Outcome::Withdrawn, "the statement was taken back", Some(first)),
                 stolen => decision(Outcome::Stolen, "a thief may have had the key that signed it", stolen),
             };
         }

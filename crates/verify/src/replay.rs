@@ -7,7 +7,7 @@ mod terms;
 
 use std::sync::Arc;
 
-use jurat_api::registry_json::KeyShown;
+use jurat_api::{registry_json::KeyShown, time::rfc3339};
 use jurat_council::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence};
 use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
@@ -102,9 +102,14 @@ impl Replayed {
     }
 
     /// Returns the standing of a key. An admin's retirement doesn't undo the key's own revocation: only a date does.
+    /// A thief can revoke the key with a late date, so an earlier one from its federation prevails.
     pub fn key(&self, key: &KeyBytes) -> KeyShown {
         let mut shown = KeyShown::of(&self.registry, key);
-        if self.term(key).revoked_itself && shown.stolen_since.is_none() {
+        let term = self.term(key);
+        if let Some(since) = term.reported_stolen.filter(|since| !shown.is_claimed_stolen_at(since.0)) {
+            shown.revoked_by = Some(Revoker::Federation);
+            shown.stolen_since = Some(rfc3339(since.0));
+        } else if term.revoked_itself && shown.stolen_since.is_none() {
             shown.revoked_by = Some(Revoker::Itself);
         }
         shown
@@ -229,10 +234,15 @@ impl<'h> Fold<'h> {
         let (sequence, time) = self.batch.ok_or("an operation with no time before it")?;
         let signed = SignedOperation::decode(operation.as_bytes()).map_err(|error| error.to_string())?;
         let affected = terms::affected_by(&signed, &self.registry);
+        let operation = signed.operation().clone();
         let checked = signed.verify(self.registry.network()).map_err(|error| error.to_string())?;
         let checked = judge_evidence(&Arc::new(checked), self.history, Sequence(sequence));
         let applied = self.registry.apply(&checked, time);
-        Ok(applied.map(|_| self.terms.note(index, &affected, &self.registry)).map_err(OrderRefusal::from))
+        if applied.is_ok() {
+            self.terms.note(index, &affected, &self.registry);
+            self.terms.note_claim(&operation, self.registry.version());
+        }
+        Ok(applied.map(drop).map_err(OrderRefusal::from))
     }
 
     fn judge(&self, attestation: &Attestation) -> Result<(), OrderRefusal> {

@@ -120,7 +120,7 @@ impl Verdict {
     /// Returns the statement that vouches for the file, as `jurat verify --strict` demands: the outcome is trusted, the
     /// file has its signed name, and the statement is plain or of the [required type](Verifier::require_type).
     pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
-        let Some(statement) = self.statement().filter(|_| self.outcome() == Outcome::Trusted) else {
+        let Some(statement) = self.facts.voucher().filter(|_| self.outcome() == Outcome::Trusted) else {
             return Err(NotTrusted::Outcome(self.outcome(), names::printable(self.reason())));
         };
         if statement.is_renamed {

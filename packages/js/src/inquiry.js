@@ -99,7 +99,10 @@ class Inquiry {
         ({ isPrivate, signed }) => isPrivate && this.matters(signed.attestation, signed.index),
       );
       if (!isOwn) this.doubts.push("incomplete");
-    } else if (sha256) this.list = await this.read(lookup, sha256);
+    } else if (sha256 && (genuine.length > 0 || claims.length === 0)) {
+      // If no receipt holds, one may belong to a private manifest that the reader left out.
+      this.list = await this.read(lookup, sha256);
+    }
     for (const [digest, claim] of new Map(genuine.map((claim) => [claim.verdict.manifest?.sha256, claim]))) {
       if (digest) await this.read(lookup, digest, claim);
     }

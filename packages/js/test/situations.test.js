@@ -81,6 +81,8 @@ test("a private file's digest is not sent, even if its receipt is damaged", asyn
   for (const files of [situation.files, damaged]) {
     for (const call of callsFor({ ...situation, files }, spy.url)) await call();
   }
+  const withoutManifest = [{ receipt: recorded.files["private.jurat"] }];
+  await judge(recorded.files.memo, withoutManifest, council, { node: `${spy.url}/node` });
   assert.ok(routes.length > 0 && !routes.join().includes(await digest(recorded.files.memo)));
 });
 

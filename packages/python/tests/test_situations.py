@@ -114,6 +114,8 @@ class Situations(unittest.TestCase):
         for damage in ({}, {"photo.jpg.jurat.json.jurat": "cut.jurat"}):
             for call in self.calls_for(situation | {"files": situation["files"] | damage}):
                 call()
+        for call in self.calls_for(situation | {"files": {"photo.jpg": "memo", "photo.jpg.jurat": "private.jurat"}}):
+            call()
         self.assertTrue(self.server.routes)
         self.assertNotIn(hashlib.sha256(RECORDED["files"]["memo"].encode()).hexdigest(), "".join(self.server.routes))
 

@@ -28,6 +28,9 @@ fn strict_accepts_only_what_a_trusted_key_plainly_vouches_for() {
     check("app", ": valid", [0, 1], "--type accepts it");
     check("app --type urn:scan", ": valid", [0, 0], "trusted");
 
+    room.submit(r#"attest photo --key desk.key --predicate {"note":"cropped"} -o note"#);
+    check("photo --registry {node}", ": valid", [0, 0], "cropped");
+
     room.submit(r#"attest photo --key desk.key --predicate {"finding":"fabricated"} -o finding"#);
     for source in ["--node", "--registry"] {
         check(
@@ -45,4 +48,49 @@ fn strict_accepts_only_what_a_trusted_key_plainly_vouches_for() {
 
     room.submit("revoke --key desk.key");
     check("app --registry {node}", "valid, but its key may have been STOLEN", [0, 1], "stolen (as of ");
+}
+
+#[test]
+fn a_late_date_from_a_thief_does_not_outweigh_the_federation() {
+    let room = Newsroom::start();
+    for name in ["owner", "board", "laptop", "successor"] {
+        let public = room.run(&format!("keygen --name {name} -o blog-{name}.key")).stdout;
+        fs::write(room.path(&format!("blog-{name}.pub")), public).unwrap();
+    }
+    fs::write(room.path("forgery"), "forgery").unwrap();
+    for line in [
+        "federation register fed:blog --name Blog --admin blog-owner.pub --team board=blog-board.pub --min-teams 1 --key blog-owner.key --key blog-board.key",
+        "federation add-attestors blog-laptop.pub --as fed:blog --key blog-owner.key --key blog-laptop.key",
+        "federation rotate-key blog-laptop.pub blog-successor.pub --as fed:blog --grace 0 --key blog-laptop.key --key blog-successor.key",
+        "attest forgery --key blog-successor.key",
+        "revoke --key blog-successor.key --stolen-since 2021-01-01",
+    ] {
+        room.submit(line);
+    }
+    for (claimed, shown) in [(2020, 2020), (2022, 2021)] {
+        room.submit(&format!(
+            "federation revoke-key blog-laptop.pub --with-successors --stolen-since {claimed}-01-01 --as fed:blog --key blog-owner.key"
+        ));
+        let verdict = room.verify("forgery --federation fed:blog --registry {node}");
+        assert!(verdict.stdout.contains(&format!("stolen since {shown}-01-01")), "{verdict:?}");
+    }
+}
+
+#[test]
+fn a_verdict_by_a_manifest_states_its_limits_and_keeps_its_secrets() {
+    let room = Newsroom::start();
+    fs::create_dir(room.path("album")).unwrap();
+    fs::write(room.path("album/cover"), "cover").unwrap();
+    room.submit("attest album --manifest --key desk.key");
+    let verdict = room.verify("album --attestor desk.pub --registry {node}");
+    assert!(verdict.stdout.contains("findings about single files"), "{verdict:?}");
+    assert!(room.verify("album --registry nowhere --json").stdout.contains(r#""manifest":"#));
+
+    // The log has the photo, so the verdict shows whether the node was asked about it.
+    let is_asked = || room.verify("photo --attestor desk.pub --node {node}").stdout.contains("see also");
+    fs::remove_file(room.path("photo.jurat")).unwrap();
+    assert!(is_asked());
+    room.submit("attest photo --private --key desk.key");
+    fs::remove_file(room.path("photo.jurat.json")).unwrap();
+    assert!(!is_asked());
 }

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use jurat_trust::{Act, KeyBytes, KeyStanding, Registry, Revoker, SignedOperation};
+use jurat_trust::{
+    Act, KeyBytes, KeyStanding, Operation, OrderedTime, Registry, RevocationTerms, RulesVersion,
+    SignedOperation,
+};
 
 /// The history of one key, by indexes in the log.
 #[derive(Debug, Clone, Copy, Default)]
@@ -15,6 +18,9 @@ pub struct Term {
     pub(crate) ended: Option<u64>,
     /// True if it revoked itself. The registry's report stops saying so once an admin retires the key too.
     pub(crate) revoked_itself: bool,
+    /// The time of theft that its federation named last. The registry's report may show the key's own claim instead.
+    pub(crate) reported_stolen: Option<OrderedTime>,
+    replaced_by: Option<KeyBytes>,
 }
 
 impl Term {
@@ -43,7 +49,29 @@ impl Terms {
             term.enrolled = term.enrolled.or(report.role.map(|_| if *was_enrolled { 0 } else { index }));
             term.retired = term.retired.or(report.revoked_by.map(|_| index));
             term.ended = term.ended.or(has_ended.then_some(index));
-            term.revoked_itself |= report.revoked_by == Some(Revoker::Itself);
+        }
+    }
+
+    /// Records what an accepted operation says about a theft, and the rotations along which such a claim extends.
+    pub(super) fn note_claim(&mut self, operation: &Operation, rules: RulesVersion) {
+        match &operation.act {
+            Act::RotateKey(rotation) => {
+                self.0.entry((&rotation.old).into()).or_default().replaced_by = Some((&rotation.new).into());
+            }
+            Act::RevokeKey { key, .. } if operation.as_self_revocation().is_some() => {
+                self.0.entry(key.into()).or_default().revoked_itself = true;
+            }
+            Act::RevokeKey { key, grace_until } if rules >= RulesVersion::FOURTH => {
+                let claim = RevocationTerms::read(*grace_until).unwrap_or_default();
+                // The chain ends, because the registry never takes a key twice.
+                let mut next = Some(key.into());
+                while let Some(key) = next {
+                    let term = self.0.entry(key).or_default();
+                    term.reported_stolen = claim.stolen_since.or(term.reported_stolen);
+                    next = term.replaced_by.filter(|_| claim.with_successors);
+                }
+            }
+            _ => {}
         }
     }
 }

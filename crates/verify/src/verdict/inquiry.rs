@@ -190,8 +190,12 @@ impl Inquiry<'_> {
                 }
                 return None;
             }
-            // Evidence that can't be checked may be a private manifest.
-            if self.signers.is_empty() && !assessments.iter().all(|given| given.report.is_absent) {
+            // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
+            let is_bare = || {
+                assessments.iter().all(|given| given.report.is_absent)
+                    && !file.with_added_extension("jurat.json.jurat").exists()
+            };
+            if self.signers.is_empty() && !is_bare() {
                 return None;
             }
         }

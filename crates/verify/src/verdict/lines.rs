@@ -39,6 +39,7 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
 }
 
 fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
+    let manifest = report.manifest.take();
     let extended = asked.lookup.map_err(Failure::clone).and_then(|lookup| {
         let extends = lookup.has_in_history(&holds.verified.endorsement.checkpoint);
         Ok(extends.map_err(Failure::Unreachable)?.then_some(lookup))
@@ -55,7 +56,7 @@ fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
         }
         Err(failure) => report = report.with_withdrawal(Withdrawal::unknown(failure.message())),
     }
-    report
+    Report { manifest, ..report }
 }
 
 /// Returns true if a pack's answer replaces that of the reader's log. An older log can't settle a doubt.

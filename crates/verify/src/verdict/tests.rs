@@ -164,6 +164,7 @@ fn each_story_has_the_outcome_of_the_rules() {
         (&[Enrol(Ana), Rotate(Ana), Vouch(Ana)], Trusted),
         (&[Enrol(Ana), Vouch(Ana), Withdraw(Admin, 0)], Withdrawn),
         (&[Vouch(Desk), RevokeItself(Desk)], Stolen),
+        (&[Enrol(Ana), Vouch(Ana), Retire(Ana), RevokeItself(Ana)], Stolen),
         (&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)], Stolen),
         (&[Enrol(Ana), Vouch(Ana), Vouch(Ana), RevokeItself(Ana), ReportTheft(Ana, 1)], Trusted),
         (&[Enrol(Ana), Vouch(Desk), Debunk(Ana), RevokeItself(Ana)], Unchecked),

@@ -69,7 +69,7 @@ def verify(
     """
     question = Question(file, name, Pins(attestors, federations), type)
     evidence = Evidence(read(receipt, MAX_RECEIPT_BYTES), manifest)
-    inquiry = question.inquire([evidence], policy, network, node, needs_receipt=True)
+    inquiry = question.inquire([evidence], policy, network, node)
     return judged(inquiry.at_hand[0].demanded, inquiry.conclude(now).judgement)
 
 
@@ -113,9 +113,8 @@ class Question:
         node: str | None,
         *,
         limit: int = 0,
-        needs_receipt: bool = False,
     ) -> Inquiry:
-        """With `needs_receipt`, the log learns the file's digest only if a receipt holds."""
+        """If there are receipts and none holds, the digest is not sent: one may belong to a private manifest."""
         try:
             known = read_anchor(anchor, network=network)
             lookup = None if node is None else Lookup(Source(node), known)
@@ -126,7 +125,7 @@ class Question:
         claims = [self._check(checker, each) for each in evidence]
         inquiry = Inquiry(claims, self._pins, self._type, limit)
         if lookup:
-            may_send = not needs_receipt or any(isinstance(claim, Genuine) for claim in claims)
+            may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
             inquiry.ask(lookup, self.sha256() if may_send and not self._folder else None, self._name)
         return inquiry
 
