@@ -101,15 +101,40 @@ impl Evidence {
         let mut named = Named::default();
         // The folder that the store mirrors. In it, a shorter path may be that of another file.
         let mut mirrored: Option<&Path> = None;
+        let mut is_settled = false;
         for (root, end) in ends(&real) {
+            let is_expected = parent(end) == below;
             if mirrored.is_none_or(|root| !root.join(end).exists()) {
-                named.extend(self.named_in(parent(&store.join(end)), file));
+                let found = self.named_in(parent(&store.join(end)), file);
+                if !found.is_empty() && (is_expected || !self.is_of_namesake(&store, root, end)) {
+                    named.manifests.extend(found.manifests);
+                    named.receipts.extend(found.receipts.into_iter().filter(|_| !is_settled));
+                }
             }
-            if !named.is_empty() || parent(end) == below {
+            if !named.is_empty() || is_expected {
                 mirrored.get_or_insert(root);
             }
+            // Receipts under a shorter path may be those of a file that was moved over this one.
+            is_settled |= is_expected && !named.receipts.is_empty();
         }
         named
+    }
+
+    /// Returns true if the store's evidence at `end` is that of a deeper file. If the store mirrors `app`, its `app/x`
+    /// stands for `app/app/x`.
+    fn is_of_namesake(&mut self, store: &Path, root: &Path, end: &Path) -> bool {
+        let mut deeper = ends(end).skip(1).map(|(folder, _)| folder.join(end));
+        deeper.any(|path| {
+            let other = root.join(&path);
+            other.exists() && self.named_in(parent(&store.join(&path)), &other).is_empty()
+        })
+    }
+
+    /// Returns the subfolder of the store that has a file's receipts, which is empty if none has.
+    pub fn stored_below(&mut self, file: &Path) -> PathBuf {
+        let receipts = self.named(file, Path::new("")).receipts;
+        let dirs = receipts.iter().filter_map(|path| parent(path).strip_prefix(self.store()?).ok());
+        dirs.max_by_key(|dir| dir.iter().count()).map(Into::into).unwrap_or_default()
     }
 
     /// Returns the evidence in one directory that is named after a file or folder.

@@ -90,8 +90,9 @@ impl Targets {
         }
         for dir in &self.walked {
             match matcher.subfolder(dir, &mut self.omissions) {
-                Ok(faults) if faults.is_empty() => {}
-                Ok(faults) => report(verifier.conclude(dir, None, faults)),
+                Ok(None) => self.may_lack_files = true,
+                Ok(Some(faults)) if faults.is_empty() => {}
+                Ok(Some(faults)) => report(verifier.conclude(dir, None, faults)),
                 Err(failure) => report(unread(dir, failure)),
             }
         }

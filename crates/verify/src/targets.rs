@@ -13,7 +13,7 @@ use crate::{
     evidence::{
         Claimed, Evidence, Named, ends, parent,
         pool::digests_in,
-        sidecar::{Kind, Sidecar, is_hidden, is_named_like},
+        sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
     },
     files,
     left_out::LeftOut,
@@ -54,6 +54,8 @@ pub struct Targets {
     pub list: Vec<Target>,
     /// The named folders that are checked file by file.
     pub walked: Vec<PathBuf>,
+    /// True if a folder was judged without a manifest, so that it may lack files.
+    pub may_lack_files: bool,
     pub left_out: LeftOut,
     pub omissions: Omissions,
     pub evidence: Evidence,
@@ -67,7 +69,7 @@ impl Target {
     pub fn of(file: &Path, below: &Path, evidence: &mut Evidence) -> Self {
         let mut named = evidence.named(file, below);
         if named.is_empty()
-            && file.is_symlink()
+            && with_own_name(file).is_symlink()
             && let Ok(real) = file.canonicalize()
         {
             // The target of a link was attested in its own directory.

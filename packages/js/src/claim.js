@@ -65,10 +65,11 @@ export async function checkFile(file, { receipt, manifest }, anchor, options) {
  * @param {Required<api.Evidence>} evidence
  * @param {Anchor} anchor
  * @param {api.Demands} options
+ * @param {Set<string>} [only] The paths to compare, if not all.
  */
-export const checkFolder = (entries, { receipt, manifest }, anchor, options) =>
+export const checkFolder = (entries, { receipt, manifest }, anchor, options, only) =>
   checkListed(manifest, receipt, anchor, options, async (claim, parsed, shown) => {
-    const differences = await compareFolder(parsed, entries, options);
+    const differences = await compareFolder(parsed, entries, options, only);
     const { missing, added, changed } = differences;
     const counts = `${missing.length} missing, ${added.length} added, ${changed.length} changed`;
     const compared =

@@ -130,10 +130,12 @@ export function ownSubjects(subjects, path) {
  * @param {Manifest} manifest
  * @param {Iterable<api.FolderEntry>} entries
  * @param {api.Options} options
+ * @param {Set<string>} [only] The paths to compare, if not all.
  */
-export async function compareFolder({ subjects, summary }, entries, { progress, signal }) {
+export async function compareFolder({ subjects, summary }, entries, { progress, signal }, only) {
   demand(summary.folder, "it does not describe a whole folder");
-  const unseen = new Map(subjects.map((subject) => [subject.name ?? "", subject]));
+  const compared = subjects.filter(({ name }) => !only || only.has(name ?? ""));
+  const unseen = new Map(compared.map((subject) => [subject.name ?? "", subject]));
   const added = [];
   const changed = [];
   const excluded = new Set();
@@ -141,6 +143,7 @@ export async function compareFolder({ subjects, summary }, entries, { progress, 
 
   for (const entry of entries) {
     const path = entry.path.normalize();
+    if (only && !only.has(path)) continue;
     const part = excludedPart(path, summary.exclude);
     const subject = unseen.get(path);
     if (part !== null) excluded.add(part);

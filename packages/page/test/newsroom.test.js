@@ -229,6 +229,26 @@ test("a manifest covers a folder as a whole, and each of its files", async () =>
   assert.deepEqual(surprises, [`${council.url}/verify.html`]);
 });
 
+test("a subfolder that is chosen alone shows the files that it lacks", async () => {
+  for (const name of ["a.txt", "2025/may/b.txt", "2025/may/c.txt"]) council.write(`archive/${name}`, name);
+  council.submit("attest --manifest archive --key desk.key");
+  const paths = ["archive/2025/may", "archive.jurat.json", "archive.jurat.json.jurat"].map(council.path);
+  const { page } = await open(browser, `${council.url}/verify.html`);
+  async function outcomes() {
+    await dropPaths(page, paths);
+    const results = page.locator("[data-outcome]");
+    await results.first().waitFor({ state: "attached" });
+    return Object.fromEntries(
+      await results.evaluateAll((all) => all.map(({ dataset }) => [dataset.path, dataset.outcome])),
+    );
+  }
+  assert.deepEqual(await outcomes(), { "may/b.txt": "unknown-signer", "may/c.txt": "unknown-signer" });
+
+  rmSync(council.path("archive/2025/may/c.txt"));
+  await page.reload();
+  assert.deepEqual(await outcomes(), { "may/": "invalid", "may/b.txt": "unknown-signer" });
+});
+
 test("a folder with links is not called changed", async () => {
   council.write("release/1.0.txt", "1.0");
   symlinkSync("1.0.txt", council.path("release/latest"));

@@ -35,10 +35,12 @@ fn a_store_knows_a_file_that_was_attested_alone_and_one_that_is_gone() {
     solo.files("docs/index docs/en/index docs/en/news");
     solo.attest("-r docs -o store").success();
     solo.write("docs/en/news", "edited");
-    solo.attest("docs/en/news -o store").success();
-    assert_says(&solo.verify("docs --receipts store"), 0, "left out: store/en/news.jurat");
+    assert_says(&solo.attest("docs/en/news -o store"), 0, "store/en/news.jurat");
+    assert_eq!(solo.verify("docs --receipts store").success().json_lines().len(), 3);
 
-    solo.remove("docs/index");
+    solo.rename("docs/index", "docs/en/index");
+    assert_says(&solo.verify("-r docs --receipts store"), 1, "store/index.jurat attests under another name");
+    solo.write("docs/en/index", "docs/en/index");
     assert_says(&solo.verify("docs --receipts store"), 3, "can't read docs/index");
 }
 
@@ -124,4 +126,32 @@ fn every_digest_of_a_name_in_a_list_is_checked() {
     solo.attest("--checksums SUMS").success();
     solo.write("SUMS", attested + &other);
     assert_says(&solo.verify("--checksums SUMS"), 1, "1 of 2");
+}
+
+#[test]
+fn a_store_tells_a_folder_from_its_subfolder_of_the_same_name() {
+    let solo = Solo::start();
+    solo.files("top/x top/app/x top/app/app/x");
+    solo.attest("-r top/app -o inner").success();
+    solo.attest("-r top -o outer").success();
+    for code in [0, 1] {
+        for (path, store) in [("app", "inner"), ("app/x", "inner"), ("", "outer"), ("app/x", "outer")] {
+            let run = solo.verify(&format!("top/{path} --receipts {store}"));
+            assert_eq!(run.code, Some(code), "{path} in {store}: {run:?}");
+        }
+        solo.write("top/app/x", "top/app/app/x");
+    }
+}
+
+#[test]
+fn a_linked_folder_is_checked_whole_however_it_is_typed() {
+    let solo = Solo::start();
+    solo.files("dir/a dir/sub/b");
+    solo.attest("--manifest dir").success();
+    symlink("dir", solo.path().join("latest")).unwrap();
+    solo.remove("dir/a");
+    for path in ["latest", "latest/", "latest/."] {
+        assert_says(&solo.verify(path), 1, "1 missing");
+    }
+    assert!(!solo.verify("latest/sub").success().stderr.contains("goes unnoticed"));
 }

@@ -88,3 +88,24 @@ fn a_flag_without_effect_says_so() {
         assert_says(&solo.verify(flags), 0, "has no effect");
     }
 }
+
+#[test]
+fn a_list_that_was_made_in_a_subfolder_publishes_nothing_private() {
+    let solo = Solo::start();
+    solo.files("dist/app dist/memo");
+    solo.attest("--private dist/memo").success();
+    let line = |name| format!("{}  {name}\n", Digest::of(format!("dist/{name}").as_bytes()));
+    solo.write("SUMS", line("app") + &line("memo"));
+    assert_eq!(solo.attest("--checksums SUMS -o receipts").success().json()["file"], "app");
+}
+
+#[test]
+fn the_bare_name_of_a_named_files_folder_stops_the_command() {
+    let solo = Solo::start();
+    solo.files("photos/a photos/sources/b");
+    assert_says(
+        &solo.attest("photos/a photos/sources/b --exclude sources"),
+        2,
+        "give the path photos/sources;",
+    );
+}

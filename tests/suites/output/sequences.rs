@@ -6,7 +6,7 @@ use std::{cell::Cell, collections::BTreeMap, fs};
 use jurat_tests::{Node, Ports, until_true};
 use proptest::{prelude::*, test_runner::TestRunner};
 
-use super::Solo;
+use super::{Solo, assert_says};
 
 /// The second name looks like the first with the id of a receipt.
 const NAMES: [&str; 3] = ["audit.log", "audit.log.20250131", "b"];
@@ -67,15 +67,7 @@ fn play(solo: &Solo, urls: [&str; 2], dir: u32, steps: &[Step]) {
 
         let verified = solo.verify(&file);
         let earliest = verified.json_lines().iter().filter_map(|line| line["log_size"].as_u64()).min();
-        let own = named.get(&file);
-        let mut is_unchanged = own.is_none_or(|versions| versions.contains(&version));
-        // A receipt that signs no name, under the dated name of a file that is gone, may be either file's.
-        let mut doubtful = named.get(&format!("{file}.20250131")).into_iter().flatten();
-        if doubtful
-            .any(|other| if own.is_none() { *other != version } else { *other == version && !is_unchanged })
-        {
-            is_unchanged = verified.code == Some(0);
-        }
+        let is_unchanged = named.get(&file).is_none_or(|versions| versions.contains(&version));
         let expected = first.get(&version).and_then(|(_, size)| *size).filter(|_| is_unchanged);
         assert_eq!(
             (verified.code == Some(0), earliest),
@@ -153,4 +145,27 @@ fn a_neighbour_neither_spoils_a_true_file_nor_covers_a_false_one() {
     solo.write(&plain, "today");
     fs::remove_file(solo.path().join(&dated)).unwrap();
     assert_eq!(solo.verify("logs").code, Some(3));
+}
+
+#[test]
+fn a_dated_receipt_that_signs_no_name_stays_with_its_file() {
+    let solo = Solo::start();
+    let nameless = Step::Attest { node: 0, flags: "--no-names" };
+    let [plain, dated, _] = NAMES.map(Step::Rename);
+    let steps = [
+        nameless,
+        dated,
+        Step::Edit(1),
+        nameless,
+        plain,
+        dated,
+        Step::Edit(0),
+        nameless,
+        plain,
+        Step::Edit(1),
+    ];
+    play(&solo, [&solo.url, &solo.url], 0, &steps);
+
+    solo.write("0/audit.log", "0 0");
+    assert_says(&solo.verify("0"), 3, "can't read 0/audit.log.20250131");
 }

@@ -23,7 +23,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, Entry, MAX_RECEIPT_BYTES, Origin, Policy, Receipt, validate_attestation};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Policy, Receipt, validate_attestation};
 use tempfile::TempPath;
 
 pub(crate) use self::named::{add_signatures, check_receipt_place, write_receipt};
@@ -32,6 +32,7 @@ use super::merge::{is_earlier, merged, origin_of, says_the_same};
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    sidecar::entry_id,
 };
 
 /// The place for the receipt of a file.
@@ -234,11 +235,8 @@ pub(super) fn has_receipts(dir: &Path) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Returns 8 hex digits that identify an entry in a log.
 fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {
-    let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
-    let origin = origin.map_or("", Origin::as_str);
-    Digest::of_parts(&[leaf.as_bytes(), origin.as_bytes()]).to_string()[..8].to_owned()
+    entry_id(attestation, origin.map_or("", Origin::as_str))
 }
 
 fn cant_write(path: &Path, error: &io::Error) -> Failure {

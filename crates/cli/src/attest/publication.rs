@@ -37,8 +37,9 @@ impl Guard {
             .iter()
             .filter(|path| path.is_symlink())
             .filter_map(|link| link.canonicalize().ok());
-        let dirs: BTreeSet<_> =
+        let mut dirs: BTreeSet<_> =
             linked.map(|real| files::directory_of(&real).into()).chain(selection.walked.clone()).collect();
+        dirs.extend(arguments.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
             private: Private::around(&mut Evidence::new(arguments.out.as_deref()), &files, &dirs),
             is_deliberate: arguments.files.len() == 1
@@ -90,4 +91,18 @@ impl Guard {
         output
             .complain_of(left_out.describe().map(|text| text + "; name a file alone to attest it in public"));
     }
+}
+
+/// Returns the directories that may have the listed files which aren't beside their list, as after
+/// `(cd dist && sha256sum *) > SHA256SUMS`. It tries the list's and the working directory, and their subfolders.
+fn homes_of_listed(list: &Path, listed: &[Selected]) -> Vec<PathBuf> {
+    let absent: BTreeSet<_> = listed.iter().filter(|one| !one.file.exists()).map(|one| &one.below).collect();
+    let near = BTreeSet::from([Path::new("."), files::directory_of(list)]);
+    let inner = near.iter().flat_map(|dir| dir.read_dir()).flatten().flatten().map(|entry| entry.path());
+    let roots =
+        near.iter().map(PathBuf::from).chain(inner).filter(|root| !absent.is_empty() && root.is_dir());
+    roots
+        .flat_map(|root| absent.iter().map(move |below| root.join(below)))
+        .filter(|dir| dir.is_dir())
+        .collect()
 }

@@ -285,7 +285,9 @@ fn write_manifests(
 fn places(files: &[Selected], arguments: &Arguments) -> Result<Vec<Place>, Failure> {
     let is_list = || arguments.checksums.is_some() || arguments.files.iter().any(|file| file.is_dir());
     match (&arguments.out, files) {
-        (Some(out), [only]) if arguments.files.len() == 1 && !is_list() => {
+        (Some(out), [only])
+            if arguments.files.len() == 1 && !is_list() && only.below.as_os_str().is_empty() =>
+        {
             Ok(vec![place_of(out, &only.file)?])
         }
         _ => Ok(bases(files, arguments)?.iter().map(|base| Place::beside(base)).collect()),

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_verify::internal::{LeftOut, Omissions, Root};
+use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root};
 
 use super::Arguments;
 use crate::{
@@ -62,6 +62,15 @@ impl Selection {
                 None => selection.add_named(path, arguments)?,
             }
         }
+        if let Some(store) =
+            arguments.out.as_deref().filter(|out| out.is_dir() && !arguments.writes_manifests())
+        {
+            // At the top of the store, the receipt of `docs/en/index` would stand for `docs/index`.
+            let mut evidence = Evidence::new(Some(store));
+            for selected in selection.files.iter_mut().filter(|selected| named.contains(&selected.file)) {
+                selected.below = evidence.stored_below(&selected.file);
+            }
+        }
         if let Some(list) = &arguments.checksums {
             selection.add_listed(list)?;
         }
@@ -113,6 +122,13 @@ impl Selection {
             if exists {
                 return Err(Failure::Usage(format!(
                     "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
+                )));
+            }
+            let relative = arguments.files.iter().filter(|file| file.is_relative() && file.is_file());
+            if let Some(dir) = relative.flat_map(|file| file.ancestors()).find(|dir| dir.ends_with(pattern)) {
+                return Err(Failure::Usage(format!(
+                    "--exclude {pattern} excludes nothing: for files that are named one by one, give the path {}; nothing was sent",
+                    names::shown(dir)
                 )));
             }
             output.complain(&format!("--exclude {pattern} has no effect: nothing matches it"));

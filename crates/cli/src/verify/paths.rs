@@ -86,8 +86,11 @@ fn state_limits(arguments: &Arguments, targets: &Targets, output: Output) {
     if arguments.recursive && !arguments.files.iter().any(|path| path.is_dir()) {
         output.complain("-r has no effect: none of these is a directory");
     }
-    if !targets.walked.is_empty() {
+    if targets.may_lack_files {
         output.complain(INCOMPLETE);
+        if arguments.receipts.is_some() && arguments.files.len() > 1 {
+            output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");
+        }
     }
     if arguments.checksums.is_some() {
         output.complain("only the listed digests were checked; 'sha256sum -c' compares them with the files");

@@ -5,6 +5,7 @@ use std::path::Path;
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
 
+use super::sidecar::entry_id;
 use crate::files;
 
 /// The files and the entry that a receipt claims to be about.
@@ -12,6 +13,7 @@ pub struct Claimed {
     pub digests: Vec<Digest>,
     pub names: Vec<String>,
     pub position: Position,
+    attestation: Attestation,
 }
 
 /// The place of an entry.
@@ -27,7 +29,8 @@ impl Claimed {
         let bytes =
             files::read_content(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
         let receipt = Receipt::parse(&files::restore_signed(bytes.ok()?, files::is_receipt)).ok()?;
-        let statement = validate_attestation(&Attestation::from_envelope(receipt.extra()).ok()?).ok()?;
+        let attestation = Attestation::from_envelope(receipt.extra()).ok()?;
+        let statement = validate_attestation(&attestation).ok()?;
         Some(Self {
             digests: statement.subjects().iter().filter_map(Subject::sha256).collect(),
             names: statement.subjects().iter().filter_map(Subject::name).map(String::from).collect(),
@@ -35,7 +38,14 @@ impl Claimed {
                 origin: receipt.checkpoint().lines().next()?.into(),
                 index: receipt.index().value(),
             },
+            attestation,
         })
+    }
+
+    /// Returns true if `jurat attest` could have put these digits into the receipt's name.
+    pub(super) fn has_id(&self, digits: &str) -> bool {
+        digits == self.attestation.attestor().id().to_string()
+            || digits == entry_id(&self.attestation, &self.position.origin)
     }
 
     /// Returns true if a receipt claims to be about this content.

@@ -41,8 +41,10 @@ impl Private {
             .collect();
         let reached: BTreeSet<_> = real.iter().flat_map(|dir| dir.ancestors()).collect();
 
+        // A subfolder that can't be read, such as `lost+found`, must not hide the manifests at the store's top.
+        let store = evidence.store().map(Path::to_owned);
         let mut sidecars = evidence.stored().unwrap_or_default();
-        for dir in reached {
+        for dir in reached.into_iter().chain(store.as_deref()) {
             sidecars.extend(evidence.listing(dir).all.iter().filter(|it| it.kind == Kind::Manifest).cloned());
         }
         sidecars.retain(|sidecar| sidecar.kind == Kind::Manifest && may_be_private(evidence, &sidecar.path));

@@ -8,6 +8,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_log::{Attestation, Entry};
 
 use super::claimed::Claimed;
 use crate::{
@@ -55,8 +56,8 @@ impl Sidecar {
         owners
     }
 
-    /// Returns the file beside `near` to which it belongs. In `audit.log.20250131.jurat`, the digits may be an id or
-    /// part of the file's name.
+    /// Returns the file beside `near` to which it belongs. In `audit.log.20250131.jurat`, the digits are part of
+    /// the file's name, unless they happen to be this receipt's id.
     pub fn owner(&self, near: &Path) -> PathBuf {
         let mut owners: Vec<_> = self
             .owners()
@@ -69,6 +70,13 @@ impl Sidecar {
 
         let signed = match self.kind {
             Kind::Receipt => Claimed::by(&self.path).and_then(|claimed| {
+                let is_dated = |owner: &&PathBuf| date_of(owner).is_some_and(|date| !claimed.has_id(date));
+                if let Some(dated) = owners.iter().find(is_dated).cloned() {
+                    owners.retain(|owner| {
+                        owner.extension() == dated.extension()
+                            || owner.as_os_str().len() > dated.as_os_str().len()
+                    });
+                }
                 owners
                     .iter()
                     .position(|owner| files::name_of(owner).is_some_and(|name| claimed.names.contains(&name)))
@@ -179,6 +187,18 @@ pub fn further_manifest(base: &Path, digest: &Digest) -> PathBuf {
 
 pub fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+}
+
+/// Returns 8 hex digits that identify an entry in a log.
+pub fn entry_id(attestation: &Attestation, origin: &str) -> String {
+    let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+    id(&Digest::of_parts(&[leaf.as_bytes(), origin.as_bytes()]))
+}
+
+/// Returns the end of a name like `audit.log.20250131`.
+fn date_of(path: &Path) -> Option<&str> {
+    let digits = path.extension().filter(|end| is_id(end))?.to_str()?;
+    matches!(digits.parse::<u32>(), Ok(19_000_000..21_000_000)).then_some(digits)
 }
 
 fn is_id(text: &OsStr) -> bool {

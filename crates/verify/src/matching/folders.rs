@@ -192,11 +192,12 @@ impl Matcher<'_> {
     }
 
     /// Returns the failure of a part of an attested folder, if it has one that the verdicts on its files can't show.
+    /// `None` means that no manifest covers the directory.
     pub(super) fn subfolder(
         &mut self,
         dir: &Path,
         omissions: &mut Omissions,
-    ) -> Result<Vec<Assessment>, Failure> {
+    ) -> Result<Option<Vec<Assessment>>, Failure> {
         let root = omissions.enter(dir);
         for Enclosing { folder, manifests, name } in
             self.evidence.enclosing(&dir.canonicalize().unwrap_or_default())
@@ -227,9 +228,9 @@ impl Matcher<'_> {
                 let is_hidden = is_aside(&endorsed.manifest.path, &folder);
                 states.push(State { endorsed: endorsed.clone(), differences, is_hidden });
             }
-            return Ok(settle(dir, &states).into_iter().filter(|one| one.holds.is_none()).collect());
+            return Ok(Some(settle(dir, &states).into_iter().filter(|one| one.holds.is_none()).collect()));
         }
-        Ok(Vec::new())
+        Ok(None)
     }
 
     /// Compares a directory with the part of a manifest below `prefix`, unless the manifest is not about a folder.

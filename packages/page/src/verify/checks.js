@@ -53,7 +53,8 @@ export async function checkAll(chosen, task, options) {
   for (const one of matches) {
     await task.step(options.signal, "Checking", results.length, matches.length);
     const demands = { ...pins(), signal: options.signal, name: one.path };
-    results.push(await checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands));
+    const result = await checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
+    if (result) results.push(result);
   }
   for (const { source } of orphans) {
     results.push({ path: source.path, instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });
@@ -79,7 +80,7 @@ async function withdrawalsIn(chosen) {
  * @param {{ pack: Pack, isPrivate: boolean }} context
  * @param {Lookup | null} lookup
  * @param {Demands} options
- * @returns {Promise<Result>}
+ * @returns {Promise<Result | null>} Nothing for a subfolder that the verdicts on its files describe.
  */
 async function checkMatch(match, context, lookup, options) {
   const { path, sha256, contents, foreign } = match;
@@ -93,6 +94,7 @@ async function checkMatch(match, context, lookup, options) {
     if (!evidence.isSetAside || claim.signed || claim.logged || claim.isUnrelated) checked.push({ claim, evidence });
   }
   const { counted, outdated } = contents ? sortRevisions(checked) : { counted: checked };
+  if (match.part && !counted.some(({ claim }) => claim.verdict.failed === "folder")) return null;
   if (counted.length > 0 && counted.every(differsOnlyInLinks)) return { path, instead: HAS_LINKS };
 
   const claims = counted.map(({ claim }) => claim);
@@ -111,14 +113,14 @@ async function checkMatch(match, context, lookup, options) {
 }
 
 /** @param {Match} match @param {Evidence} evidence @param {Demands} options @returns {Promise<Claim>} */
-async function checkEvidence({ path, sha256, contents }, { receipt, manifest }, options) {
+async function checkEvidence({ path, sha256, contents, part }, { receipt, manifest }, options) {
   const entries = contents?.map((one) => ({
-    path: one.path.slice(path.length),
+    path: (part?.prefix ?? "") + one.path.slice(path.length),
     file: one.sha256 ? { sha256: one.sha256 } : one.file,
   }));
   const claim = await underAnchor(receipt, (trusted) =>
     entries && manifest
-      ? checkFolder(entries, { receipt, manifest }, trusted, options)
+      ? checkFolder(entries, { receipt, manifest }, trusted, options, part?.names)
       : checkFile({ sha256: sha256 ?? "" }, { receipt, manifest }, trusted, options),
   );
   const { verdict } = claim;

@@ -26,7 +26,14 @@ import { beginning, isDocument, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./select
  * @property {Evidence[]} evidence
  * @property {string | null} [sha256] A file's digest.
  * @property {Chosen[]} [contents] A folder's files.
+ * @property {Part} [part] Set if the folder is only a part of the attested one.
  * @property {Evidence} [foreign] Another name's evidence for the content of a file that has changed.
+ */
+
+/**
+ * @typedef {object} Part
+ * @property {string} prefix Its path in the manifests, with a final slash.
+ * @property {Set<string>} names The paths to compare. New files, and those with receipts, have verdicts of their own.
  */
 
 /** `.NAME.ID.jurat`, `.NAME.ID.jurat.json` and `.NAME.jurat.ID`. */
@@ -63,7 +70,7 @@ export async function match(chosen) {
   const isStray = ({ target, isFolder }) => !isFolder && !present.has(target);
 
   /** @type {Match[]} */
-  const matches = [...folders];
+  const matches = [...folders, ...matchParts(chosen, evidence, folders)];
   const skipped = [];
   for (const file of chosen.filter(({ isLeftOver }) => !isLeftOver)) {
     const { path, sha256 } = file;
@@ -125,11 +132,17 @@ function ownership(chosen, evidence, folders) {
  * Returns the path that a receipt or manifest is named after. A date in a file's name looks like a receipt's id.
  * @param {Chosen} source
  * @param {Set<string>} present The paths of all chosen files and folders.
+ * @param {string[]} digests Those of a manifest, as it is and as it was attested. Its id begins one of them.
  */
-function targetOf({ path, receipt }, present) {
+function targetOf({ path, receipt }, present, digests = []) {
   const whole = path.replace(/\.jurat(\.json)?$/i, "");
-  const isSignedName = receipt?.names?.some((name) => name && baseName(name) === baseName(whole));
-  if (whole !== path && (present.has(whole) || isSignedName)) return { target: whole, isSetAside: false };
+  const digits = whole.match(/\.([0-9a-f]{8})$/i)?.[1] ?? "";
+  /** @param {string} file */
+  const isSigned = (file) => receipt?.names?.some((name) => name && baseName(name) === baseName(file));
+  const isName = receipt
+    ? isSigned(whole) || (/^(19|20)\d{6}$/.test(digits) && !SET_ASIDE.test(path) && !isSigned(whole.slice(0, -9)))
+    : !digests.some((sha256) => sha256.startsWith(digits));
+  if (whole !== path && (present.has(whole) || isName)) return { target: whole, isSetAside: false };
 
   const target = path.replace(receipt ? RECEIPT_SUFFIX : MANIFEST_SUFFIX, "");
   const isSetAside = SET_ASIDE.test(path) && (target === path || !present.has(target));
@@ -156,9 +169,10 @@ async function gatherEvidence(chosen) {
     if (!isManifest) continue;
 
     const manifest = await beginning(source.file, MAX_MANIFEST_BYTES + 1);
-    const own =
-      byDigest.get(source.sha256) ?? byDigest.get(await digest(unedited(manifest))) ?? byName.get(source.path);
-    const described = { source, manifest, ...targetOf(source, present), ...describe(manifest) };
+    const trimmed = await digest(unedited(manifest));
+    const own = byDigest.get(source.sha256) ?? byDigest.get(trimmed) ?? byName.get(source.path);
+    const digests = [trimmed, ...(own ?? []).flatMap((receipt) => receipt.digests)];
+    const described = { source, manifest, ...targetOf(source, present, digests), ...describe(manifest) };
     if (!own && described.subjects.length > 0) unsent.set(source, described.target);
     for (const receipt of own ?? []) {
       evidence.push({ ...described, receipt: receipt.bytes });
@@ -189,11 +203,61 @@ function describe(manifest) {
 function matchFolders(chosen, evidence) {
   const current = chosen.filter(({ isLeftOver }) => !isLeftOver);
   const byFolder = indexBy(evidence, (one) => [one.isFolder ? folderOf(one, current) : null]);
-  return Array.from(byFolder, ([folder, own]) => {
+  return Array.from(byFolder, ([folder, found]) => {
     const path = String(folder);
-    return { path, evidence: own, contents: current.filter((file) => file.path.startsWith(path)) };
+    const own = found.filter(({ target }) => `/${path}`.normalize().endsWith(`/${baseName(target).normalize()}/`));
+    const contents = current.filter((file) => file.path.startsWith(path));
+    return { path, evidence: own.length > 0 ? own : found, contents };
   });
 }
+
+/**
+ * Finds the chosen folders that are subfolders of an attested one, which was not chosen.
+ * @param {Chosen[]} chosen
+ * @param {Evidence[]} evidence
+ * @param {Match[]} folders
+ * @returns {Generator<Match>}
+ */
+function* matchParts(chosen, evidence, folders) {
+  const placed = new Set(folders.flatMap((folder) => folder.evidence));
+  const loose = indexBy(evidence, (one) => [one.isFolder && !placed.has(one) ? one.target : null]);
+  const tops = indexBy(chosen, ({ path, isLeftOver }) => [(!isLeftOver && path.match(/^[^/]+\//)?.[0]) || null]);
+  const targets = new Set(evidence.map(({ target }) => target));
+  for (const { path } of folders) tops.delete(path);
+
+  for (const states of loose.values()) {
+    const subjects = states.flatMap((state) => state.subjects);
+    for (const [top, contents] of tops) {
+      const path = String(top);
+      const above = placeAmong(subjects, contents);
+      if (above === null) continue;
+
+      const prefix = above + path.normalize();
+      const names = new Set(subjects.flatMap(({ name }) => (name?.startsWith(prefix) ? name : [])));
+      for (const file of contents) if (targets.has(file.path)) names.delete(above + file.path.normalize());
+      yield { path, evidence: states, contents, part: { prefix, names } };
+    }
+  }
+}
+
+/**
+ * Returns the path in a manifest below which it lists the most of these files unchanged.
+ * @param {Evidence["subjects"]} subjects
+ * @param {Chosen[]} files
+ */
+function placeAmong(subjects, files) {
+  const digests = new Map(files.map(({ path, sha256 }) => [path.normalize(), sha256]));
+  return commonest(
+    indexBy(subjects, ({ name, sha256 }) =>
+      Array.from(`/${name}`.matchAll(/\//g), ({ index }) =>
+        name && digests.get(name.slice(index)) === sha256 ? name.slice(0, index) : null,
+      ),
+    ),
+  );
+}
+
+/** @param {Map<string | null | undefined, unknown[]>} index */
+const commonest = (index) => [...index].sort(([, one], [, other]) => other.length - one.length)[0]?.[0] ?? null;
 
 /**
  * Finds a manifest's folder, with a final slash: the one it is named after, or the one with most of its files.
@@ -209,6 +273,5 @@ function folderOf({ target, subjects }, chosen) {
       digests.get(path.slice(index + 1).normalize()) === sha256 ? path.slice(0, index + 1) : null,
     ),
   );
-  const [best] = [...candidates].sort(([, one], [, other]) => other.length - one.length);
-  return best?.[0] ?? null;
+  return commonest(candidates);
 }

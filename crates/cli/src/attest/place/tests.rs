@@ -2,7 +2,7 @@
 
 use jurat_crypto::{KeyName, SigningKey};
 use jurat_log::{
-    Checkpoint, InclusionProof, LeafIndex, Note, NoteText, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
+    Checkpoint, Entry, InclusionProof, LeafIndex, Note, NoteText, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
     TreeSize,
 };
 
