@@ -1,6 +1,6 @@
 //! Command lines that are printed as a person would type them.
 
-use std::{fmt, process::Command};
+use std::{env, fmt, process::Command};
 
 /// A program with its arguments and environment variables.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,6 +39,7 @@ impl CommandLine {
 
     /// Sets the environment of a process that runs this line.
     pub(crate) fn set_environment(&self, process: &mut Command) {
+        forget_package(process);
         process.envs(self.environment.iter().map(|(name, value)| (name, value)));
     }
 
@@ -57,6 +58,17 @@ impl fmt::Display for CommandLine {
         let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
         f.write_str(&words.join(" "))
     }
+}
+
+/// Removes the variables in which `cargo run` describes this program's package. The build script of `ring` watches
+/// them, so it and all crates above it would be compiled again after each plain `cargo` command.
+pub(crate) fn forget_package(process: &mut Command) -> &mut Command {
+    for (name, _) in env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            process.env_remove(name);
+        }
+    }
+    process
 }
 
 /// Quotes a word for a shell if necessary.

@@ -18,13 +18,15 @@ pub(crate) struct Fuzzing {
     level: &'static str,
     /// Seed of the mutations. With 0, the fuzzer draws one.
     seed: u32,
+    /// Seconds after which one input counts as a hang.
+    timeout: u32,
 }
 
 /// The run for each change, which is much shorter than even an unoptimised build.
-pub(crate) const BRIEF_FUZZING: Fuzzing = Fuzzing { seconds: 2, level: "0", seed: 1 };
+pub(crate) const BRIEF_FUZZING: Fuzzing = Fuzzing { seconds: 2, level: "0", seed: 1, timeout: 60 };
 /// In so short a time, full optimisation would cost more than it gains.
-pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1", seed: 0 };
-const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3", seed: 0 };
+pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1", seed: 0, timeout: 10 };
+const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3", seed: 0, timeout: 10 };
 
 impl Fuzzing {
     /// Returns the step that builds the fuzzer.
@@ -66,7 +68,7 @@ pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<S
     }
     // `cargo fuzz run` would spend seconds on finding that the build is fresh.
     let program = format!("tests/fuzz/target/{}/release/fuzz", host()?);
-    let (mut steps, Fuzzing { seconds, seed, .. }) = (Vec::new(), fuzzing);
+    let (mut steps, Fuzzing { seconds, seed, timeout, .. }) = (Vec::new(), fuzzing);
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");
         for folder in [&found, "tests/fuzz/artifacts"] {
@@ -75,7 +77,7 @@ pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<S
         }
         let line = CommandLine::new(&format!(
             "{program} {found} tests/fuzz/corpus/{target} -artifact_prefix=tests/fuzz/artifacts/{target}- \
-             -max_total_time={seconds} -seed={seed} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
+             -max_total_time={seconds} -seed={seed} -timeout={timeout} -rss_limit_mb=1024 -verbosity=0"
         ));
         let line = line.env("JURAT_FUZZ_TARGET", &target);
         steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());

@@ -10,6 +10,7 @@ use std::{
 };
 
 use crate::{
+    command::forget_package,
     root, skips,
     steps::{cores, on_threads},
     test_groups::{Group, stale_row},
@@ -79,7 +80,7 @@ impl Program {
 }
 
 fn output_of(command: &mut Command) -> Result<String, String> {
-    let output = command.current_dir(root()).stderr(Stdio::inherit()).output();
+    let output = forget_package(command).current_dir(root()).stderr(Stdio::inherit()).output();
     let output = output.ok().filter(|output| output.status.success());
     let output = output.ok_or_else(|| format!("{} failed", command.get_program().display()))?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
