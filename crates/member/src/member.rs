@@ -153,7 +153,7 @@ pub struct Core<L> {
     /// Entries to request: time of the request, member to ask, and leaf hashes.
     fetches: Vec<(u64, ReplicaId, Vec<Digest>)>,
     checks: Checks,
-    /// Requested entries, with the time to ask again and the member that was asked.
+    /// Missing entries, each with the time of the last request and the member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
     /// First sequence of the missed batches whose entries seem to be in the pool already.
     pooled_from: Option<Sequence>,

@@ -189,6 +189,8 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn send_fetches(&mut self) {
         let (now, primary) = (self.now.elapsed, self.replica.primary());
+        // A new view has one timeout in all, which a silent member must not use up.
+        let patience = self.limits.overdue / if self.begins_view() { 4 } else { 1 };
         let due: Vec<_> = self.fetches.extract_if(.., |(due, ..)| *due <= now).collect();
         for (_, ask, mut missing) in due {
             missing.retain(|leaf| {
@@ -201,7 +203,9 @@ impl<L: Ledger> Core<L> {
                     self.replica.is_wanted(&request)
                 }
             });
-            missing.retain(|leaf| self.requested.get(leaf).is_none_or(|(until, _)| *until <= now));
+            missing.retain(|leaf| {
+                self.requested.get(leaf).is_none_or(|(at, _)| at.saturating_add(patience) <= now)
+            });
             if missing.first().is_some_and(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(*leaf)))
             {
                 self.pooled_from = None;
@@ -230,11 +234,8 @@ impl<L: Ledger> Core<L> {
                 connected.min_by_key(|id| (id <= last, *id))
             },
         );
-        // A new view has one timeout in all, which a silent member must not use up.
-        let patience = self.limits.overdue / if self.begins_view() { 4 } else { 1 };
-        let until = self.now.elapsed.saturating_add(patience);
         let ask = ask.unwrap_or(suggested);
-        self.requested.extend(missing.iter().map(|leaf| (*leaf, (until, ask))));
+        self.requested.extend(missing.iter().map(|leaf| (*leaf, (self.now.elapsed, ask))));
         ask
     }
 

@@ -65,8 +65,9 @@ impl<L: Ledger> Core<L> {
         self.sweep_admission();
         self.refresh_cosignature();
         self.checks.sweep(self.now.elapsed);
-        self.requested.retain(|leaf, (until, _)| {
-            self.now.elapsed < *until || self.replica.is_wanted(&RequestDigest(*leaf))
+        self.requested.retain(|leaf, (at, _)| {
+            self.now.elapsed < at.saturating_add(self.limits.overdue)
+                || self.replica.is_wanted(&RequestDigest(*leaf))
         });
         if let Some(size) = self.cosigning.pending_sizes().next_back() {
             let last = self.cosigning.own_pending(self.replica.id()).next_back().cloned();

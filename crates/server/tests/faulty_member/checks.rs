@@ -82,14 +82,16 @@ fn one_unanswered_request_causes_no_complaint() {
 #[test]
 fn a_primary_that_withholds_a_prepared_batch_does_not_cost_its_successor_the_view() {
     // In the larger council, the first member that the successor asks is silent too.
-    for (members, silent) in [(4, [0, 0]), (7, [0, 2])] {
+    for (members, silent, sees_proposal) in
+        [(4, [0, 0], false), (4, [0, 0], true), (7, [0, 2], false), (7, [0, 2], true)]
+    {
         let mut net = Net::new(members);
         let asked = RefCell::new(Vec::new());
         net.filter = Box::new(move |from, to, frame| match frame {
             Frame::Consensus(Message::Vote(vote)) => {
                 vote.statement.phase != Phase::Commit || vote.statement.view.0 > 0
             }
-            Frame::Consensus(Message::PrePrepare(..)) => to != 1,
+            Frame::Consensus(Message::PrePrepare(..)) => to != 1 || sees_proposal,
             Frame::FetchEntries(_) if !silent.contains(&to) => {
                 asked.borrow_mut().push(to);
                 true
@@ -98,6 +100,6 @@ fn a_primary_that_withholds_a_prepared_batch_does_not_cost_its_successor_the_vie
         });
         net.submit(0, vec![commitment(1)]);
         net.run_until(5_000, |net| net.size(1) == 1);
-        assert_eq!(net.cores[1].replica().view().0, 1, "{members} members");
+        assert_eq!(net.cores[1].replica().view().0, 1, "{members} members, {sees_proposal}");
     }
 }
