@@ -84,8 +84,13 @@ impl RulesVersion {
     /// - A proposal counts for collusion once all affected federations approved it, and never if it affects only
     ///   its proposer.
     pub const FOURTH: Self = Self(4);
+    /// The fifth version. It differs from the [fourth](Self::FOURTH) as follows:
+    ///
+    /// - Any quorum of seats decides on an action that the network obeys.
+    /// - A key's standing can be proven without the whole log.
+    pub const FIFTH: Self = Self(5);
     /// The version with which new networks should begin.
-    pub const LATEST: Self = Self::FOURTH;
+    pub const LATEST: Self = Self::FIFTH;
 
     /// Returns the version's number.
     #[must_use]
@@ -132,6 +137,11 @@ impl RulesVersion {
     /// Returns true if the changes of the fourth version apply.
     pub(crate) const fn are_fourth(self) -> bool {
         self.0 >= 4
+    }
+
+    /// Returns true if the changes of the fifth version apply.
+    pub(crate) const fn are_fifth(self) -> bool {
+        self.0 >= 5
     }
 }
 
