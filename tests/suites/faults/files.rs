@@ -325,25 +325,36 @@ fn a_new_volume_counts_as_empty() {
 
 #[test]
 fn a_journal_is_shortened_although_the_log_does_not_grow() {
-    let (council, ana) = (Council::found(), Attestor::named("lab.example/ana"));
+    const ALMOST_FULL: usize = (16 << 20) - 200_000;
+    let (council, ana) = (Council::start(), Attestor::named("lab.example/ana"));
     let (dir, padding) =
         (council.members()[0].dir.clone(), format!(r#"{{"padding":"{}"}}"#, "x".repeat(60_000)));
-    council.run(0);
-    council.until_answers(0);
-    let first = journal(&dir);
-    // Without a quorum nothing is executed, so nothing is flushed.
-    for file in 0_u32..300 {
+    let submit = |file: u64| {
         let subject = Subject::unnamed(&Digest::of(&file.to_be_bytes()));
         let payload = Statement::compose(&[subject], "urn:test", Some(&padding), &ana.vkey()).unwrap();
         let envelope = ana.sign(STATEMENT_PAYLOAD_TYPE, &payload).to_envelope();
         let answer = council.http(0).post("/api/v1/attestations", "application/json", envelope.as_bytes());
         assert_eq!(answer.unwrap().status, 202);
+    };
+
+    // A node without a quorum accepts only one window of entries, so the journal is filled first.
+    let (first, mut size) = (journal(&dir), 0);
+    let written = || fs::read(&first).unwrap().iter().rposition(|byte| *byte != 0).unwrap_or(0);
+    while let Some(room) = ALMOST_FULL.checked_sub(written()) {
+        let count = (room as u64 / 200_000).clamp(1, 8);
+        (size..size + count).for_each(submit);
+        size = council.until_same_log(size + count);
     }
+
+    (1..4).for_each(|member| council.kill(member));
+    assert_eq!(journal(&dir), first);
+    (size..size + 5).for_each(submit);
     until_true("a new segment", || journal(&dir) != first);
+
     council.kill(0);
     (0..4).for_each(|member| council.run(member));
     council.until_connected();
-    assert_eq!(council.until_same_log(300), 300);
+    assert_eq!(council.until_same_log(size + 5), size + 5);
 }
 
 #[test]
