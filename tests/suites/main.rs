@@ -8,6 +8,7 @@ mod demo;
 mod doctor;
 mod evidence;
 mod faults;
+mod first_use;
 mod follower;
 mod founding;
 mod fuzz_corpus;

@@ -23,16 +23,19 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::{Attestation, Checkpoint, EndorsementError, Note, Policy, TreeSize};
+use jurat_log::{Attestation, Checkpoint, EndorsementError, Note, TreeSize};
+use jurat_verify::Anchor;
 use serde::Serialize;
 
 use super::{
     Failure,
     client::Client,
     files::{self, directory_of},
+    history::fetch_history,
     names,
     output::Output,
     passphrase::PassphraseArguments,
+    signers,
 };
 pub(super) use attestor::Attestor;
 use claim::Claim;
@@ -40,6 +43,7 @@ use interruption::Interruption;
 use pipeline::{check_places, lines_of, submit_all};
 use place::{Place, Sent};
 pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
+pub(super) use receipts::SignatureChecker;
 use rounds::Rounds;
 
 /// The default predicate type: the attestor vouches for these files.
@@ -56,11 +60,11 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
-    gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with --policy, and then keeps the\n\
+    gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with a history or policy, and keeps the\n\
     cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
     is killed, is interrupted twice or loses its terminal leaves temporary files, .jurat-*, which can be\n\
     deleted.\n\n\
-    Example: jurat attest --manifest photos --key ana.key --node http://127.0.0.1:8100\n\
+    Example, after 'jurat use URL --key ana.key': jurat attest --manifest photos\n\
     attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
     PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
@@ -89,7 +93,7 @@ pub(super) struct Arguments {
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100. If it fails, the next --node is asked, and then the
     /// nodes in --policy
-    #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy"])]
+    #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy", "council"])]
     node: Option<String>,
     /// Where the receipt goes; for several files, a directory [default: beside each file]
     #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
@@ -106,6 +110,9 @@ pub(super) struct Arguments {
     /// Check the receipts against this policy before writing them
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
+    /// Or against this history of the council
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    council: Option<PathBuf>,
     /// Show the DSSE envelopes that would be sent, one a line, and send nothing
     #[arg(long)]
     print_dsse: bool,
@@ -199,7 +206,7 @@ pub(super) struct Attested {
     pub(super) log_size: u64,
     /// Time at which the council ordered the batch that the checkpoint names; null if it names none.
     pub(super) batch_time: Option<String>,
-    /// The members that cosigned the checkpoint, according to the node. Without `--policy`, only `jurat verify`
+    /// The members that cosigned the checkpoint, according to the node. Without a history or policy, only `jurat verify`
     /// checks them.
     pub(super) cosigners: Vec<String>,
     /// The attestation, if its receipt was there already.
@@ -208,7 +215,7 @@ pub(super) struct Attested {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
+    let mut anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
     let mut failures = Failures { output, of_several: false, first: OnceLock::new() };
     let mut rounds = Rounds::of(arguments, &mut failures)?;
@@ -221,6 +228,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         return failures.outcome();
     }
+    let policy = anchor.as_ref().map(signers::present_policy).transpose()?;
     let client = super::client::for_log(arguments.node.as_deref(), policy.as_ref(), TIMEOUT)?;
     let (mut prepared, sent) =
         (Vec::new(), if failures.of_several { Sent::OtherFiles } else { Sent::Nothing });
@@ -239,17 +247,25 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
              --no-names leaves the file names out",
         );
     }
-    if let Some(policy) = policy.as_ref().filter(|_| !prepared.is_empty()) {
-        check_log(&client, policy)?;
+    if let Some(anchor) = anchor.as_mut().filter(|_| !prepared.is_empty()) {
+        check_log(&client, anchor)?;
     }
-    submit_all(&client, prepared, rounds, policy.as_ref(), &failures, (&runtime, &interruption))?;
+    submit_all(&client, prepared, rounds, anchor.as_ref(), &failures, (&runtime, &interruption))?;
     failures.outcome()
 }
 
-/// Checks that the node's log satisfies the policy before anything becomes public: otherwise its receipts would
-/// be worth nothing here.
-pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
+/// Checks that the node's log satisfies the anchor before anything becomes public: otherwise its receipts would
+/// be worth nothing here. A history learns the later epochs.
+pub(super) fn check_log(client: &Client, anchor: &mut Anchor) -> Result<(), Failure> {
     let runtime = super::runtime()?;
+    if anchor.history().is_some()
+        && let Ok(offered) = runtime.block_on(fetch_history(client))
+    {
+        anchor
+            .extend(offered)
+            .map_err(|failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent")))?;
+    }
+
     let mut answer = runtime.block_on(client.get("/checkpoint"))?;
     if answer.status.as_u16() == 404 {
         // The node may be waiting for its witnesses.
@@ -264,6 +280,7 @@ pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure>
         Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
     };
     let note = Note::parse(&checkpoint).map_err(|error| wrong(&error))?;
+    let policy = &signers::policy_for(anchor, &note).map_err(|error| wrong(&error))?;
     match policy.check(&note) {
         // Nobody cosigns an empty log.
         Err(EndorsementError::NoQuorum { .. })

@@ -16,7 +16,12 @@ pub(super) fn for_log(
 ) -> Result<Client, Failure> {
     let mut spares = policy.into_iter().flat_map(nodes_in);
 
-    let unknown = || Failure::Usage("the policy does not name the nodes of one log: give --node".into());
+    let unknown = || {
+        Failure::Usage(
+            "the history or policy does not name the nodes of one log: give --node, or run 'jurat use URL'"
+                .into(),
+        )
+    };
     let mut client = Client::new(named.or_else(|| spares.next()).ok_or_else(unknown)?, timeout)?;
     for spare in spares {
         client.add_spare(spare);

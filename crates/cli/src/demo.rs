@@ -4,12 +4,13 @@ mod nodes;
 
 use std::{
     fs,
+    net::TcpListener,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
 
 use clap::Args;
-use jurat_crypto::KeyName;
+use jurat_crypto::{KeyName, NetworkId};
 use jurat_server::Status;
 use tempfile::TempDir;
 use tokio::time::sleep;
@@ -19,7 +20,9 @@ use super::{
     attest::{Attested, Attestor, attest_one},
     client::Client,
     council::{self, Founded},
-    files, keygen, names,
+    files,
+    history::read_history,
+    keygen, names,
     output::Output,
     run::interrupted,
     status, verify,
@@ -37,6 +40,9 @@ pub(super) struct Arguments {
     /// Leave the council running, print its addresses, and stop at Ctrl-C or SIGTERM
     #[arg(long)]
     keep: bool,
+    /// Listen on this port and the next seven [default: free ones]
+    #[arg(long, value_name = "PORT")]
+    base_port: Option<u16>,
 }
 
 /// Time limit for each step of the demonstration.
@@ -73,7 +79,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Prints where the council is, and leaves it running until a node ends or somebody interrupts it.
 async fn keep(council: &Founded, dir: &TempDir, nodes: &mut Nodes, output: Output) -> Result<(), Failure> {
-    output.result(council, || keep_summary(council, dir.path()));
+    let network = read_history(dir.path().join("council"))?.genesis().network();
+    output.result(council, || keep_summary(council, network, dir.path()));
     output.written()?;
     loop {
         nodes.watch().await?;
@@ -88,7 +95,7 @@ async fn play(
 ) -> Result<(), Failure> {
     let began = Instant::now();
     let say = |text: String| output.say(&format!("{:>5.1} s  {text}", began.elapsed().as_secs_f64()));
-    let (council, clients) = ready(dir, nodes).await?;
+    let (council, clients) = ready(dir, arguments.base_port, nodes).await?;
     say(format!("four nodes run: {}", addresses(&council)));
     if arguments.keep && arguments.files.is_empty() {
         return keep(&council, dir, nodes, output).await;
@@ -161,10 +168,25 @@ async fn play(
 
 /// Founds the council and starts its nodes. If another program has taken a port that was free a moment ago, a
 /// new council is founded.
-async fn ready(dir: &TempDir, nodes: &mut Nodes) -> Result<(Founded, Vec<Client>), Failure> {
+async fn ready(
+    dir: &TempDir,
+    base_port: Option<u16>,
+    nodes: &mut Nodes,
+) -> Result<(Founded, Vec<Client>), Failure> {
     let council_dir = dir.path().join("council");
+    if base_port.is_some() {
+        // Another council on these ports would answer in place of this one, and get the attestations.
+        for address in council::ports(4, base_port)?.into_iter().flat_map(<[_; 2]>::from) {
+            TcpListener::bind(address).map_err(|error| {
+                Failure::Unreachable(format!(
+                    "can't listen on {address}: {error}; choose another --base-port"
+                ))
+            })?;
+        }
+    }
+
     for attempt in 1.. {
-        let council = council::found_at(&council_dir, 4, None)?;
+        let council = council::found_at(&council_dir, 4, base_port)?;
         nodes.start_all(&council)?;
         match until_ready(&council, nodes).await {
             Err(_) if attempt < ATTEMPTS && nodes::lacked_a_port(dir.path()) => {
@@ -266,23 +288,28 @@ fn summary(
     }
     let files: Vec<String> = files.iter().map(|file| names::shown(file)).collect();
     text + &format!(
-        "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  jurat verify {} --policy {POLICY}",
+        "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  {} verify {} --policy {POLICY}",
+        program(),
         files.join(" ")
     )
 }
 
-fn keep_summary(council: &Founded, dir: &Path) -> String {
+fn keep_summary(council: &Founded, network: NetworkId, dir: &Path) -> String {
     let mut text = format!("log {}\n", council.origin);
     for member in &council.members {
         text += &format!("  {}  {}\n", member.name, member.http);
     }
-    let node = council.members.first().map_or("", |member| member.http.as_str());
+    let (jurat, node) = (program(), council.members.first().map_or("", |member| member.http.as_str()));
     text + &format!(
-        "policy {}\nlogs and data {}\n\ntry in another terminal:\n  jurat keygen --name you.example -o you.key\n  \
-         jurat attest README.md --key you.key --node {node}\n  jurat verify README.md --policy {}\n  \
-         jurat status --node {node}\n\nCtrl-C stops the council and removes its directory",
+        "policy {}\nlogs and data {}\n\ntry in another terminal:\n  {jurat} keygen --name you.example -o you.key\n  \
+         {jurat} use {node} --key you.key --network {network}\n  {jurat} attest README.md\n  \
+         {jurat} verify README.md\n\nCtrl-C stops the council and removes its directory",
         names::shown(&council.policy),
         names::shown(dir),
-        names::shown(&council.policy)
     )
+}
+
+/// Returns this program as it was called, since it may not be installed.
+fn program() -> String {
+    std::env::args_os().next().map_or_else(|| "jurat".into(), |name| names::shown(Path::new(&name)))
 }

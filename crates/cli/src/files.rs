@@ -36,12 +36,11 @@ fn start_of(path: &Path) -> Vec<u8> {
     if path.is_file() { read_start(path, MAX_SECRET_BYTES, "file").unwrap_or_default() } else { Vec::new() }
 }
 
-/// Reads a policy file.
+/// Reads a policy that Jurat wrote. A file that the user names goes through [`crate::signers::read`].
 pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
-    let advice = if content.starts_with(b"{") { "; a council's history goes with --council" } else { "" };
     read_saved_text(&content, Policy::parse)
-        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}{advice}", path.display())))
+        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
 }
 
 /// Reads standard input, which may have at most `limit` bytes.

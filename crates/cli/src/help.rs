@@ -11,7 +11,7 @@ use jurat_trust::RulesVersion;
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Attest and verify",
-        &["attest", "verify", "find", "withdraw", "pack", "page", "keygen", "vkey", "revoke"],
+        &["use", "attest", "verify", "find", "withdraw", "pack", "page", "keygen", "vkey", "revoke"],
     ),
     ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),

@@ -11,7 +11,7 @@ use jurat_server::Config;
 use jurat_verify::internal::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;
-use crate::{Failure, client::Client, files, names};
+use crate::{Failure, client::Client, files, names, node_dir::local_url};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -37,7 +37,7 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
         ))
     })?;
     let known = of_file(&place)?;
-    let told = Config::read(path).ok().map(|config| read_history(format!("http://{}", config.http.listen)));
+    let told = Config::read(path).ok().map(|config| read_history(local_url(&config)));
     match told {
         Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),
         _ => Ok(known),
@@ -50,13 +50,22 @@ pub(crate) fn read_pinned_history(
     pinned: Option<TypedNetwork>,
 ) -> Result<CouncilHistory, Failure> {
     let history = read_history(&source)?;
+    check_network(&history, Path::new(&source), pinned)?;
+    Ok(history)
+}
+
+pub(crate) fn check_network(
+    history: &CouncilHistory,
+    source: &Path,
+    pinned: Option<TypedNetwork>,
+) -> Result<(), Failure> {
     let network = history.genesis().network();
     match pinned {
         Some(pinned) if !pinned.is(network) => Err(Failure::False(format!(
             "{} begins with the genesis of network {network}, not of {pinned}",
-            without_passwords(&names::shown(Path::new(&source)))
+            without_passwords(&names::shown(source))
         ))),
-        _ => Ok(history),
+        _ => Ok(()),
     }
 }
 

@@ -31,6 +31,7 @@ mod manual;
 mod mirror;
 mod network;
 mod node_data;
+mod node_dir;
 mod operation;
 mod operation_arguments;
 mod output;
@@ -51,6 +52,7 @@ mod revoke;
 mod run;
 mod saved_files;
 mod secrets;
+mod setup;
 mod signers;
 mod stamping;
 mod status;
@@ -74,7 +76,8 @@ use jurat_verify::{
     internal::{checksums, evidence::sidecar, manifest, names, statement, threads},
 };
 
-use defaults::Defaults;
+use defaults::{Defaults, Typed};
+use history::anchor::Refresh;
 use output::Output;
 
 /// Keep one tamper-evident record together with others, and verify it offline for ever.
@@ -90,6 +93,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Use(setup::Arguments),
     Demo(demo::Arguments),
     Keygen(keygen::Arguments),
     Vkey(vkey::Arguments),
@@ -159,54 +163,51 @@ pub fn main() -> ExitCode {
             print(panic);
         }
     }));
-    let defaults = Defaults::read().unwrap_or_else(|failure| {
-        // A node must start, whatever its user's file contains.
-        Output::new(false).complain(failure.message());
-        Defaults::with_environment(Defaults::default())
-    });
-    let arguments = match read_arguments(&defaults) {
-        Ok(arguments) => arguments,
+    let (arguments, refresh) = match read_arguments() {
+        Ok(read) => read,
         Err(error) => return explain(&error),
     };
     let output = Output::new(arguments.json);
-    let outcome = match &arguments.command {
-        Command::Demo(arguments) => demo::run(arguments, output),
-        Command::Keygen(arguments) => keygen::run(arguments, output),
-        Command::Vkey(arguments) => vkey::run(arguments, output),
-        Command::Init(arguments) => init::run(arguments, output),
-        Command::Council(command) => council::run(command, output),
-        Command::Run(arguments) => run::run(arguments),
-        Command::Attest(arguments) => attest::run(arguments, output),
-        Command::Verify(arguments) => verify::run(arguments, output),
-        Command::Withdraw(arguments) => withdraw::run(arguments, output),
-        Command::Find(arguments) => find::run(arguments, output),
-        Command::Pack(arguments) => pack::run(arguments, output),
-        Command::Page(arguments) => page::run(arguments, output),
-        Command::Status(arguments) => status::run(arguments, output),
-        Command::Doctor(arguments) => doctor::run(arguments, output),
-        Command::Log(command) => log::run(command, output),
-        Command::Hashcash(command) => hashcash::run(command, output),
-        Command::Witness(command) => witness::run(command, output),
-        Command::Mirror(command) => mirror::run(command, output),
-        Command::Peer(command) => peer::run(command, output),
-        Command::Evidence(command) => evidence::run(command, output),
-        Command::Federation(command) => federation::run(command, output),
-        Command::Trust(command) => trust::run(command, output),
-        Command::Revoke(arguments) => revoke::run(arguments, output),
-        Command::Pending(arguments) => pending::run(arguments, output),
-        Command::Proposal(command) => proposal::run(command, output),
-        Command::Collusion(command) => collusion::run(command, output),
-        Command::Registry(command) => registry::run(command, output),
-        Command::Operation(command) => operation::run(command, output),
-        Command::Topic(command) => topic::run(command, output),
-        Command::Dm(command) => dm::run(command, output),
-        Command::Gate(command) => gate::run(command, output),
-        Command::Completions(arguments) => {
-            completions::run(arguments, output);
-            Ok(())
-        }
-        Command::Manual(arguments) => manual::run(arguments, output),
-    };
+    let outcome =
+        refresh.map_or(Ok(()), |refresh| refresh.run(output)).and_then(|()| match &arguments.command {
+            Command::Use(arguments) => setup::run(arguments, output),
+            Command::Demo(arguments) => demo::run(arguments, output),
+            Command::Keygen(arguments) => keygen::run(arguments, output),
+            Command::Vkey(arguments) => vkey::run(arguments, output),
+            Command::Init(arguments) => init::run(arguments, output),
+            Command::Council(command) => council::run(command, output),
+            Command::Run(arguments) => run::run(arguments),
+            Command::Attest(arguments) => attest::run(arguments, output),
+            Command::Verify(arguments) => verify::run(arguments, output),
+            Command::Withdraw(arguments) => withdraw::run(arguments, output),
+            Command::Find(arguments) => find::run(arguments, output),
+            Command::Pack(arguments) => pack::run(arguments, output),
+            Command::Page(arguments) => page::run(arguments, output),
+            Command::Status(arguments) => status::run(arguments, output),
+            Command::Doctor(arguments) => doctor::run(arguments, output),
+            Command::Log(command) => log::run(command, output),
+            Command::Hashcash(command) => hashcash::run(command, output),
+            Command::Witness(command) => witness::run(command, output),
+            Command::Mirror(command) => mirror::run(command, output),
+            Command::Peer(command) => peer::run(command, output),
+            Command::Evidence(command) => evidence::run(command, output),
+            Command::Federation(command) => federation::run(command, output),
+            Command::Trust(command) => trust::run(command, output),
+            Command::Revoke(arguments) => revoke::run(arguments, output),
+            Command::Pending(arguments) => pending::run(arguments, output),
+            Command::Proposal(command) => proposal::run(command, output),
+            Command::Collusion(command) => collusion::run(command, output),
+            Command::Registry(command) => registry::run(command, output),
+            Command::Operation(command) => operation::run(command, output),
+            Command::Topic(command) => topic::run(command, output),
+            Command::Dm(command) => dm::run(command, output),
+            Command::Gate(command) => gate::run(command, output),
+            Command::Completions(arguments) => {
+                completions::run(arguments, output);
+                Ok(())
+            }
+            Command::Manual(arguments) => manual::run(arguments, output),
+        });
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
             if failure.message() != unwritten.message() {
@@ -226,15 +227,30 @@ pub fn main() -> ExitCode {
 }
 
 /// Reads the typed arguments, and adds the defaults of the environment and the user.
-fn read_arguments(defaults: &Defaults) -> Result<Arguments, clap::Error> {
+fn read_arguments() -> Result<(Arguments, Option<Refresh>), clap::Error> {
     let command = without_empty_variables(command());
-    let typed = defaults.complete(&command, std::env::args_os().collect());
-    let typed = network::join_nodes(&command, typed);
-    let matches = command.try_get_matches_from(typed)?;
+    let mut typed = Typed::new(&command, std::env::args_os().collect());
+    let defaults = Defaults::read().unwrap_or_else(|failure| {
+        // A node must start, whatever its user's file contains. `jurat use` reads the file itself, and may create it.
+        if typed.path != "use" {
+            Output::new(false).complain(failure.message());
+        }
+        Defaults::with_environment(Defaults::default())
+    });
+
+    network::use_typed_proxy(&typed)?;
+    let refresh = defaults.complete(&mut typed);
+    let words = network::join_nodes(typed.command, typed.words);
+    let matches = command.try_get_matches_from(words)?;
     network::use_proxy(&matches)?;
-    network::use_known_nodes(&matches, defaults.policy.as_deref());
+    network::use_known_nodes(&matches, &defaults);
     confirmation::use_flag(&matches);
-    Arguments::from_arg_matches(&matches)
+
+    let mut arguments = Arguments::from_arg_matches(&matches)?;
+    if let Command::Verify(verify) = &mut arguments.command {
+        verify.trust_by_default(defaults);
+    }
+    Ok((arguments, refresh))
 }
 
 /// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the

@@ -64,8 +64,8 @@ impl LogArguments {
     }
 
     /// Opens the log at this size, for which the node that serves it must have a checkpoint.
-    pub(crate) fn open_at(&self, size: u64, policy: Option<&Path>) -> Result<OpenedLog, Failure> {
-        let mut log = self.open(policy)?;
+    pub(crate) fn open_at(&self, size: u64, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
+        let mut log = self.open(anchor)?;
         if log.checkpoint.size().value() == size {
             return Ok(log);
         }
@@ -80,39 +80,29 @@ impl LogArguments {
                 checkpoint.size()
             )));
         }
-        if let Some(policy) = policy {
-            let checked = files::read_policy(policy)?.check(&note);
-            checked.map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
-        }
+        anchor.map(|anchor| anchor.endorse(&note)).transpose()?;
         log.confirm(&checkpoint)?;
         (log.note, log.checkpoint) = (note, checkpoint);
         Ok(log)
     }
 
-    /// Opens the log. A policy must accept its checkpoint.
-    pub(crate) fn open(&self, policy: Option<&Path>) -> Result<OpenedLog, Failure> {
-        let policy = policy.map(files::read_policy).transpose()?;
+    /// Opens the log. An anchor must accept its checkpoint.
+    pub(crate) fn open(&self, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
         let mut source = tiles(&self.log)?;
         let latest = source.latest()?;
         let note = match &self.checkpoint {
             Some(file) => read_checkpoint(file)?,
             None => latest.clone(),
         };
-        if let Some(policy) = &policy {
-            policy.check(&note).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
-        }
+        anchor.map(|anchor| anchor.endorse(&note)).transpose()?;
         OpenedLog::new(source, &latest, note)
     }
 
     /// Opens the log. The named policy or council must accept its checkpoint.
     pub(crate) fn open_signed(&self, signers: &SignerArguments) -> Result<OpenedLog, Failure> {
-        let council = signers.read_council()?;
-        let log = self.open(signers.policy.as_deref())?;
-        if let Some(mut council) = council {
-            signers::update(&mut council, &self.log)?;
-            council.endorse(&log.note)?;
-        }
-        Ok(log)
+        let mut anchor = signers.read()?;
+        anchor.iter_mut().try_for_each(|anchor| signers::update(anchor, &self.log))?;
+        self.open(anchor.as_ref())
     }
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.

@@ -24,13 +24,7 @@ use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use serde::Serialize;
 use tokio::sync::watch;
 
-use super::{
-    Failure, files,
-    history::{TypedNetwork, read_pinned_history},
-    names,
-    output::Output,
-    run,
-};
+use super::{Failure, history::TypedNetwork, names, output::Output, run, signers};
 
 /// Keep verified copies of other logs, and serve them
 #[derive(Debug, Subcommand)]
@@ -109,7 +103,7 @@ pub(super) struct RemoveArguments {
 /// Bring all copies up to date once, without a running node or mirror
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat mirror sync mirror\n\
-    The copies are plain files, one directory a log, which any web server can serve.\n\
+    The copies are plain one directory a log, which any web server can serve.\n\
     Exit code 1 if a log has forked, 3 if one could not be read anywhere.")]
 pub(super) struct SyncArguments {
     /// The node's or mirror's directory
@@ -309,9 +303,19 @@ pub(super) fn chosen_log(
     rules: &RuleArguments,
     sources: &[String],
 ) -> Result<(MirroredLog, Option<CouncilHistory>), Failure> {
-    let council =
-        rules.council.as_ref().map(|source| read_pinned_history(source, rules.network)).transpose()?;
-    let policy = policy(rules, council.as_ref())?;
+    let named = rules.council.as_deref().map(Path::new);
+    let anchor = signers::read(rules.policy.as_deref(), named, rules.network)?
+        .ok_or_else(|| Failure::Usage("say whose checkpoints are accepted: --policy or --council".into()))?;
+    let (policy, council) = (signers::present_policy(&anchor)?, anchor.history().cloned());
+    if let (None, Some(weakness), Some(path)) =
+        (&council, policy.council_weakness(), named.or(rules.policy.as_deref()))
+    {
+        return Err(Failure::False(format!(
+            "{}: {weakness}; such a policy accepts a fork",
+            names::shown(path)
+        )));
+    }
+
     let sources = absolute(sources, &policy)?;
     let log = MirroredLog::new(policy, sources).map_err(|error| match error {
         MirrorDirError::Sources(0) => {
@@ -320,23 +324,6 @@ pub(super) fn chosen_log(
         error => Failure::Usage(error.to_string()),
     })?;
     Ok((if council.is_some() { log.of_council() } else { log }, council))
-}
-
-/// Returns the given policy, or that of the council's last epoch.
-fn policy(rules: &RuleArguments, council: Option<&CouncilHistory>) -> Result<Policy, Failure> {
-    let (Some(path), None) = (&rules.policy, council) else {
-        let policy = council.map(|council| council.policy_of(council.epoch())).transpose();
-        return policy.map_err(|error| Failure::False(error.to_string()))?.flatten().ok_or_else(|| {
-            Failure::Usage("say whose checkpoints are accepted: --policy or --council".into())
-        });
-    };
-    let policy = files::read_policy(path)?;
-    match policy.council_weakness() {
-        None => Ok(policy),
-        Some(weakness) => {
-            Err(Failure::False(format!("{}: {weakness}; such a policy accepts a fork", names::shown(path))))
-        }
-    }
 }
 
 /// Returns the council whose history is kept with a log.

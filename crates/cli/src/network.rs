@@ -11,8 +11,14 @@ use std::{
 
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
 use jurat_client::internal::{Proxy, Surroundings};
+use jurat_verify::internal::Signers;
 
-use crate::{client::nodes_in, files, history::read_history, output::Output};
+use crate::{
+    client::nodes_in,
+    defaults::{Defaults, Typed},
+    output::Output,
+    signers,
+};
 
 /// Commands without the common `--proxy`. They make no requests, or have a [`NodeProxy`], which also carries
 /// links. Every other command has the flag, so that a new one can't forget it.
@@ -65,11 +71,18 @@ pub(super) fn use_proxy(matches: &ArgMatches) -> Result<(), clap::Error> {
     if let Some((_, below)) = matches.subcommand() {
         return use_proxy(below);
     }
-    if let Ok(Some(proxy)) = matches.try_get_one::<String>("proxy") {
-        let wrong = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("--proxy: {error}\n"));
-        proxy.parse::<Proxy>().map_err(wrong)?.use_for_process();
-    }
-    Ok(())
+    matches.try_get_one::<String>("proxy").ok().flatten().map_or(Ok(()), |proxy| set_proxy(proxy))
+}
+
+/// Like [`use_proxy`], before parsing: a node may have to be asked for the value of `--as`.
+pub(super) fn use_typed_proxy(typed: &Typed<'_>) -> Result<(), clap::Error> {
+    let proxy = typed.values("proxy").pop().filter(|_| typed.takes("as"));
+    proxy.map_or(Ok(()), |proxy| set_proxy(&proxy.to_string_lossy()))
+}
+
+fn set_proxy(proxy: &str) -> Result<(), clap::Error> {
+    let wrong = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("--proxy: {error}\n"));
+    proxy.parse().map(Proxy::use_for_process).map_err(wrong)
 }
 
 /// Parses the proxy of a node. With a plain function, clap would quote a wrong value with its password.
@@ -93,7 +106,7 @@ impl clap::builder::TypedValueParser for NodeProxy {
 }
 
 /// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.
-pub(super) fn use_known_nodes(mut matches: &ArgMatches, default_policy: Option<&Path>) {
+pub(super) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults) {
     let mut words = Vec::new();
     while let Some((word, below)) = matches.subcommand() {
         words.push(word);
@@ -107,7 +120,8 @@ pub(super) fn use_known_nodes(mut matches: &ArgMatches, default_policy: Option<&
     let may_fail_over = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some())
         && !words.iter().any(|word| ABOUT_ONE_NODE.contains(word));
     let nodes = if may_fail_over {
-        known_nodes(typed("policy").or(default_policy), typed("council"))
+        let policy = typed("policy").or(defaults.policy.as_deref());
+        known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
     } else {
         Vec::new()
     };
@@ -116,10 +130,15 @@ pub(super) fn use_known_nodes(mut matches: &ArgMatches, default_policy: Option<&
 }
 
 /// Returns the URLs in a policy and in a history. The command itself reports a file that can't be read.
-fn known_nodes(policy: Option<&Path>, council: Option<&Path>) -> Vec<String> {
+fn known_nodes(files: [Option<&Path>; 2]) -> Vec<String> {
+    let (mut policy, mut history) = (None, None);
     // A pipe can be read only once.
-    let policy = policy.filter(|path| path.is_file()).and_then(|path| files::read_policy(path).ok());
-    let history = council.filter(|path| path.is_file()).and_then(|path| read_history(path).ok());
+    for anchor in files.into_iter().flatten().filter(|path| path.is_file()).flat_map(signers::read_file) {
+        match anchor.signers() {
+            Signers::Policy(read) => policy = Some(read.clone()),
+            Signers::Council(read) => history = Some(read.clone()),
+        }
+    }
 
     // A history has no URLs of founders.
     let url_of = |founder: &jurat_member::Member| {
@@ -152,10 +171,10 @@ pub(crate) fn tell_once(message: &str) {
 }
 
 /// Turns `--node A --node B` into `--node A,B`, which a client understands, unless the command asks each node itself.
-pub(super) fn join_nodes(root: &Command, typed: Vec<OsString>) -> Vec<OsString> {
+pub(super) fn join_nodes(command: &Command, typed: Vec<OsString>) -> Vec<OsString> {
     let asks_each =
         |arg: &Arg| arg.get_long() == Some("node") && matches!(arg.get_action(), ArgAction::Append);
-    if crate::defaults::command_of(root, &typed).0.get_arguments().any(asks_each) {
+    if command.get_arguments().any(asks_each) {
         return typed;
     }
 

@@ -50,6 +50,11 @@ impl PublicKey {
             .map_err(|reason| refusal(path, reason))
     }
 
+    /// Returns true if a text is a key, and not the name of a file.
+    pub(super) fn is_written_out(text: &str) -> bool {
+        Self::parse_text(text).is_ok()
+    }
+
     /// Refuses a file with a public key that is not of the type Ed25519.
     pub(super) fn refuse_other_type(path: &Path) -> Result<(), Failure> {
         match files::read_content(path, MAX_BYTES, "public key").map(|content| Self::parse(&content)) {

@@ -56,7 +56,7 @@ fn url_of(place: &Path) -> Result<String, Failure> {
     if !place.is_dir() {
         return Ok(place.to_string_lossy().into_owned());
     }
-    Ok(format!("http://{}", Config::read(place).map_err(Failure::unreachable)?.http.listen))
+    Ok(crate::node_dir::local_url(&Config::read(place).map_err(Failure::unreachable)?))
 }
 
 /// Fetches a node's status.

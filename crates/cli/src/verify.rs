@@ -51,7 +51,8 @@ const RECEIPT_FLAGS: [&str; 14] = [
 /// Check receipts offline: who attested what, when, in which log, and who stands behind it
 #[derive(Debug, Default, Args)]
 #[command(after_help = "Example: jurat verify report.pdf --policy council.policy\n\
-    reads the receipt in report.pdf.jurat; exit code 1 if it does not hold, 3 if it can't be checked.\n\n\
+    reads the receipt in report.pdf.jurat; exit code 1 if it does not hold, 3 if it can't be checked.\n\
+    After 'jurat use', it needs no flags, and accepts only the signers that you trust.\n\n\
     Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
     checks all that 'jurat attest -r reports' attested, and that this key did.\n\n\
     Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
@@ -130,9 +131,23 @@ pub(super) struct Arguments {
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
+    /// Like --node, with the nodes that 'jurat use' remembers
+    #[arg(long)]
+    online: bool,
 }
 
 impl Arguments {
+    /// Adds the signers that the user remembered, unless the command names its own signers or another council.
+    pub(super) fn trust_by_default(&mut self, defaults: crate::defaults::Defaults) {
+        let is_pinned = self.council.is_some() && self.council == defaults.council;
+        let is_default = is_pinned || (self.policy.is_some() && self.policy == defaults.policy);
+        if is_default && self.attestor.is_empty() && self.federation.is_empty() {
+            self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
+            // The same id may be a stranger's in the network of a policy.
+            self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };
+        }
+    }
+
     fn pins(&self) -> Result<Vec<VerifyingKey>, Failure> {
         self.attestor.iter().map(|key| public_key("--attestor", key).map(|read| read.key)).collect()
     }
@@ -156,6 +171,9 @@ pub(super) fn verify(
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if arguments.online && arguments.node.is_none() && arguments.registry.is_none() {
+        return Err(Failure::Usage("--online needs a node: run 'jurat use URL', or give --node".into()));
+    }
     if arguments.receipt.is_some() && arguments.files.len() > 1 {
         return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
     }

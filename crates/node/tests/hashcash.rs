@@ -14,6 +14,7 @@ const VECTORS: &str = include_str!("../../../tests/vectors/hashcash/tapehash.jso
 
 fn jurat(arguments: &[&str], input: &[u8]) -> Output {
     let mut child = Command::new(env!("CARGO_BIN_EXE_jurat"))
+        .env("JURAT_CONFIG", "/dev/null")
         .arg("hashcash")
         .args(arguments)
         .stdin(Stdio::piped())

@@ -227,7 +227,11 @@ fn a_file_that_finds_no_room_is_saved_later() {
     // A file of this shell has at most 8 blocks, as if the disk were full after that.
     let mut command = Command::new("sh");
     let script = "trap '' XFSZ; ulimit -f 8; exec \"$0\" dm inbox \"$1\" --save \"$2\"";
-    command.args(["-c", script]).arg(binary()).args([dir(&council, 1), path(&saved)]);
+    command
+        .env("JURAT_CONFIG", "/dev/null")
+        .args(["-c", script])
+        .arg(binary())
+        .args([dir(&council, 1), path(&saved)]);
     let full = finish(command);
     assert!(full.code == Some(3) && full.stderr.contains("can't write"), "{full:?}");
     assert_eq!(fs::read_dir(&saved).unwrap().count(), 0, "half a file would be taken for the whole");

@@ -20,6 +20,8 @@ fn council_with(tool: &str, probe: &str) -> Option<Council> {
     }
     let council = Council::start();
     fs::copy(council.policy_path(), council.dir().join("council.policy")).unwrap();
+    fs::write(council.dir().join("council.json"), council.http(0).get("/api/v1/council").unwrap().body)
+        .unwrap();
     Some(council)
 }
 
@@ -27,7 +29,7 @@ fn council_with(tool: &str, probe: &str) -> Option<Council> {
 fn run(council: &Council, script: &str) -> String {
     let path = format!("{}:{}", binary().parent().unwrap().display(), env::var("PATH").unwrap());
     let mut shell = Command::new("sh");
-    shell.args(["-ec", script]).current_dir(council.dir()).env("PATH", path);
+    shell.args(["-ec", script]).current_dir(council.dir()).env("PATH", path).env("JURAT_CONFIG", "/dev/null");
     shell.env("JURAT_NODE", council.url(0)).env("SSH_AUTH_SOCK", council.dir().join("agent"));
     finish(shell).success().stdout.clone()
 }

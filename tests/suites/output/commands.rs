@@ -16,6 +16,7 @@ completions bash
 manual man-{n}
 keygen --name x -o key-{n}
 vkey ana.key
+use
 init alone-{n} --name alone
 council new council-{n}
 council policy council

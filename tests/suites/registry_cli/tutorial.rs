@@ -19,7 +19,7 @@ fn every_command_of_the_tutorial_does_what_it_says() {
     let programs = binary().parent().unwrap();
     let mut shell = Command::new("sh");
     shell.args(["-euxc", &script]).current_dir(&office.keys);
-    shell.env("NODE", office.council.url(0));
+    shell.env("NODE", office.council.url(0)).env("JURAT_CONFIG", "/dev/null");
     shell.env("PATH", format!("{}:{}", path(programs), std::env::var("PATH").unwrap()));
     let finished = finish(shell);
     assert_eq!(finished.code, Some(0), "{}\n{}", finished.stdout, finished.stderr);

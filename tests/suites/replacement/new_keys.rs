@@ -5,6 +5,8 @@ use std::fs;
 use jurat_log::{Note, Policy};
 use jurat_tests::{Council, Finished, Node, Ports, jurat_in, path, until_true};
 
+use crate::first_use::User;
+
 fn run(council: &Council, line: &str) -> Finished {
     jurat_in(council.dir(), line.split(' '))
 }
@@ -66,6 +68,8 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     run("keygen --name ana.example -o ana.key").success();
     run("council show NODE --keep anchor.json").success();
     attest("first");
+    let user = User::new();
+    user.run(&format!("use {} --key {}", council.url(1), path(&council.dir().join("ana.key")))).success();
 
     let _fourth = renew(&council, "node-4", ports.base(), true, path(&council.members()[2].dir));
     let _third = renew(&council, "node-3", ports.base() + 2, false, "new-node-4");
@@ -89,6 +93,15 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     run("council show DIR/site --keep anchor.json").success();
     run("verify first last -c anchor.json").success();
     run("verify first last -c DIR/council.json").success();
+
+    // A pinned history follows by itself, and accepts the founders' receipt for a repeated statement too.
+    for file in ["first", "last"] {
+        user.write(file, file);
+    }
+    assert_eq!(user.json("use")["epoch"], 0);
+    user.run("attest first last").success();
+    assert_eq!(user.json("use")["epoch"], 2);
+    user.run("verify first last --strict").success();
 
     let metrics = council.http(0).get("/metrics").unwrap();
     assert_eq!(metrics.text().matches("jurat_member_link_slow{member=\"node-4\"}").count(), 1);

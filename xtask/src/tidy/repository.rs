@@ -106,7 +106,7 @@ fn resolve(from: &str, path: &str) -> Option<String> {
 /// Returns true for names that are in `.gitignore`.
 fn is_ignored(name: &str) -> bool {
     let is_key_or_receipt = Path::new(name).extension().is_some_and(|extension| extension == "jurat");
-    ["target", "artifacts", ".git", "node_modules", "__pycache__"].contains(&name)
+    ["target", "artifacts", ".git", "node_modules", "__pycache__", "you.key"].contains(&name)
         || name.starts_with("jurat-demo")
         || is_key_or_receipt
 }

@@ -1,9 +1,10 @@
 //! Comparing and joining two receipts of one entry, so that no cosignature is lost.
 
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Note, NoteSignature, Origin, Policy, Receipt, Statement,
+    Attestation, BatchStamp, Checkpoint, Note, NoteSignature, Origin, Receipt, Statement,
     validate_attestation,
 };
+use jurat_verify::Anchor;
 
 pub(super) fn origin_of(receipt: &str) -> Option<Origin> {
     Some(Checkpoint::parse(note_of(receipt)?.text()).ok()?.origin().clone())
@@ -34,13 +35,13 @@ pub(super) fn is_earlier(one: &str, other: &str) -> bool {
     age(one).zip(age(other)).is_some_and(|(one, other)| one < other)
 }
 
-/// Chooses or joins two receipts of the same entry. Without a policy nobody can tell a false signature from a
+/// Chooses or joins two receipts of the same entry. Without an anchor nobody can tell a false signature from a
 /// true one, so the known receipt stays. With one, cosignatures that were collected for the known receipt stay;
 /// if the checkpoints differ, the known one stays if it holds, and is earlier or has more signers.
-pub(super) fn merged(known: &str, new: &str, policy: Option<&Policy>) -> String {
+pub(super) fn merged(known: &str, new: &str, anchor: Option<&Anchor>) -> String {
     let (Some(before), Some(now)) = (note_of(known), note_of(new)) else { return new.into() };
-    let Some(policy) = policy else { return known.into() };
-    let passes = |receipt: &str| note_of(receipt).is_some_and(|note| policy.check(&note).is_ok());
+    let Some(anchor) = anchor else { return known.into() };
+    let passes = |receipt: &str| note_of(receipt).is_some_and(|note| anchor.endorse(&note).is_ok());
     if before.text() != now.text() {
         let is_richer = before.signatures().iter().any(|line| !has_line(&now, line));
         let stays = (is_richer || is_earlier(known, new)) && passes(known);

@@ -12,9 +12,9 @@ use std::{
 
 use hyper::body::Bytes;
 use jurat_client::time::parse_rfc3339;
-use jurat_log::{Attestation, Policy};
+use jurat_log::Attestation;
 use jurat_member::Limits;
-use jurat_verify::internal::Status;
+use jurat_verify::{Anchor, internal::Status};
 use tokio::runtime::Runtime;
 
 use super::{
@@ -51,7 +51,7 @@ pub(super) fn submit_all(
     client: &Client,
     first: Vec<Prepared>,
     mut rounds: Rounds,
-    policy: Option<&Policy>,
+    anchor: Option<&Anchor>,
     failures: &Failures,
     (runtime, interruption): (&Runtime, &Interruption),
 ) -> Result<(), Failure> {
@@ -91,7 +91,7 @@ pub(super) fn submit_all(
             for (chunk, answer) in answered {
                 let _ = drafts.send((
                     interruption.delay(runtime),
-                    receipts::draft_all(chunk, &lines_of(&answer), policy),
+                    receipts::draft_all(chunk, &lines_of(&answer), anchor),
                 ));
             }
         });
@@ -102,7 +102,7 @@ pub(super) fn submit_all(
                 // All drafts that are ready share one sync.
                 let ready = once(first).chain(drafted.try_iter().take(OPEN_REQUESTS));
                 let (delays, drafts): (Vec<_>, Vec<_>) = ready.unzip();
-                let outcomes = receipts::keep_all(drafts.into_iter().flatten().collect(), policy);
+                let outcomes = receipts::keep_all(drafts.into_iter().flatten().collect(), anchor);
                 drop(delays);
                 let _ = results.send(outcomes);
             }

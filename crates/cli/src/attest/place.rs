@@ -23,7 +23,8 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Policy, Receipt, validate_attestation};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, validate_attestation};
+use jurat_verify::Anchor;
 use tempfile::TempPath;
 
 pub(crate) use self::named::{add_signatures, check_receipt_place, write_receipt};
@@ -138,7 +139,7 @@ impl Place {
         receipt: &str,
         origin: &Origin,
         mut draft: Option<TempPath>,
-        policy: Option<&Policy>,
+        anchor: Option<&Anchor>,
     ) -> Result<Kept, Failure> {
         if let Some(draft) = draft.take_if(|_| self.is_vacant)
             && files::put_new(draft, &self.first)?
@@ -150,7 +151,7 @@ impl Place {
             let unwritable = |error: io::Error| cant_write(&path, &error);
             if !path.exists() {
                 let whole =
-                    with_earlier(&aside(&path, attestation, origin), receipt, policy).map_err(unwritable)?;
+                    with_earlier(&aside(&path, attestation, origin), receipt, anchor).map_err(unwritable)?;
                 let is_new = match draft.take().filter(|_| *whole == *receipt) {
                     Some(draft) => files::put_new(draft, &path)?,
                     None => files::write_new(&path, whole.as_bytes())?,
@@ -164,13 +165,13 @@ impl Place {
             match occupant(&path, attestation, origin).map_err(unwritable)? {
                 Occupant::Nothing | Occupant::Other => {}
                 Occupant::Empty => {
-                    let whole = with_earlier(&aside(&path, attestation, origin), receipt, policy)
+                    let whole = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
                         .map_err(unwritable)?;
                     files::write_whole(&path, whole.as_bytes())?;
                     return Ok(Kept { path, earlier: None });
                 }
                 Occupant::Same(known) => {
-                    update(&path, &known, receipt, policy)?;
+                    update(&path, &known, receipt, anchor)?;
                     return Ok(Kept { path, earlier: None });
                 }
                 Occupant::Earlier(hidden) if hidden.metadata().is_ok_and(|there| !there.is_file()) => {
@@ -178,7 +179,7 @@ impl Place {
                     return Err(cant_write(&hidden, &error));
                 }
                 Occupant::Earlier(hidden) => {
-                    let receipt = with_earlier(&aside(&path, attestation, origin), receipt, policy)
+                    let receipt = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
                         .map_err(unwritable)?;
                     let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
                     match read(&hidden).map_err(unwritable)? {
@@ -188,7 +189,7 @@ impl Place {
                         // The file had this content once before.
                         Some(older) => {
                             let known = read(&path).map_err(unwritable)?.unwrap_or_default();
-                            update(&hidden, &older, &known, policy)?;
+                            update(&hidden, &older, &known, anchor)?;
                         }
                     }
                     new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
@@ -203,8 +204,8 @@ impl Place {
 
 /// Merges another receipt of the same entry into the `known` one at a path. If the result proves a later time than
 /// one of the two, that one is kept in a hidden file.
-fn update(path: &Path, known: &str, other: &str, policy: Option<&Policy>) -> Result<(), Failure> {
-    let merged = merged(known, other, policy);
+fn update(path: &Path, known: &str, other: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
+    let merged = merged(known, other, anchor);
     if let Some(earliest) = [known, other].into_iter().find(|receipt| is_earlier(receipt, &merged)) {
         files::write_whole(&files::aside_path(path, &Digest::of(earliest.as_bytes())), earliest.as_bytes())?;
     }
@@ -296,7 +297,7 @@ fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> Pat
 
 /// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content
 /// again.
-fn with_earlier(aside: &Path, receipt: &str, policy: Option<&Policy>) -> io::Result<String> {
+fn with_earlier(aside: &Path, receipt: &str, anchor: Option<&Anchor>) -> io::Result<String> {
     let earlier = read(aside)?;
-    Ok(earlier.map_or_else(|| receipt.into(), |earlier| merged(&earlier, receipt, policy)))
+    Ok(earlier.map_or_else(|| receipt.into(), |earlier| merged(&earlier, receipt, anchor)))
 }

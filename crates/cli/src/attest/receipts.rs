@@ -1,7 +1,8 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
 use jurat_client::ReceiptChecker;
-use jurat_log::{Origin, Policy};
+use jurat_log::{Note, Origin, Receipt};
+use jurat_verify::Anchor;
 use serde::Deserialize;
 use tempfile::TempPath;
 
@@ -31,22 +32,52 @@ pub(super) struct Draft {
     text: Option<TempPath>,
 }
 
+/// Checks the signatures of receipts, each by its own epoch: a repeated statement gets its old receipt.
+pub(crate) struct SignatureChecker<'a> {
+    anchor: Option<&'a Anchor>,
+    /// The last note that passed. The receipts of a batch share it.
+    passed: Option<String>,
+}
+
+impl<'a> SignatureChecker<'a> {
+    pub(crate) const fn new(anchor: Option<&'a Anchor>) -> Self {
+        Self { anchor, passed: None }
+    }
+
+    pub(crate) fn check(&mut self, line: &LoggedReceipt) -> Result<(), Failure> {
+        const WRONG: &str = "the node's receipt is wrong";
+        let Some(anchor) = self.anchor else { return Ok(()) };
+        let wrong = |error: &dyn std::fmt::Display| Failure::False(format!("{WRONG}: {error}"));
+
+        let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
+        if self.passed.as_deref() != Some(receipt.checkpoint()) {
+            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
+            anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
+            self.passed = Some(receipt.checkpoint().into());
+        }
+        Ok(())
+    }
+}
+
 /// Checks many receipts, and writes each beside its place.
 pub(super) fn draft_all(
     chunk: Vec<Prepared>,
     lines: &[&str],
-    policy: Option<&Policy>,
+    anchor: Option<&Anchor>,
 ) -> Vec<Result<Draft, Failure>> {
     in_parallel(busy_threads(), chunk.into_iter().zip(lines).collect(), |answers| {
-        let mut checker = ReceiptChecker::new(policy);
-        answers.into_iter().map(|(prepared, line)| draft(prepared, line, &mut checker)).collect()
+        let (mut checker, mut signatures) = (ReceiptChecker::new(None), SignatureChecker::new(anchor));
+        answers
+            .into_iter()
+            .map(|(prepared, line)| draft(prepared, line, &mut checker, &mut signatures))
+            .collect()
     })
 }
 
 /// Syncs drafts and puts them in their places. Returns the result of each.
 pub(super) fn keep_all(
     drafts: Vec<Result<Draft, Failure>>,
-    policy: Option<&Policy>,
+    anchor: Option<&Anchor>,
 ) -> Vec<Result<Attested, Failure>> {
     // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
@@ -55,12 +86,17 @@ pub(super) fn keep_all(
     // Renaming locks the directory, so several threads would only wait for each other.
     let threads = if are_synced && is_all_new { 1 } else { WRITERS };
     in_parallel(threads, drafts, |drafts| {
-        drafts.into_iter().map(|draft| keep(draft?, are_synced, policy)).collect()
+        drafts.into_iter().map(|draft| keep(draft?, are_synced, anchor)).collect()
     })
 }
 
 /// Checks that the answer is a receipt of the submitted attestation, and writes it.
-fn draft(prepared: Prepared, line: &str, checker: &mut ReceiptChecker<'_>) -> Result<Draft, Failure> {
+fn draft(
+    prepared: Prepared,
+    line: &str,
+    checker: &mut ReceiptChecker<'_>,
+    signatures: &mut SignatureChecker<'_>,
+) -> Result<Draft, Failure> {
     let file = prepared.file.display();
     let line = LoggedReceipt::of_line(line).map_err(|error| match serde_json::from_str(line) {
         Ok(Refused { error }) => Failure::from(error).about(&file),
@@ -69,12 +105,13 @@ fn draft(prepared: Prepared, line: &str, checker: &mut ReceiptChecker<'_>) -> Re
     let checkpoint = checker
         .check(&line, &prepared.attestation)
         .map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
+    signatures.check(&line).map_err(|failure| failure.about(&file))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
     Ok(Draft { prepared, line, origin: checkpoint.origin().clone(), text })
 }
 
 /// Puts a receipt in its place.
-fn keep(draft: Draft, is_synced: bool, policy: Option<&Policy>) -> Result<Attested, Failure> {
+fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<Attested, Failure> {
     let Draft { prepared, line, origin, text } = draft;
     let had_receipt = text.is_none();
     let synced = match &text {
@@ -82,7 +119,7 @@ fn keep(draft: Draft, is_synced: bool, policy: Option<&Policy>) -> Result<Attest
         _ => Ok(()),
     };
     let kept = synced
-        .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, policy));
+        .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, anchor));
     let Kept { path: receipt, earlier: earlier_receipt } =
         kept.map_err(|failure| with_advice(failure, line.index))?;
     Ok(Attested {

@@ -97,7 +97,7 @@ fn describe(founded: &Founded) -> String {
 }
 
 /// Founds a council of this size in a new directory.
-pub(crate) fn found_at(dir: &Path, members: usize, origin: Option<String>) -> Result<Founded, Failure> {
+pub(crate) fn found_at(dir: &Path, members: usize, base_port: Option<u16>) -> Result<Founded, Failure> {
     let dir = dir.to_owned();
     let (names, work) = (Vec::new(), WorkArguments::default());
     found(
@@ -105,8 +105,8 @@ pub(crate) fn found_at(dir: &Path, members: usize, origin: Option<String>) -> Re
             dir,
             members,
             names,
-            origin,
-            base_port: None,
+            origin: None,
+            base_port,
             writers: WriterArguments::default(),
             work,
         },

@@ -1,7 +1,7 @@
 //! A reader's copy of a council's history. It only grows, because a quorum of retired keys could sign another
 //! continuation of a short one.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Note, Policy};
@@ -13,34 +13,85 @@ use super::{fetch_history, read_history};
 use crate::{Failure, client::Client, files, names, output::Output};
 
 /// Advice for a policy that knows a log, but too few of a checkpoint's signers.
-pub(crate) const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' prints the present one";
+pub(crate) const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' prints the present one, and council.json is right for all";
 
-/// Stores a history unless the file has a longer one, and returns the longer of the two. A conflicting history is
-/// stored beside the file.
+/// An update of the pinned history, from the node that a command is about to reach.
+pub(crate) struct Refresh {
+    pub(crate) file: PathBuf,
+    pub(crate) node: String,
+    /// True if the command must stop at another network or a conflicting history.
+    pub(crate) must_agree: bool,
+}
+
+impl Refresh {
+    pub(crate) fn run(&self, output: Output) -> Result<(), Failure> {
+        match self.update(output) {
+            Err(failure @ Failure::False(_)) if self.must_agree => return Err(failure),
+            Err(failure) => output.complain(failure.message()),
+            Ok(()) => {}
+        }
+        Ok(())
+    }
+
+    fn update(&self, output: Output) -> Result<(), Failure> {
+        // A lost pin is not replaced on a node's word.
+        let ours = read_history(&self.file)?.genesis().network();
+        // The command itself reports a node that doesn't answer.
+        let Ok(offered) = read_history(&self.node) else { return Ok(()) };
+
+        let theirs = offered.genesis().network();
+        if theirs == ours {
+            let _lock = files::lock_directory_of(&self.file);
+            if extend(&self.file, &offered)?.is_none() {
+                output.complain(&format!(
+                    "the council has changed: your history is updated to epoch {}",
+                    offered.epoch()
+                ));
+            }
+        } else if self.must_agree {
+            return Err(Failure::False(format!(
+                "the node belongs to network {theirs}, but you have pinned {ours}; nothing was sent. \
+                 'jurat use URL --network ID' changes to another network"
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// Like [`extend`], but tells the user what happened, and returns the longer history.
 pub(crate) fn keep(file: &Path, offered: CouncilHistory, output: Output) -> Result<CouncilHistory, Failure> {
     let shown = names::shown(file);
+    let _lock = files::lock_directory_of(file);
+    let Some(known) = extend(file, &offered)? else {
+        output.say(&format!("wrote {shown}"));
+        return Ok(offered);
+    };
+    if offered.epoch() < known.epoch() {
+        output
+            .complain(&format!("the source knows only epoch {}, so {shown} stays as it is", offered.epoch()));
+    }
+    Ok(known)
+}
+
+/// Stores a history, or returns that in the file if it is at least as long. A conflicting history is stored beside the
+/// file. The caller holds the directory's lock.
+pub(crate) fn extend(file: &Path, offered: &CouncilHistory) -> Result<Option<CouncilHistory>, Failure> {
     // A node can't start with a history in place of its genesis.
     if file.is_dir() || file.ends_with("genesis.json") {
-        return Err(Failure::Usage(format!("--keep takes a file such as council.json, not {shown}")));
+        let shown = names::shown(file);
+        return Err(Failure::Usage(format!(
+            "a history is kept in a file such as council.json, not in {shown}"
+        )));
     }
 
     if file.is_file() {
         let known = read_history(file)?;
-        check_agreement(file, &known, &offered)?;
-        if offered.epoch() < known.epoch() {
-            output.complain(&format!(
-                "the source knows only epoch {}, so {shown} stays as it is",
-                offered.epoch()
-            ));
-        }
+        check_agreement(file, &known, offered)?;
         if offered.epoch() <= known.epoch() {
-            return Ok(known);
+            return Ok(Some(known));
         }
     }
-
-    files::write_whole(file, offered.to_json().as_bytes())?;
-    output.say(&format!("wrote {shown}"));
-    Ok(offered)
+    files::write_whole(file, offered.to_json().as_bytes()).map(|()| None)
 }
 
 fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory) -> Result<(), Failure> {

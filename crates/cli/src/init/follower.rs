@@ -54,6 +54,9 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     }
 
     let (log, council) = chosen_log(rules, sources)?;
+    if *guest && council.is_none() {
+        return Err(Failure::Usage("a guest needs the council's history, not a policy".into()));
+    }
     let name = MemberName::new(name.to_owned()).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut bytes = Zeroizing::new([0; 32]);
     key_file::fill(&mut *bytes).map_err(Failure::unreachable)?;

@@ -18,7 +18,6 @@ use super::opaque::Opaque;
 use crate::{
     Failure,
     client::Client,
-    files,
     log_source::{OpenedLog, Tiles, tiles},
     names::printable,
     output::Output,
@@ -200,8 +199,7 @@ struct ShownSubject {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut council = arguments.signers.read_council()?;
-    let policy = arguments.signers.policy.as_deref().map(files::read_policy).transpose()?;
+    let mut anchor = arguments.signers.read()?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
     let mut source = tiles(arguments.node.as_ref())?;
     let runtime = crate::runtime()?;
@@ -213,12 +211,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let from = next.unwrap_or(size.saturating_sub(arguments.lines));
         // The checkpoint of an empty log has no quorum, and no policy needs to accept it.
         if let Some((1.., note)) = &latest {
-            if let Some(policy) = &policy {
-                policy.check(note).map_err(|error| Failure::False(error.to_string()))?;
-            }
-            if let Some(council) = council.as_mut().filter(|_| from < size || next.is_none()) {
-                signers::update(council, arguments.node.as_ref())?;
-                council.endorse(note)?;
+            if let Some(anchor) = &mut anchor {
+                // An idle log needs no request for its history every second.
+                if from < size || next.is_none() || anchor.endorse(note).is_err() {
+                    signers::update(anchor, arguments.node.as_ref())?;
+                    anchor.endorse(note)?;
+                }
             }
             if from < size {
                 show_entries(&source, note, from, output).map_err(|failure| {

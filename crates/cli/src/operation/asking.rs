@@ -28,10 +28,9 @@ use super::{
 };
 use crate::{
     Failure,
-    attest::{check_log, check_receipt_place, write_receipt},
+    attest::{SignatureChecker, check_log, check_receipt_place, write_receipt},
     client::{Client, LoggedReceipt},
     defaults::{Defaults, KeyNames},
-    files,
     history::{fetch_history, read_history},
     names,
     output::Output,
@@ -46,8 +45,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 /// Arguments for signing an operation and submitting it.
 #[derive(Debug, Args)]
 pub(crate) struct AskArguments {
-    /// A key file that signs, as 'jurat keygen' makes it, or a node's directory for its link key;
-    /// repeatable
+    /// A key file that signs, as 'jurat keygen' makes it, or a node's directory for its link key, which
+    /// implies --node and --as; repeatable
     #[arg(short = 'k', long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
@@ -65,7 +64,7 @@ pub(crate) struct AskArguments {
     /// Keep the receipt
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
-    /// Refuse a receipt that this policy does not accept
+    /// Refuse a receipt that this history or policy does not accept
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     #[command(flatten)]
@@ -395,9 +394,9 @@ pub(super) fn submit(
     policy: Option<&Path>,
     output: Output,
 ) -> Result<(), Failure> {
-    let policy = policy.map(files::read_policy).transpose()?;
+    let mut anchor = policy.map(crate::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
-    policy.as_ref().map(|policy| check_log(client, policy)).transpose()?;
+    anchor.as_mut().map(|anchor| check_log(client, anchor)).transpose()?;
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
@@ -414,7 +413,8 @@ pub(super) fn submit(
     let accepted = answer.success().map_err(|error| Failure::from(error).map(with_remedy))?;
     let line: LoggedReceipt = serde_json::from_slice(&accepted)
         .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
-    line.check(&leaf, policy.as_ref()).map_err(Failure::False)?;
+    line.check(&leaf, None).map_err(Failure::False)?;
+    SignatureChecker::new(anchor.as_ref()).check(&line)?;
     if let Some(path) = receipt {
         write_receipt(path, &line.receipt, output)?;
     }

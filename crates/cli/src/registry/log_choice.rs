@@ -2,7 +2,7 @@
 
 use std::{
     ffi::{OsStr, OsString},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use clap::Args;
@@ -13,8 +13,8 @@ use jurat_verify::{
 };
 
 use crate::{
-    Failure, files,
-    history::{TypedNetwork, read_pinned_history},
+    Failure,
+    history::{TypedNetwork, check_network, read_pinned_history},
     log_source::{self, LogArguments},
     signers,
 };
@@ -43,10 +43,9 @@ pub(crate) struct LogChoice {
 impl LogChoice {
     /// Reads the whole log and rebuilds the registry.
     pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
-        let council = self.council.as_ref().map(|council| read_pinned_history(council, self.network));
-        let mut council = council.transpose()?.map(Anchor::from);
-        council.iter_mut().try_for_each(|council| signers::update(council, log))?;
-        let policy = self.policy.as_deref().map(files::read_policy).transpose()?.map(Anchor::from);
+        let mut council = signers::read(None, self.council.as_deref().map(Path::new), self.network)?;
+        let mut policy = self.policy.as_deref().map(signers::read_file).transpose()?;
+        council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(anchor, log))?;
         let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(|| {
             Failure::Usage(
                 "say who must have signed the log: --policy FILE, or --council council.json".into(),
@@ -56,7 +55,7 @@ impl LogChoice {
 
         let arguments = LogArguments::of(log, self.checkpoint.clone());
         let opened = match self.at {
-            Some(size) => arguments.open_at(size, self.policy.as_deref())?,
+            Some(size) => arguments.open_at(size, policy.as_ref())?,
             None => arguments.open(None)?,
         };
         Replayed::of(&opened, anchor, &history, &mut |_, _| {})
@@ -77,7 +76,7 @@ fn history_for(
 ) -> Result<CouncilHistory, Failure> {
     let advice = |message| format!("{message}; give the genesis with --council, instead of --policy");
     match anchor.history() {
-        Some(history) => Ok(history.clone()),
+        Some(history) => check_network(history, "your history".as_ref(), network).map(|()| history.clone()),
         None => read_pinned_history(log, network).map_err(|failure| failure.map(advice)),
     }
 }

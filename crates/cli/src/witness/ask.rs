@@ -86,19 +86,21 @@ struct Group {
 }
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let policy = files::read_policy(&arguments.policy)?;
+    let mut anchor = crate::signers::read_file(&arguments.policy)?;
+    crate::signers::update(&mut anchor, &arguments.log)?;
     let log = LogArguments::latest_of(&arguments.log).open_certified()?;
     let clients: Vec<Client> = arguments
         .witnesses
         .iter()
         .map(|url| Client::new(url, TIMEOUT).map(Client::alone))
         .collect::<Result<_, _>>()?;
-    let requester = Requester::new(&arguments.log, &log, &policy)?;
     let (mut lacking, mut may_pass) = (0, false);
     let mut complaints = BTreeSet::new();
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
+        let policy = crate::signers::policy_for(&anchor, &note)?;
+        let requester = Requester::new(&arguments.log, &log, &policy)?;
         let mut is_unreached = false;
         for client in &clients {
             match requester.ask(client, &note, size) {

@@ -113,6 +113,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
             lines(dir, "doctor mylog --json").into_iter().filter(|line| line["check"] == "process").collect(),
         ),
         ("jurat hashcash", vec![jurat(dir, "hashcash digest --preimage hello --json")]),
+        ("jurat use", vec![jurat(dir, &format!("use {node} --attestor ana.key --json"))]),
         ("jurat keygen", vec![key]),
         ("jurat vkey", vec![jurat(dir, "vkey ana.key --json")]),
         ("jurat council new", vec![founded]),
@@ -389,6 +390,8 @@ fn lines(dir: &Path, arguments: &str) -> Vec<Printed> {
 
 fn command(dir: &Path, arguments: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_jurat"));
+    // No other command gets the settings of `jurat use`, and none gets the user's own.
+    command.env("JURAT_CONFIG", if arguments.starts_with("use ") { "config.toml" } else { "/dev/null" });
     command.current_dir(dir).args(arguments.split(' '));
     command
 }

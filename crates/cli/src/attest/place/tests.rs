@@ -47,9 +47,9 @@ impl Place {
         said: &Attestation,
         receipt: &str,
         draft: Option<TempPath>,
-        policy: Option<&Policy>,
+        anchor: Option<&Anchor>,
     ) -> Result<Kept, Failure> {
-        self.keep(said, receipt, &origin_of(receipt).unwrap(), draft, policy)
+        self.keep(said, receipt, &origin_of(receipt).unwrap(), draft, anchor)
     }
 }
 
@@ -98,7 +98,7 @@ fn with_a_policy_a_new_receipt_keeps_the_cosignatures_that_were_collected() {
     let said = attestation(1, "text", "t");
     let log =
         jurat_crypto::Vkey::new(name("log"), jurat_crypto::SignatureType::Ed25519, key(10).verifying_key());
-    let policy = Policy::parse(format!("log {log}\nquorum none\n").as_bytes()).unwrap();
+    let policy = Anchor::parse(format!("log {log}\nquorum none\n").as_bytes()).unwrap();
     for signers in [[10, 11, 20], [10, 11, 12]] {
         place.put(&said, &receipt(&said, "log", &signers), None, Some(&policy)).unwrap();
     }

@@ -1,0 +1,283 @@
+//! A new user's first commands: those of the README, `jurat use`, and the flags that it saves.
+
+#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
+
+use std::{
+    fs::{self, File},
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use jurat_tests::{Council, Finished, Place, Ports, Process, Relay, command, finish, path, until_true};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+const README: &str = include_str!("../../README.md");
+const CONFIG: &str = "config/jurat/config.toml";
+
+/// A person with a working directory and a configuration of their own.
+pub(crate) struct User(TempDir);
+
+impl User {
+    /// Creates a user with the key `own.key` and the file `note`.
+    pub(crate) fn new() -> Self {
+        let user = Self(tempfile::tempdir().unwrap());
+        user.write("note", "text");
+        user.run("keygen --name paper.example/own").success();
+        user
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.0.path().join(file)
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.path(file)).unwrap()
+    }
+
+    pub(crate) fn write(&self, file: &str, text: &str) {
+        fs::write(self.path(file), text).unwrap();
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = command();
+        command
+            .env_remove("JURAT_CONFIG")
+            .env("XDG_CONFIG_HOME", self.path("config"))
+            .env("HOME", self.0.path());
+        command.current_dir(self.0.path()).args(line.split_whitespace());
+        command
+    }
+
+    pub(crate) fn run(&self, line: &str) -> Finished {
+        finish(self.command(line))
+    }
+
+    #[track_caller]
+    pub(crate) fn json(&self, line: &str) -> Value {
+        self.run(&format!("{line} --json")).success().json()
+    }
+
+    #[track_caller]
+    fn is_refused(&self, line: &str, code: i32, words: &str) {
+        let refused = self.run(line);
+        assert!(refused.code == Some(code) && refused.stderr.contains(words), "{line}: {refused:?}");
+    }
+}
+
+fn solo() -> Council {
+    let council = Council::found_at(vec![Place::default()]);
+    council.run(0);
+    council.until_connected();
+    council
+}
+
+/// Returns the lines of the README's blocks in one language, in one section.
+fn blocks(section: &str, language: &str) -> Vec<Vec<&'static str>> {
+    let section = README.split("\n## ").find(|text| text.starts_with(section)).unwrap();
+    let blocks = section.split("```").filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'));
+    blocks.map(|block| block.lines().collect()).collect()
+}
+
+#[test]
+fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
+    let (user, ports) = (User::new(), Ports::reserve());
+    user.write("README.md", README);
+    let typed = |line: &str, program: &str| {
+        let line = line.split('#').next().unwrap().strip_prefix(program).unwrap();
+        line.replace("8100", &ports.base().to_string())
+    };
+    let [first, second] = blocks("Try it", "sh").try_into().unwrap();
+    assert_eq!((first.len(), second.len()), (1, 4));
+
+    let start = typed(first[0], "cargo run -- ");
+    let mut demo = user.command(&start);
+    demo.env("TMPDIR", user.0.path()).stdout(File::create(user.path("terminal")).unwrap());
+    let mut demo = Process(demo.spawn().unwrap());
+    until_true("the demo's council", || user.read("terminal").contains("Ctrl-C"));
+    let mut verdict = String::new();
+    for line in &second {
+        verdict.clone_from(&user.run(&typed(line, "target/debug/jurat ")).success().stdout);
+    }
+
+    assert!(verdict.contains("outcome      trusted"), "{verdict}");
+    for line in blocks("Try it", "text").concat() {
+        // Keys and times differ in each run.
+        let fixed = if line.contains(char::is_numeric) { &line[..15] } else { line };
+        assert!(verdict.contains(fixed), "{line} in {verdict}");
+    }
+
+    user.is_refused(&start, 3, "another --base-port");
+    demo.signal(Signal::INT);
+    assert!(demo.wait().success());
+    user.run("verify README.md --strict").success();
+    user.write("README.md", "changed");
+    assert_eq!(user.run("verify README.md").code, Some(1));
+}
+
+#[test]
+fn the_readme_shows_a_tested_program_and_every_crate() {
+    let program: Vec<&str> = include_str!("../outside/src/bin/download.rs").lines().collect();
+    assert_eq!(blocks("In your own program", "rust"), [program]);
+    for folder in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates")).unwrap() {
+        let link = format!("](crates/{}) |", folder.unwrap().file_name().display());
+        assert!(README.contains(&link), "{link}");
+    }
+}
+
+#[test]
+fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
+    let (user, council) = (User::new(), solo());
+    let relay = Relay::before(council.members()[0].http);
+    assert!(user.json("use")["network"].is_null() && !user.path("config").exists());
+    let settings = user.json(&format!("use {} --key own.key", relay.url.replace("//", "//me:secret@")));
+    assert_eq!((&settings["nodes"], &settings), (&json!([relay.url]), &user.json("use")));
+    assert_eq!(user.path(CONFIG).metadata().unwrap().permissions().mode() & 0o077, 0);
+
+    user.write("photo", "pixels");
+    user.write("desk.pub", &user.run("keygen --name desk").success().stdout);
+    user.run("attest note").success();
+    user.run("attest photo --key desk.key").success();
+    let asked = (relay.asked(), relay.rounds());
+    assert_eq!(user.json("verify note")["outcome"], "trusted");
+    assert_eq!(user.run("verify photo").code, Some(1));
+    assert_eq!(user.run("verify note --attestor desk.pub").code, Some(1));
+    assert_eq!(
+        user.json(&format!("verify photo -p {}", path(council.policy_path())))["outcome"],
+        "unknown-signer"
+    );
+
+    user.run("use --attestor desk.pub").success();
+    fs::remove_file(user.path("desk.pub")).unwrap();
+    user.run("verify note photo --strict").success();
+    assert_eq!((relay.asked(), relay.rounds()), asked);
+
+    for line in
+        ["find note", "pack note", "page", "log tail", "registry show", "withdraw note --reason wrong"]
+    {
+        user.run(line).success();
+    }
+    until_true("the withdrawal", || user.run("verify note --online --json").json()["outcome"] == "withdrawn");
+}
+
+#[test]
+fn another_network_is_refused_until_it_is_named() {
+    let (user, ours, theirs) = (User::new(), solo(), solo());
+    let (url, other) = (ours.url(0), theirs.url(0));
+    user.is_refused(&format!("use {url} {other}"), 1, "different networks");
+    user.is_refused("use --federation fed:node-1", 2, "one network");
+    user.run(&format!("use {url} --key own.key --federation fed:node-1")).success();
+    let config = user.read(CONFIG);
+    user.is_refused(&format!("use {other}"), 1, "--network");
+    user.is_refused(&format!("use {other} --network {}", ours.network()), 1, "not of");
+    user.is_refused(&format!("use {other} --network {} --attestor note", theirs.network()), 2, "public key");
+    assert_eq!(user.read(CONFIG), config);
+
+    user.write(CONFIG, &config.replace(&url, &other));
+    user.is_refused("attest note", 1, "nothing was sent");
+    user.is_refused(&format!("attest note --node {other} -c {url}"), 1, "nothing was sent");
+    assert_eq!(user.json("status")["log_size"], 0);
+
+    user.write(CONFIG, &config);
+    user.run(&format!("attest note --node {other}")).success();
+    user.run(&format!("federation configure --min-teams 1 --key {}", path(&theirs.members()[0].dir)))
+        .success();
+    assert_eq!(user.run("verify note").code, Some(1));
+    let changed = user.json(&format!("use {other} --network {}", theirs.network()));
+    assert_eq!(changed["trusted_federations"], json!([]));
+    user.run("verify note --strict").success();
+}
+
+#[test]
+fn a_pin_is_never_shortened_or_silently_replaced() {
+    let user = User::new();
+    let mut council: Value =
+        serde_json::from_str(include_str!("../../packages/receipts/changed-council.json")).unwrap();
+    council["short"] = council["history"].clone();
+    council["short"]["epochs"].as_array_mut().unwrap().truncate(1);
+    for name in ["history", "conflicting", "short"] {
+        user.write(name, &council[name].to_string());
+    }
+    assert_eq!(
+        ["short", "history", "short"].map(|file| user.json(&format!("use {file}"))["epoch"].take()),
+        [1, 3, 3]
+    );
+    user.is_refused("verify note --online", 2, "needs a node");
+    user.is_refused("use conflicting", 1, "evidence");
+
+    let settings = user.json("use");
+    fs::remove_file(settings["council"].as_str().unwrap()).unwrap();
+    user.is_refused("use history", 3, "--network");
+    assert_eq!(
+        user.json(&format!("use history --network {}", settings["network"].as_str().unwrap())),
+        settings
+    );
+
+    user.write(CONFIG, "mistyped = 1");
+    user.is_refused("use history", 2, "line 1");
+    assert_eq!(user.read(CONFIG), "mistyped = 1");
+}
+
+#[test]
+fn either_flag_takes_a_history_or_a_policy() {
+    let (user, council) = (User::new(), solo());
+    let url = council.url(0);
+    user.run(&format!("council show {url} --keep history")).success();
+    fs::copy(council.policy_path(), user.path("policy")).unwrap();
+    user.run(&format!("init other --name node-1 --origin {}", council.origin())).success();
+
+    for line in [
+        "attest note --key own.key --node URL",
+        "verify note",
+        "find note --node URL",
+        "pack note --node URL -o NEW.zip",
+        "log tail --node URL",
+        "log export NEW --log URL",
+        "registry replay --log URL",
+    ] {
+        for flag in ["--policy", "--council"] {
+            for (file, code) in
+                [("history", 0), ("policy", 0), ("other/genesis.json", 1), ("other/policy", 1)]
+            {
+                let line = line.replace("URL", &url).replace("NEW", &format!("{file}{flag}"));
+                let finished = user.run(&format!("{line} {flag} {file}"));
+                assert_eq!(finished.code, Some(code), "{line} {flag} {file}: {finished:?}");
+            }
+        }
+    }
+    assert!(user.json(&format!("mirror add one {url} --policy history"))["network"].is_string());
+    assert!(user.json(&format!("mirror add two {url} --council policy"))["network"].is_null());
+    user.is_refused(
+        &format!("verify note --council policy --network {}", council.network()),
+        2,
+        "is a policy",
+    );
+    user.is_refused(&format!("init guest --name g --guest --follow {url} --council policy"), 2, "history");
+}
+
+#[test]
+fn a_directory_implies_its_url_and_federation() {
+    let (user, council) = (User::new(), solo());
+    let dir = path(&council.members()[0].dir);
+    let enrolled = user.json(&format!("federation add-attestors own.key --key own.key -k{dir}"));
+    assert_eq!(enrolled["federation"], "fed:node-1");
+    assert_eq!(user.json(&format!("pending --node={dir}"))["federation"], "fed:node-1");
+    user.run(&format!("attest note --key own.key --node {dir}")).success();
+
+    let settings = user.json(&format!("use {dir} --federation fed:node-1"));
+    assert_eq!(
+        (&settings["nodes"], &settings["federation"]),
+        (&json!([council.url(0)]), &json!("fed:node-1"))
+    );
+    assert_eq!(user.run("verify note --json").json()["outcome"], "unchecked");
+    assert_eq!(user.json(&format!("verify note --registry {}", council.url(0)))["outcome"], "trusted");
+
+    // Only the registry knows the federation of a node that is no founder.
+    let guest =
+        user.json(&format!("init guest --name g --guest --follow {} --council {dir}", council.url(0)));
+    let address = guest["address"].as_str().unwrap();
+    user.run(&format!("federation register fed:late --name Late --admin {address} --key guest")).success();
+    assert_eq!(user.json("federation configure --min-teams 1 --key guest")["federation"], "fed:late");
+}
