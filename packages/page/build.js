@@ -9,10 +9,10 @@ import { build } from "esbuild";
 const SOURCE = new URL("src/", import.meta.url);
 const OUTPUT = new URL("../../crates/pages/assets/", import.meta.url);
 
-/** Each page, where it may send requests, and its styles. */
+/** The styles of each page. */
 const PAGES = {
-  node: { connect: "'self'", styles: ["page.css", "verdict.css", "node.css"] },
-  verify: { connect: "'none'", styles: ["page.css", "verdict.css"] },
+  node: ["page.css", "verdict.css", "node.css"],
+  verify: ["page.css", "verdict.css"],
 };
 
 const read = (name) => readFileSync(new URL(name, SOURCE), "utf8");
@@ -38,13 +38,14 @@ async function bundle(entry) {
 }
 
 /** The content security policy names the one script and the one style by their hashes, so nothing else runs. */
-function contentSecurityPolicy(script, style, connect) {
+function contentSecurityPolicy(script, style) {
   const hash = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   return [
     "default-src 'none'",
     `script-src ${hash(script)}`,
     `style-src ${hash(style)}`,
-    `connect-src ${connect}`,
+    "img-src blob:",
+    "connect-src 'self'",
     "base-uri 'none'",
     "form-action 'none'",
     "require-trusted-types-for 'script'",
@@ -52,10 +53,10 @@ function contentSecurityPolicy(script, style, connect) {
   ].join("; ");
 }
 
-for (const [name, { connect, styles }] of Object.entries(PAGES)) {
+for (const [name, styles] of Object.entries(PAGES)) {
   const script = await bundle(`${name}.js`);
   const style = styles.map(read).join("\n");
-  const parts = { script, style, licence: LICENCE, csp: contentSecurityPolicy(script, style, connect) };
+  const parts = { script, style, licence: LICENCE, footer: read("footer.html"), csp: contentSecurityPolicy(script, style) };
   const page = read(`${name}.html`).replace(/{{(\w+)}}/g, (_, part) => parts[part]);
   const place = new URL(`${name}.html`, OUTPUT);
   if (!process.argv.includes("--check")) {

@@ -328,6 +328,17 @@ impl Board {
             .map(|(_, p)| p)
     }
 
+    /// Returns the bulletins of a topic before `before`, the newest first.
+    pub fn newest_first(
+        &self,
+        topic: &TopicId,
+        before: Option<(UnixSeconds, ContentId)>,
+    ) -> impl Iterator<Item = &Posting> {
+        let end = before.map_or(Bound::Unbounded, Bound::Excluded);
+        let shelf = self.topics.get(topic).into_iter();
+        shelf.flat_map(move |shelf| shelf.by_time.range((Bound::Unbounded, end)).rev()).map(|(_, p)| p)
+    }
+
     /// Subscribes `subscriber` to a topic.
     pub fn subscribe(&mut self, topic: TopicId, subscriber: Subscriber) -> Result<(), TooManySubscriptions> {
         if self.subscribers.len() >= self.limits.subscriptions

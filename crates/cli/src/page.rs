@@ -36,11 +36,12 @@ use super::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
     writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and sends no \
-    request. Without --policy its readers bring a policy of their own.\n\n\
+    request unasked. Without --policy its readers bring a policy of their own.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
-    shows green for this key alone. A page shows any key that it doesn't know in amber.")]
+    shows green for this key alone. A page shows any key that it doesn't know in amber.\n\n\
+    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo.")]
 pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
@@ -54,15 +55,18 @@ pub(super) struct Arguments {
     /// Pin this vkey, or the one in a file; readers see the label
     #[arg(long, value_name = "[LABEL=]VKEY")]
     attestor: Vec<OsString>,
-    /// Pin the attestors that this federation has at present
+    /// Trust this federation's attestors: the present ones offline, and later ones when the log is asked
     #[arg(long, value_name = "ID", requires = "registry", value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
-    /// Let readers look up receipts and withdrawals at this node or published log, when they ask
+    /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link
     #[arg(long, value_name = "URL", value_parser = lookup_url)]
     lookup: Option<String>,
+    /// Let links load files from this origin as well as from the page's own, such as your image server
+    #[arg(long, value_name = "ORIGIN", value_parser = origin)]
+    files_from: Vec<String>,
     /// Where to write the page
     #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]
     output: PathBuf,
@@ -93,6 +97,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     settings.made = Some(rfc3339(now().0));
     settings.log.clone_from(&arguments.lookup);
+    settings.files_from.clone_from(&arguments.files_from);
     for typed in &arguments.attestor {
         settings.attestors.push(pin_attestor(typed, lookup.as_ref(), output)?);
     }
@@ -164,7 +169,7 @@ fn pin_federation(
     let keys: Vec<_> = replayed.registry.attestors(id).map_err(unknown)?.map(pin).collect();
 
     output.say(&format!(
-        "pinned the attestors of {}, {} in all; make the page again when they change",
+        "pinned the attestors of {}, {} in all; the page learns of changes only by asking the log",
         describe_federation(&federation),
         keys.len()
     ));
@@ -183,6 +188,12 @@ fn lookup_url(text: &str) -> Result<String, &'static str> {
         return Ok(text.trim_end_matches('/').into());
     }
     Err("give a URL such as https://log.example, without a password or query, or . for the page's own folder")
+}
+
+/// Refuses a path, which would suggest that the page loads only from that folder.
+fn origin(text: &str) -> Result<String, &'static str> {
+    let url = lookup_url(text).ok().filter(|url| url.matches('/').count() == 2);
+    url.ok_or("give an origin such as https://images.example, without a path")
 }
 
 /// A text that every such page contains: the selector of its policy.

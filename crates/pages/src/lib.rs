@@ -85,8 +85,7 @@ mod tests {
                 let known = usize::from(page == NODE && ["url(", "http://"].contains(&needle));
                 assert_eq!(places, known, "{needle}");
             }
+            assert!(page.contains("; img-src blob:; connect-src 'self';"));
         }
-        assert!(VERIFY.contains("connect-src 'none'"));
-        assert!(NODE.contains("connect-src 'self'"));
     }
 }

@@ -12,6 +12,8 @@ use serde::Serialize;
 
 /// The start of the element before which the settings are inserted.
 const POLICY_ELEMENT: &str = "<meta name=\"jurat-policy\"";
+/// The part of a page's content security policy to which further origins are added.
+const OWN_ORIGIN: &str = "connect-src 'self'";
 
 /// Everything that is built into a page.
 #[derive(Debug, Default, Serialize)]
@@ -24,6 +26,10 @@ pub struct PageSettings {
     pub made: Option<String>,
     /// URL at which readers may look things up, or `.` for the page's own folder.
     pub log: Option<String>,
+    /// Origins besides the page's own from which a link may load files.
+    pub files_from: Vec<String>,
+    /// True if the page trusts every federation that the log proves to be seated or admitted.
+    admitted: bool,
     /// The keys that the page knows.
     pub attestors: Vec<PinnedAttestor>,
     /// The federations whose attestors the page knows.
@@ -101,16 +107,20 @@ impl PageSettings {
         Self { log: Some(url.into()), ..self }
     }
 
-    /// Returns the page that checks files. It can connect to its log's origin, and to nothing else.
+    /// Makes the page ask the node that serves it, and trust the council's federations.
+    pub(crate) fn served_by_node(self) -> Self {
+        Self { admitted: true, ..self.with_log(".") }
+    }
+
+    /// Returns the page that checks files. It can connect only to its own origin, its log's and those of its files.
     #[must_use]
     pub fn verify_page(&self) -> String {
-        let allowed = match self.log.as_deref() {
-            None => "'none'".into(),
-            Some(".") => "'self'".into(),
-            Some(url) => url.split('/').take(3).collect::<Vec<_>>().join("/"),
-        };
+        let urls = self.log.iter().chain(&self.files_from).filter(|url| *url != ".");
+        let mut allowed = vec![OWN_ORIGIN.to_owned()];
+        allowed.extend(urls.map(|url| url.split('/').take(3).collect::<Vec<_>>().join("/")));
+
         let page = self.insert_into(&jurat_pages::verify_page(&self.policies));
-        page.replacen("connect-src 'none'", &format!("connect-src {allowed}"), 1)
+        page.replacen(OWN_ORIGIN, &allowed.join(" "), 1)
     }
 
     /// Returns the front page of a node.

@@ -96,14 +96,24 @@ export function reveal(place, ...children) {
   if (top < 0 || bottom > innerHeight) place.scrollIntoView();
 }
 
+/** @type {Intl.DateTimeFormatOptions} */
+const TIME_FORMAT = {
+  year: "numeric",
+  month: "short",
+  day: "numeric",
+  hour: "numeric",
+  minute: "2-digit",
+  timeZoneName: "short",
+};
+
 /** A date and time in the reader's own language and time zone, with the zone's name. @param {string} rfc3339 */
 export function localTime(rfc3339) {
   const date = new Date(rfc3339);
   const isDate = !Number.isNaN(date.getTime());
   if (!isDate) return rfc3339;
   // Some languages write dates with marks of direction.
-  const textContent = date.toLocaleString(undefined, { dateStyle: "long", timeStyle: "long" });
-  return element("time", { dateTime: rfc3339, dir: "auto", textContent });
+  const textContent = date.toLocaleString(undefined, TIME_FORMAT);
+  return element("time", { dateTime: rfc3339, title: rfc3339, dir: "auto", textContent });
 }
 
 /** @type {WeakMap<HTMLElement, string>} */

@@ -32,14 +32,15 @@ export const notice = (...children) => element("p", { className: "notice" }, ...
 export const named = (text) => element("strong", {}, isolated(text));
 
 /** @param {string} title @param {Child[]} children */
-export const details = (title, ...children) => element("details", {}, element("summary", {}, title), ...children);
+export const details = (title, ...children) =>
+  element("details", { className: "more" }, element("summary", {}, title), ...children);
 
 /** @param {Headline} headline @param {Child[]} children */
-export const card = ({ tone, title, advice }, ...children) =>
+export const card = ({ tone, title, advice, reservation }, ...children) =>
   element(
     "article",
     { className: `verdict ${tone}` },
-    element("header", {}, element("div", {}, element("h2", {}, title), advice && paragraph(advice))),
+    element("header", {}, element("div", {}, element("h2", {}, title), advice && paragraph(advice)), reservation),
     element("div", {}, ...children),
   );
 
@@ -54,11 +55,12 @@ export function asOf(time) {
 }
 
 /** @param {Claim} claim @param {Headline} headline @param {string} path */
-export function explain(claim, headline, path) {
-  const { verdict, receipt } = claim;
+export function explain({ verdict, receipt }, headline, path) {
   const sound = signed(verdict);
-  const link = sound && typeof receipt === "string" && receiptLink(receipt, path);
-  return card(headline, ...(sound ? confirmation(sound, path) : refusal(verdict, path)), link);
+  if (!sound) return card(headline, ...refusal(verdict, path));
+
+  const link = typeof receipt === "string" && receiptLink(receipt, path);
+  return card(headline, ...confirmation(sound, path), details("Details", technical(sound)), link);
 }
 
 /** @param {Verdict} verdict @param {string} path */
@@ -81,31 +83,31 @@ function differences(manifest) {
 function confirmation(verdict, path) {
   const { manifest, pinned, no_later_than: time } = verdict;
   const signer = signerOf(verdict);
-  const name = signedName(verdict);
   const formerName = otherName(verdict, path);
 
   return [
+    hint(time ? span("On record no later than ", localTime(time)) : "The receipt proves no time."),
     withdrawal(verdict),
     revocation(verdict, signer),
     !pinned &&
       signer.federation &&
       notice("The key did not belong to ", named(signer.federation.id), " when this was logged."),
+    showStatement(
+      statementOf(verdict),
+      `The ${pinned ? "signer" : "unknown key"}'s ${verdict.finding ? "finding" : "words"}`,
+    ),
     !pinned && stranger(verdict, signer),
     formerName && notice("The file was signed under another name: ", named(formerName)),
-    showStatement(statementOf(verdict), pinned ? "The signer's words" : "The unknown key's words"),
-    paragraph(named(path), ` is unchanged since ${pinned ? "it was signed" : "this key signed it"}.`),
     ...differences(manifest),
     definitions([
-      ["Signed as", name && isolated(name)],
+      ["Content", span(named(path), ` is unchanged since ${pinned ? "it was signed" : "this key signed it"}.`)],
       ["Manifest", manifest && `${manifest.private ? "Private; lists" : "Lists"} ${count(manifest.subjects, "file")}`],
+      ["Key's name", signer.keyName && isolated(signer.keyName)],
       ["Federation", (pinned || !signer.federation) && federation(signer)],
-      ["On record", time ? span("no later than ", localTime(time)) : "The receipt proves no time"],
-      ["Record kept by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
-      ["Fingerprint", pinned && code(verdict.fingerprint)],
-      ["Withdrawn?", withdrawalStatus(verdict)],
+      ["Statement", withdrawalStatus(verdict)],
       ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked: this log doesn't say."],
+      ["Recorded by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
     ]),
-    details("Details", technical(verdict)),
   ];
 }
 
@@ -129,6 +131,7 @@ const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isName
 function federation({ federation: pinned, standing }) {
   const voucher = standing?.federation ?? pinned;
   if (!voucher) return null;
+  if (standing?.proven) return describeFederation(voucher);
   const source = pinned?.as_of ? span(" This page has its keys as of ", localTime(pinned.as_of), ".") : null;
   return span(describeFederation(voucher), pinned ? source : " This is the registry's word; the page can't prove it.");
 }
@@ -154,19 +157,21 @@ function withdrawal({ withdrawal }) {
   if (withdrawal?.status !== "withdrawn") return null;
 
   const title = `Withdrawn by ${withdrawal.federation ?? "its signer"}, in entry ${withdrawal.index}`;
-  const reason = definitions([["reason", folded(withdrawal.reason ?? "None was given.")]]);
+  const reason = folded(withdrawal.reason ?? "No reason was given.");
   return element("figure", {}, element("figcaption", {}, title), reason);
 }
 
 /** @param {Valid} verdict */
 function withdrawalStatus({ withdrawal }) {
-  if (!withdrawal) return "Not checked. Only the log knows of later withdrawals and revocations.";
+  if (!withdrawal) return "Not checked for later withdrawals and revocations.";
   return withdrawal.status === "not-withdrawn" && span("Not withdrawn ", asOf(withdrawal.as_of));
 }
 
 /** @param {Valid} verdict */
 const technical = (verdict) =>
   definitions([
+    ["Signed as", signedName(verdict) && isolated(signedName(verdict) ?? "")],
+    ["Fingerprint", code(verdict.fingerprint)],
     ["Record", span(isolated(verdict.origin), `, entry ${verdict.index} of ${verdict.log_size}`)],
     ["Key", span(code(verdict.attestor), !verdict.name_signed && " (the signature doesn't cover the name)")],
     ["Type", code(verdict.predicate_type)],

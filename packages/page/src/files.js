@@ -3,12 +3,17 @@
 import { digest } from "jurat";
 import { element } from "./dom.js";
 
-/** @typedef {{ path: string, file: File }} Picked A file; its path begins with the chosen folder, if there is one. */
+/**
+ * @typedef {object} Picked
+ * @property {string} path It begins with the chosen folder, if there is one.
+ * @property {File} file
+ * @property {string} [host] Where the file came from, if a link named it.
+ */
 /** @typedef {(files: Promise<Picked[]>) => void} Receiver */
 
 /** As many as a manifest can list. */
 const MAX_FILES = 500_000;
-const MIB = 1024 * 1024;
+export const MIB = 1024 * 1024;
 
 /** @param {string} path */
 export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1);

@@ -3,22 +3,22 @@
 import { ONLY_A_COPY } from "../../js/src/withdrawal.js";
 import { isolated, span } from "./dom.js";
 import { signerOf } from "./signer.js";
-import { statementOf } from "./statement.js";
 
 /** @import { Check, Doubt, Outcome, Valid, Verdict } from "jurat" */
 /** @import { Ruling } from "../../js/src/inquiry.js" */
 
-/** @typedef {Exclude<keyof typeof GROUPS, "disputed">} Tone */
-/** @typedef {{ tone: Tone, title: string | HTMLElement, advice?: string }} Headline */
+/** @typedef {keyof typeof GROUPS} Tone */
+/** @typedef {{ tone: Tone, title: string | HTMLElement, advice?: string, reservation?: HTMLElement | null }} Headline */
 /**
  * @typedef {object} Result Everything that is known about a file, or about a folder if the path ends with a slash.
  * @property {string} path
+ * @property {import("./picture.js").Picture} [picture]
  * @property {Ruling} [ruling]
  * @property {Headline} [instead] Why nothing could be checked, if no receipt decides.
  * @property {HTMLElement} [note] What other evidence says about a file or folder that has changed.
  */
 
-/** The groups of a summary, the most alarming first: one for each tone, and one for findings. */
+/** A summary's words for each tone, the most alarming first. */
 export const GROUPS = {
   bad: "changed or not genuine",
   disputed: "with a finding",
@@ -131,17 +131,20 @@ export function headlineFor(verdict, outcome, doubt) {
       return { tone: "revoked", title, advice: "A thief may have signed this. Ask the signer before you rely on it." };
     }
     case "unknown-signer": {
-      const said = sound.plain ? "Signed by an unknown key" : "An unknown key made a statement";
+      const deed = sound.finding ? "disputes this file" : "made a statement";
+      const said = sound.plain ? "Signed by an unknown key" : `An unknown key ${deed}`;
       const title = verdict.failed === "withdrawn" ? "An unknown key's statement was withdrawn" : said;
       return { tone: "unsure", title, advice: "This page can't tell who is behind it." };
     }
-    case "disputed": {
-      const { finding } = statementOf(sound);
-      if (finding) return { tone: "stated", title: span(name, " says: \u201c", isolated(finding), "\u201d") };
-      return { tone: "stated", title: span("Read what ", name, " says"), advice: "It is a finding about this file." };
-    }
+    case "disputed":
+      return {
+        tone: "disputed",
+        title: span("Disputed by ", name),
+        advice: "Read the finding before you use or share this.",
+      };
     case "trusted":
-      if (sound.plain) return { tone: "good", title: span("Signed by ", name) };
+      if (sound.plain)
+        return { tone: "good", title: span("Signed by ", name), advice: "It has not been changed since." };
       return {
         tone: "stated",
         title: span("Read what ", name, " says"),

@@ -1,39 +1,61 @@
-// A node's page: how its council does, who attested a file, and what is in the log.
+// A node's page. Its front checks files; attesting and browsing the log are separate views.
 
-import { showAttesting } from "./node/attesting.js";
+import { byId, field } from "./dom.js";
+import { onChoice, onDrop } from "./files.js";
+import { choose, showAttesting } from "./node/attesting.js";
 import { showEntries } from "./node/entries.js";
+import { introduce } from "./node/front.js";
 import { showRegistry } from "./node/registry.js";
-import { showSearch } from "./node/search.js";
 import { showStatus } from "./node/status.js";
 import { listTopics, showTopics } from "./node/topics.js";
-import { byId } from "./dom.js";
+import { currentView, FRONT, showView } from "./node/views.js";
+import { offerWithdrawal } from "./node/withdrawal.js";
 import { loadAnchor } from "./trust.js";
+import { Checker } from "./verify/checker.js";
 
-/** How often what changes is asked for again, while somebody looks. */
-const REFRESH = 5000;
+const REFRESH_MS = 5000;
 
-byId("unsupported").hidden = true;
-byId("insecure").hidden = isSecureContext;
-loadAnchor();
-showSearch();
-showAttesting();
-showTopics();
+/** The log's size when each view was filled, so that only a log that has grown is read again. @type {Map<string, number>} */
+const shownSizes = new Map();
 
-/** What the page showed last, so that only a log that has grown is read again. */
-let shownSize = -1;
-
-async function refresh() {
-  const [status] = await Promise.all([showStatus(), listTopics()]);
-  if (status && status.log_size !== shownSize) {
-    await Promise.all([showEntries(status.log_size), showRegistry()]);
-    shownSize = status.log_size;
-  }
+/** Reads the status, which has the alarms, and what the open view shows. @param {string} view */
+async function refresh(view) {
+  const [status] = await Promise.all([showStatus(), view === "topics" && listTopics()]);
+  if (!status || status.log_size === shownSizes.get(view)) return;
+  if (view === "entries") await showEntries(status.log_size);
+  if (view === "registry") await showRegistry();
+  shownSizes.set(view, status.log_size);
 }
 
 /** One round at a time, so that a slow node gets no more requests than a fast one. */
 async function keepFresh() {
-  if (!document.hidden) await refresh().catch((error) => console.error(error));
-  setTimeout(keepFresh, REFRESH);
+  for (;;) {
+    const view = currentView();
+    if (!document.hidden) await refresh(view).catch((error) => console.error(error));
+    if (view !== currentView()) continue;
+    await new Promise((wake) => {
+      window.onhashchange = wake;
+      setTimeout(wake, REFRESH_MS);
+    });
+  }
 }
+
+byId("unsupported").hidden = true;
+byId("insecure").hidden = isSecureContext;
+loadAnchor();
+introduce();
+showAttesting();
+showTopics();
+showView();
+addEventListener("hashchange", showView);
+
+const checker = new Checker(byId("found"), offerWithdrawal);
+for (const id of ["file", "folder"]) onChoice(field(id), (files) => checker.take(files, "document", { asksLog: true }));
+onDrop(document.documentElement, (files) => {
+  if (currentView() === "attest") return choose(files);
+  // Only the front says that dropping a file asks the node.
+  checker.take(files, "document", { asksLog: currentView() === FRONT });
+  location.hash = FRONT;
+});
 
 keepFresh();

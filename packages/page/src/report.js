@@ -4,6 +4,7 @@ import { code, definitions, element, hint, isolated, longList, paragraph, saveLi
 import { asOf, card, details, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
+import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
 import { count } from "./text.js";
@@ -15,15 +16,19 @@ import { council } from "./trust.js";
 /** @import { Headline, Result } from "./headline.js" */
 /** @typedef {Result & { headline: Headline, claims: Claim[], found?: List }} Judged */
 
-/** @param {Result[]} results @param {string[]} skipped Paths that were not checked. */
-export function report(results, skipped = []) {
+/**
+ * @param {Result[]} results
+ * @param {string[]} skipped Paths that were not checked.
+ * @param {Headline["reservation"]} [reservation] It becomes a part of the first headline.
+ */
+export function report(results, skipped = [], reservation) {
   const judged = results.map(withHeadline);
   return element(
     "div",
     {},
     conflict(),
-    judged.length === 1 && labelled(inFull(judged[0]), judged[0]),
-    judged.length > 1 && summary(judged),
+    judged.length === 1 && labelled(inFull(judged[0], reservation), judged[0]),
+    judged.length > 1 && summary(judged, reservation),
     skipped.length > 0 &&
       details(`Not checked: ${count(skipped.length, "hidden or unneeded file")}`, longList(skipped, isolated)),
   );
@@ -65,28 +70,34 @@ function furtherHeadline(claim, { alone, outcome }) {
   return headlineFor(claim.verdict, own === "trusted" && outcome !== "trusted" ? "unchecked" : own);
 }
 
-/** @param {Judged} judged */
-function inFull({ path, claims, headline, found, ruling, note }) {
-  const scope = found && coverage(found, claims, path);
+/** Known signers come first, and then the newest statements. @param {Claim} one @param {Claim} other */
+const byInterest = ({ verdict: one }, { verdict: other }) =>
+  Number(other.pinned) - Number(one.pinned) || (other.index ?? 0) - (one.index ?? 0);
+
+/** @param {Judged} judged @param {Headline["reservation"]} [reservation] */
+function inFull({ path, picture, claims, headline, found, ruling, note }, reservation) {
+  const top = { ...headline, reservation };
+  const first = ruling?.decisive
+    ? explain(ruling.decisive, top, path)
+    : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint("To check the files inside, unpack it first."));
   const gaps = found?.redacted.map(missing) ?? [];
-  if (!ruling?.decisive) {
-    const isArchive = /\.zip$/i.test(path);
-    return card(
-      headline,
-      paragraph(named(path)),
-      ...gaps,
-      isArchive && hint("To check the files inside, unpack it first."),
-      scope,
-    );
-  }
+  first.lastElementChild?.append(
+    element("div", {}, ...gaps, note && notice(note), found && coverage(found, claims, path)),
+  );
+  if (picture) showPicture(first, picture, headline.tone);
+  if (!ruling?.decisive || claims.length === 1) return first;
+
+  const further = claims.slice(1).sort(byInterest);
   return element(
     "div",
     {},
-    claims.length > 1 && notice(`${claims.length} receipts of this file are shown. The first decides.`),
-    ...gaps,
-    ...claims.map((claim, at) => explain(claim, at === 0 ? headline : furtherHeadline(claim, ruling), path)),
-    note && notice(note),
-    scope,
+    first,
+    element(
+      "section",
+      { className: "further" },
+      element("h3", {}, `This file has ${count(further.length, "more receipt")}. The one above decides.`),
+      ...further.map((claim) => explain(claim, furtherHeadline(claim, ruling), path)),
+    ),
   );
 }
 
@@ -98,26 +109,35 @@ function coverage({ checked, reason = "", proof, complete, entries, redacted, as
   const proven = `The log has ${count(entries ?? 0, "statement")} about this file`;
   const shown = claims.filter(({ verdict }) => signed(verdict) && !verdict.manifest).length;
   if (!complete) return notice(`${proven}, but only ${shown} could be shown. Use jurat find for the rest.`);
+
+  const scope = hint(
+    `${proven}, proven `,
+    asOf(time),
+    ". This covers only files attested by their own digest, not files inside manifests (folders, private attestations).",
+  );
   return element(
     "div",
     {},
     shown + redacted.length < (entries ?? 0) && hint("Further statements by unknown keys, and copies, are not shown."),
-    hint(
-      `${proven}, proven `,
-      asOf(time),
-      ". This covers only files attested by their own digest, not files inside manifests (folders, private attestations).",
+    shown === 0 && scope,
+    details(
+      "The log's proof",
+      shown > 0 && scope,
+      definitions([["SHA-256", code(sha256)]]),
+      saveLink(proof, `${baseName(path)}.proof`),
     ),
-    details("Proof", definitions([["SHA-256", code(sha256)]]), saveLink(proof, `${baseName(path)}.proof`)),
   );
 }
 
-/** The summary has the colour of the most alarming line, and those lines come first. @param {Judged[]} judged */
-function summary(judged) {
-  const groups = Object.entries(GROUPS).map(([group, words]) => ({
+/**
+ * The summary has the colour of the most alarming line, and those lines come first.
+ * @param {Judged[]} judged
+ * @param {Headline["reservation"]} reservation
+ */
+function summary(judged, reservation) {
+  const groups = Object.entries(GROUPS).map(([tone, words]) => ({
     words,
-    members: judged.filter(
-      ({ ruling, headline }) => group === (ruling?.outcome === "disputed" ? "disputed" : headline.tone),
-    ),
+    members: judged.filter(({ headline }) => headline.tone === tone),
   }));
   const [worst, ...others] = groups.filter(({ members }) => members.length > 0);
 
@@ -132,7 +152,7 @@ function summary(judged) {
     row,
   );
   return card(
-    { tone: worst.members[0].headline.tone, title, advice: counts.join(" \u00b7 ") },
+    { tone: worst.members[0].headline.tone, title, advice: counts.join(" \u00b7 "), reservation },
     element("div", { className: "rows" }, rows),
   );
 }

@@ -18,8 +18,9 @@ export const publicKeyIn = (vkey) => hex(parseVkey(vkey)?.key ?? []);
 /** Strangers can log any number of statements about a file. All are counted, but each shown one costs requests. */
 const SHOWN_STATEMENTS = 10;
 
-/** The options that tell the package whom this page trusts. */
-export const pins = () => ({
+/** The options that tell the package whom this page trusts. Only the log knows who is admitted. @param {boolean} asksLog */
+export const pins = (asksLog) => ({
+  admitted: asksLog && settings.admitted,
   attestors: settings.attestors.map(({ key }) => key),
   standings: settings.attestors.flatMap(({ standing }) => standing ?? []),
   federations: settings.federations,
@@ -40,9 +41,12 @@ export function signerOf(verdict) {
 
   // Anyone can resubmit a signature under another name, so a known key goes by the name in its pin.
   const pinnedName = pin?.label ?? (pin?.vkey ? nameIn(pin.vkey) : null);
-  const federationName = federation && `${federation.name} (${federation.id})`;
+  const voucher = federation ?? verdict.attestor_key?.federation;
+  const federationName = voucher && `${voucher.name} (${voucher.id})`;
   return {
     name: verdict.pinned ? (pinnedName ?? federationName ?? "a key that this page knows") : "an unknown key",
+    /** The name that a federation's key gives itself, if the signature covers it. */
+    keyName: verdict.pinned && !pinnedName && verdict.name_signed ? nameIn(verdict.attestor) : null,
     federation,
     standing: verdict.attestor_key,
     isNamesake: !verdict.pinned && knownNames().includes(nameIn(verdict.attestor)),
@@ -51,13 +55,14 @@ export function signerOf(verdict) {
 
 const knownNames = () => settings.attestors.flatMap(({ label, vkey }) => [label, vkey && nameIn(vkey)]);
 
-/** @param {{ id: string, name?: string, admitted?: boolean, status?: string }} federation */
-export const describeFederation = ({ id, name = id, admitted, status = "active" }) =>
+/** @param {{ id: string, name?: string, on_council?: boolean, admitted?: boolean, status?: string }} federation */
+export const describeFederation = ({ id, name = id, on_council: isSeated, admitted, status = "active" }) =>
   span(
     isolated(id),
     ", which calls itself \u201c",
     isolated(name),
-    `\u201d. The council has ${admitted ? "admitted" : "not admitted"} it.`,
+    "\u201d. ",
+    isSeated ? "It has a seat on the council." : `The council has ${admitted ? "admitted" : "not admitted"} it.`,
     status !== "active" && ` It is ${status}.`,
   );
 

@@ -10,6 +10,8 @@ import { baseName } from "./files.js";
 
 const BRIEF_CHARACTERS = 60;
 const FOLDED_CHARACTERS = 600;
+/** A statement's title already says what these fields are. */
+const TITLED_FIELDS = ["caption", "finding"];
 
 /** @param {Verdict} verdict */
 export const signedName = ({ manifest, subject_name: name }) => (manifest ? manifest.name : name);
@@ -39,8 +41,7 @@ export function statementOf({
 
   const isOmitted = manifest !== undefined && text === null;
   const isBrief = fields.length === 1 && fields[0].value.length <= BRIEF_CHARACTERS;
-  const finding = isBrief && fields[0].name === "finding" ? fields[0].value : null;
-  return { type, fields, finding, isBrief, isPlain, isOmitted };
+  return { type, fields, isBrief, isPlain, isOmitted };
 }
 
 /** @param {string} text @param {number} length */
@@ -60,7 +61,8 @@ export function showStatement({ type, fields, isBrief, isPlain, isOmitted }, tit
   const list = element("dl");
   const className = isBrief ? "brief" : "";
   for (const { name, value } of fields) {
-    list.append(element("dt", {}, isolated(name)), element("dd", { className }, folded(value)));
+    const hidden = fields.length === 1 && TITLED_FIELDS.includes(name);
+    list.append(element("dt", { hidden }, isolated(name)), element("dd", { className }, folded(value)));
   }
   return element(
     "figure",

@@ -21,6 +21,8 @@ import { messageOf } from "./dom.js";
  * @property {string | null} [history] The text of council.json.
  * @property {string | null} [made]
  * @property {string | null} [log] The address of a node or a published log.
+ * @property {string[]} [files_from] Origins besides the page's own from which a link may load files.
+ * @property {boolean} [admitted] Whether the page trusts every federation that is seated or admitted.
  * @property {Pin[]} attestors
  * @property {(Omit<Federation, "keys"> & { keys: Standing[] })[]} federations
  */

@@ -24,10 +24,17 @@ export async function open(browser, url, options = {}) {
   page.on("pageerror", (error) => surprises.push(String(error)));
   page.on("dialog", (dialog) => surprises.push(dialog.message()) && dialog.dismiss());
   page.on("request", (request) => {
+    if (request.url().startsWith("blob:")) return;
     if (new URL(request.url()).origin !== new URL(url).origin) surprises.push(request.url());
   });
   await page.goto(url);
   return { page, surprises };
+}
+
+/** Goes to a view of a node's page. */
+export async function goTo(page, name) {
+  await page.getByRole("link", { name, exact: true }).click();
+  await page.locator("[aria-current=page]", { hasText: name }).waitFor();
 }
 
 /** Drops files on the page as a person would. */

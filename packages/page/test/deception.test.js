@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { digest } from "jurat";
-import { closePages, expectVerdict, launch, open, picture } from "./browser.js";
+import { closePages, expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -47,12 +47,12 @@ test("a node that holds back a finding gets no green", async () => {
   const [{ leaf_hash }] = council.submit(`attest debunked --key desk.key --predicate '{"finding":"fake"}' -o finding`);
   const { page } = await open(browser, url, PHONE);
   await ask(page, "debunked");
-  await expectVerdict(page, "stated", /fake/);
+  await expectVerdict(page, "disputed", /fake/);
 
   for (const change of [() => 500, ({ receipt }) => ({ receipt: receipt.replace(/index \d+/, "index 0") })]) {
     await lie(page, RegExp(leaf_hash), change);
     await ask(page, "debunked", "debunked.jurat");
-    await expectVerdict(page, "stated", /fake/);
+    await expectVerdict(page, "disputed", /fake/);
   }
   await lie(page, /subject=/, ({ attestations }) => ({ attestations: attestations.slice(0, 1) }));
   await ask(page, "debunked", "debunked.jurat");
@@ -122,6 +122,7 @@ test("a node's page neither looks up nor attests a file that comes with its priv
   await expectVerdict(page, "unsure", /Not looked up/);
   assert.ok(!requests.join().includes(await digest("desk/memo")));
 
+  await goTo(page, "Attest");
   await page.getByLabel("Choose a folder").setInputFiles(council.path("desk"));
   await page.getByText("desk/memo was attested privately").waitFor();
 });

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 import { fingerprint, verify } from "jurat";
-import { closePages, drop, dropPaths, expectVerdict, launch, open, picture, save } from "./browser.js";
+import { closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -64,7 +64,7 @@ async function takePhotos(page, names) {
 }
 
 test("photos attested in the browser pass a pinned page, the program and both packages, and a forgery doesn't", async () => {
-  const { page, surprises } = await open(browser, council.url);
+  const { page, surprises } = await open(browser, `${council.url}/#attest`);
   const photos = Array.from({ length: 20 }, (_, at) => `photos/storm-${at + 10}.jpg`);
   await takePhotos(page, photos);
   council.write("photos/.DS_Store", "not for the public");
@@ -123,9 +123,9 @@ test("real, namesake, debunked, withdrawn and revoked differ in colour, sign and
   await picture(page, "phone-empty", false);
   const looks = [];
   for (const [name, tone, ...words] of [
-    ["real", "unchecked", /Signed by The Paper, photo desk; not confirmed/, /Not withdrawn as of/],
+    ["real", "good", /Signed by The Paper, photo desk/, /Not withdrawn as of/],
     ["namesake", "unsure", /a key that calls itself “paper.example\/desk”/, /not the key that this page knows/],
-    ["debunked", "stated", /fabricated/, /paper.example\/fact-check/],
+    ["debunked", "disputed", /fabricated/, /paper.example\/fact-check/],
     ["withdrawn", "withdrawn", /It shows an earlier storm/],
     ["revoked", "revoked", /claims that it was stolen since/, /may have been signed after/],
   ]) {
@@ -152,7 +152,6 @@ test("real, namesake, debunked, withdrawn and revoked differ in colour, sign and
   await page.setViewportSize({ width: 760, height: 900 });
   await check(page, "real.jpg");
   await expectVerdict(page, "good", /Not checked/);
-  await picture(page, "verify-page");
 });
 
 test("a withdrawal shows on the node's page and from its receipt, and a node that hides it gets no green", async () => {
@@ -181,7 +180,7 @@ test("a page holds a federation's keys and revocations as of its making", async 
   council.submit(`federation revoke-key former.pub ${admin}`);
 
   const { page, surprises } = await open(browser, council.page(`--federation fed:wire --registry ${council.url}`));
-  assert.match(await page.locator("#trusted").innerText(), /2 keys \(1 revoked\) as of/);
+  assert.match(await page.locator("#trusted").textContent(), /2 keys \(1 revoked\) as of/);
   await check(page, "staff.txt");
   await expectVerdict(page, "good", /Signed by The Wire \(fed:wire\)/, /has not admitted it/, /its keys as of/);
   await picture(page, "verify-federation");
@@ -190,6 +189,57 @@ test("a page holds a federation's keys and revocations as of its making", async 
   await check(page, "desk.txt");
   await expectVerdict(page, "unsure");
   assert.deepEqual(surprises, []);
+
+  // Registering a federation is not enough for a node's page.
+  await page.goto(council.url);
+  await page.getByLabel("Look up files").setInputFiles(council.path("staff.txt"));
+  await expectVerdict(page, "unsure", /has not admitted it/);
+});
+
+test("a new colleague enrols from the browser, and pages that are already open recognise the key", async () => {
+  const { page: door } = await open(browser, council.url, PHONE);
+  await door.getByText("run jointly by paper, archive, university and lab.").waitFor();
+  const { y, height } = await door.getByLabel("Look up files").boundingBox();
+  assert.ok(y + height <= PHONE.viewport.height);
+  const built = council.page(`--federation fed:paper --registry ${council.url} --lookup ${council.url}`);
+  const { page: reader } = await open(browser, built);
+
+  const { page } = await open(browser, council.url);
+  await goTo(page, "Attest");
+  await page.getByLabel("Your name").fill("Außenbüro Nord");
+  await page.getByRole("button", { name: "Make a key" }).click();
+  async function attestInPage(name) {
+    await drop(page, [[name, name]]);
+    await page.getByRole("button", { name: "Attest 1 file" }).click();
+    await page
+      .getByRole("link", { name: `Save ${name}.jurat` })
+      .first()
+      .waitFor();
+  }
+  await attestInPage("early.txt");
+
+  await page.getByText("Enrol this key").click();
+  await page.locator("option[value='fed:paper']").waitFor({ state: "attached" });
+  const request = page.getByRole("button", { name: "Save the request to enrol" });
+  await page.getByLabel("federation's id").fill("fed:papre");
+  await request.click();
+  await page.getByText("No request was saved").waitFor();
+  await page.getByLabel("federation's id").fill("fed:paper");
+  await save(request, council.path("north.enrol"));
+  await picture(page, "node-enrol");
+  council.submit("federation add-attestors north.enrol --as fed:paper --key council/paper");
+  await attestInPage("late.txt");
+
+  for (const [name, ...expected] of [
+    ["early.txt", "unsure"],
+    ["late.txt", "good", /Signed by paper \(fed:paper\)/, /Außenbüro_Nord/, /has a seat on the council/],
+  ]) {
+    for (const one of [door, reader]) await drop(one, [[name, name]]);
+    await ask(reader);
+    for (const one of [door, reader]) await expectVerdict(one, ...expected);
+  }
+  await goTo(door, "Browse");
+  assert.match(await door.locator("#latest > li").first().innerText(), /A key of fed:paper/);
 });
 
 test("a statement is shown as it was signed, with nothing hidden in any field", async () => {
@@ -264,7 +314,7 @@ test("asking the log about a private attestation doesn't reveal the file's diges
   const { page, surprises: requests } = await open(browser, council.page(`${PINNED} --lookup ${council.url}`));
   await choose(page, "memo.txt", "memo.txt.jurat.json", "memo.txt.jurat.json.jurat");
   await ask(page);
-  await expectVerdict(page, "unchecked", /shows nothing against it/, /Private/, /Not withdrawn/);
+  await expectVerdict(page, "good", /Private/, /Not withdrawn/);
   assert.ok(requests.length > 0 && !requests.join().includes(digest.sha256));
 });
 

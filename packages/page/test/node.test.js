@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { generateKey } from "jurat";
 import { concat, hash, utf8 } from "../../js/src/bytes.js";
-import { closePages, drop, dropPaths, expectVerdict, launch, open, picture, save } from "./browser.js";
+import { closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 
 const JURAT = process.env.JURAT_BIN ?? new URL("../../../target/debug/jurat", import.meta.url).pathname;
 
@@ -62,20 +62,26 @@ test("programs get text, browsers the page", async () => {
   assert.equal(page.headers.get("content-security-policy"), "frame-ancestors 'none'");
 });
 
-test("the page says how the log does, and who attested a file", async () => {
+test("the page says who runs the log, and who attested a file", async () => {
   const { page, surprises } = await open(browser, url);
   await page.getByRole("heading", { name: "log.example/lab" }).waitFor();
+  await page.getByText("This is a public record of who signed which file, run by lab.").waitFor();
+  assert.equal(await page.locator(".view:visible").count(), 1);
+  await goTo(page, "Browse");
   await page.locator("#latest").getByText("press.example", { exact: true }).waitFor();
+  await page.goBack();
   await page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
   await expectVerdict(page, "unsure", /calls itself “press.example”/, /another name: known.txt/, /Not withdrawn as of/);
   await picture(page, "node-found");
   await page.getByLabel("Look up files").setInputFiles(file("other.txt", "unknown"));
   await expectVerdict(page, "unchecked", /This log has nothing about/, /proven as of/, /not files inside manifests/);
+  await drop(page, [["known.txt", "changed"], ["known.txt.jurat", readFileSync(join(folder, "known.txt.jurat"), "utf8")]]);
+  await expectVerdict(page, "bad", /not the file that was signed/);
   assert.deepEqual(surprises, []);
 });
 
 test("a file is attested in the browser, and the receipt holds for the program", async () => {
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#attest`);
   await page.getByLabel("Your name").fill("ana.example");
   await page.getByRole("button", { name: "Make a key" }).click();
   await page.locator("#attested").setInputFiles(file("secret source.txt", "<b>from the browser</b>"));
@@ -123,7 +129,7 @@ test("an empty list, or the proof about another file, is not taken for absence",
 });
 
 test("files that are dropped for attesting send nothing, and a refusal loses no other receipt", async () => {
-  const { page } = await open(browser, url);
+  const { page } = await open(browser, `${url}/#attest`);
   const sent = [];
   page.on("request", (request) => /subject|wait=/.test(request.url()) && sent.push(request.url()));
   await page.locator("#key-file").setInputFiles(join(folder, "press.key"));
@@ -135,27 +141,28 @@ test("files that are dropped for attesting send nothing, and a refusal loses no 
 
   await page.route(/wait=/, (route) => route.fulfill({ status: 403, json: { detail: "not today" } }), { times: 1 });
   await page.getByRole("button", { name: "Attest 3 files" }).click();
-  await expectVerdict(page, "stated", /2 of 3 files with a finding/, /1 not confirmed/, /finding: fabricated/);
+  await expectVerdict(page, "disputed", /2 of 3 files with a finding/, /1 not confirmed/, /finding: fabricated/);
   await save(page.getByRole("link", { name: "Save 2 files" }), join(folder, "two.zip"));
   assert.ok(readFileSync(join(folder, "two.zip")).includes("2/image.jpg.jurat"));
 });
 
 test("a statement is withdrawn in the browser, and attesting it again doesn't hide that", async () => {
-  const { page } = await open(browser, url);
+  const { page } = await open(browser, `${url}/#attest`);
   writeFileSync(join(folder, "error.txt"), "an error");
   await page.locator("#key-file").setInputFiles(join(folder, "press.key"));
   await page.locator("#own-key code").first().waitFor();
-  await page.locator("#attest").evaluate((section) => section.scrollIntoView());
   await dropPaths(page, [join(folder, "error.txt")]);
   const attest = () => page.getByRole("button", { name: "Attest 1 file" }).click();
   await attest();
   await expectVerdict(page, "good");
 
+  await goTo(page, "Check");
   await drop(page, [["error.txt", "an error"]]);
   await page.getByText("Withdraw your 1 statement").click();
   await page.getByLabel("Reason").fill("Wrong date");
   await page.getByRole("button", { name: "Withdraw for good" }).click();
   await page.locator("#found .withdrawn").getByText("Wrong date").waitFor();
+  await goTo(page, "Attest");
   await attest();
   await page.locator("#attested-result .withdrawn").waitFor();
 });
@@ -170,7 +177,7 @@ test("plain HTTP brings a warning, except from this machine", async () => {
 });
 
 test("only the file that was chosen last can be attested, once it is read", async () => {
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#attest`);
   await page.getByLabel("Your name").fill("ana.example");
   await page.getByRole("button", { name: "Make a key" }).click();
   const [field, preview] = [page.locator("#attested"), page.locator("#preview")];
@@ -189,7 +196,7 @@ test("only the file that was chosen last can be attested, once it is read", asyn
 });
 
 test("an entry stays open while somebody reads it and the log grows", async () => {
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#entries`);
   const entries = page.locator("#latest > li");
   await entries.last().locator("summary").click();
   const shown = await entries.count();
@@ -202,7 +209,7 @@ test("an entry stays open while somebody reads it and the log grows", async () =
 });
 
 test("a node that is silent is told from one that is well", async () => {
-  const { page } = await open(browser, url);
+  const { page } = await open(browser, `${url}/#node`);
   await page.locator("#status").getByText("Entries").waitFor();
   await page.clock.install();
   await page.reload();
@@ -226,8 +233,9 @@ test("the page works where the browser keeps nothing, or a damaged key", async (
   ]) {
     const context = await browser.newContext();
     await context.addInitScript(prepare);
-    const { page, surprises } = await open(context, url);
+    const { page, surprises } = await open(context, `${url}/#entries`);
     await page.locator("#latest").getByText("press.example", { exact: true }).first().waitFor();
+    await goTo(page, "Attest");
     if (prepare !== blocked) await page.getByText(told).waitFor();
     await page.getByLabel("Your name").fill("ana.example");
     await page.getByRole("button", { name: "Make a key" }).click();
@@ -239,7 +247,7 @@ test("the page works where the browser keeps nothing, or a damaged key", async (
 });
 
 test("the keyboard alone is enough to attest a file", async () => {
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#attest`);
   const press = (key) => page.keyboard.press(key);
   const focused = () => page.evaluate(() => document.activeElement.id);
   await page.getByLabel("Your name").focus();
@@ -247,7 +255,7 @@ test("the keyboard alone is enough to attest a file", async () => {
   await press("Enter");
   await page.locator("#own-key").getByText("kim.example+").waitFor();
   assert.equal(await focused(), "new-passphrase");
-  for (const id of ["repeated-passphrase", "protect-key", "forget-key", "attested"]) {
+  for (const id of ["repeated-passphrase", "protect-key", "forget-key", "enrol", "attested"]) {
     await press("Tab");
     assert.equal(await focused(), id);
   }
@@ -262,7 +270,7 @@ test("the keyboard alone is enough to attest a file", async () => {
 });
 
 test("a key is kept only under its passphrase, and forgotten only after a question", async () => {
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#attest`);
   const stored = () => page.evaluate(() => localStorage.getItem("jurat-key"));
   const press = (name) => page.getByRole("button", { name }).click();
   await page.getByLabel("Your name").fill("Ana Ruiz");
@@ -300,7 +308,7 @@ test("a key is kept only under its passphrase, and forgotten only after a questi
 });
 
 test("a key that the browser has without a passphrase still opens, with a warning", async () => {
-  const { page } = await open(browser, url);
+  const { page } = await open(browser, `${url}/#attest`);
   await page.evaluate((text) => localStorage.setItem("jurat-key", text), readFileSync(join(folder, "press.key"), "utf8"));
   await page.reload();
   await page.locator("#own-key").getByText("press.example+").waitFor();
@@ -310,7 +318,7 @@ test("a key that the browser has without a passphrase still opens, with a warnin
 test("bulletins of a topic appear as they are posted", async () => {
   const post = (text) => jurat("topic", "post", "weather", "--text", text, "--node", url);
   post("snow above <b>2000</b> m");
-  const { page, surprises } = await open(browser, url);
+  const { page, surprises } = await open(browser, `${url}/#topics`);
   await page.getByRole("button", { name: "(1)" }).click();
   await page.locator("#bulletins").getByText("snow above <b>2000</b> m", { exact: true }).waitFor();
   await page.getByLabel("Topic", { exact: true }).fill("weather");
@@ -320,6 +328,19 @@ test("bulletins of a topic appear as they are posted", async () => {
   await page.getByRole("button", { name: "weather (2)" }).waitFor();
   await picture(page, "node-topics");
   assert.deepEqual(surprises, []);
+});
+
+test("a busy topic begins with its newest bulletin", async () => {
+  const post = (text) => JSON.parse(jurat("topic", "post", "news", "--text", text, "--node", url, "--json"));
+  const { time } = Array.from({ length: 100 }, (_, at) => post(`post ${at}`)).pop();
+  // Bulletins of the same second have no order.
+  while (Date.now() < Date.parse(time) + 1000) await new Promise((resolve) => setTimeout(resolve, 100));
+  post("the correction");
+
+  const { page } = await open(browser, `${url}/#topics`);
+  await page.getByRole("button", { name: "(101)" }).click();
+  assert.match(await page.locator("#bulletins li").first().innerText(), /the correction/);
+  await page.getByText("Only the newest bulletins are shown").waitFor();
 });
 
 /** A log of one entry, as a web server has it. */

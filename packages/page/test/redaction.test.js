@@ -32,7 +32,7 @@ test("a missing statement is named, and only a stranger's erased one raises no d
   t.after(() => browser.close());
   const { page } = await open(browser, pathToFileURL(log.path("verify.html")).href);
   for (const [file, tone, headline, words] of [
-    ["sound", "unchecked", /shows nothing against it/, `erased by decision ${decisions[0]}`],
+    ["sound", "good", /Signed by desk/, `erased by decision ${decisions[0]}`],
     ["corrected", "unchecked", /what else was said/, `erased by decision ${decisions[1]}`],
     ["gone", "unchecked", /a statement was erased/, `erased by decision ${decisions[2]}`],
     ["disputed", "unchecked", /what else was said/, "withheld: order"],
@@ -61,6 +61,6 @@ test("a missing statement is named, and only a stranger's erased one raises no d
       .waitFor();
   }
 
-  await page.goto(log.url);
+  await page.goto(`${log.url}/#entries`);
   await page.locator("#latest").getByText(`erased by decision ${decisions[2]}`).waitFor({ state: "attached" });
 });

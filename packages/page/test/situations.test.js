@@ -11,7 +11,7 @@ import { inProject } from "./council.js";
 
 const TONES = {
   invalid: "bad",
-  disputed: "stated",
+  disputed: "disputed",
   stolen: "revoked",
   withdrawn: "withdrawn",
   unchecked: "unchecked",
@@ -33,9 +33,10 @@ after(async () => {
 async function load(name, { anchor, attestors = [], federations = [], source, files }) {
   const pins = attestors.map((vkey) => ({ vkey, key: hex(parseVkey(vkey).key) }));
   const settings = Buffer.from(JSON.stringify({ history: anchor, log: ".", attestors: pins, federations }));
-  const html = readFileSync(inProject(`crates/pages/assets/${name}.html`), "utf8")
-    .replace("<title>", `<meta name="jurat-page" content="${settings.toString("base64")}">$&`)
-    .replace("connect-src 'none'", "connect-src 'self'");
+  const html = readFileSync(inProject(`crates/pages/assets/${name}.html`), "utf8").replace(
+    "<title>",
+    `<meta name="jurat-page" content="${settings.toString("base64")}">$&`,
+  );
 
   // Loading takes longer than checking. Files that come with receipts start afresh, but a newer history is kept.
   const hasReceipt = Object.keys(files).some((path) => path.endsWith(".jurat"));
@@ -74,7 +75,7 @@ const WORDS = {
 };
 
 for (const situation of situations) {
-  // A node's page takes no receipts.
+  // Both pages share their checks, so a node's page repeats only the rows without receipts.
   const isSearch = situation.source && Object.keys(situation.files).length === 1;
   for (const name of isSearch ? ["verify", "node"] : ["verify"]) {
     test(`${name}.html: ${situation.name}`, { timeout: 120_000 }, async () => {

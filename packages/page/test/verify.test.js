@@ -176,7 +176,7 @@ test("markup in a file's name stays text, and what would turn it around is shown
 
 test("a page with its own policy takes no other", async () => {
   const { page } = await open(browser, place(policies.example));
-  assert.ok((await text(page, "#trusted")).includes("at least 3 of these have confirmed: node-1, node-2"));
+  assert.ok((await page.locator("#trusted").textContent()).includes("at least 3 of these have confirmed: node-1, node-2"));
   await drop(page, [POLICY, REPORT, RECEIPT]);
   await page.getByText("The policy doesn't know this record").waitFor();
   await picture(page, "verify-other-policy");

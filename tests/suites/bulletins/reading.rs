@@ -48,17 +48,22 @@ fn a_topic_is_read_in_pages_and_by_what_its_bulletins_say() {
     for (query, expected) in queries {
         assert_eq!(count(query), expected, "{query}");
     }
-    let (mut seen, mut next) = (Vec::new(), String::new());
-    loop {
-        let page = council.http(0).get(&format!("{path}?limit=3{next}")).unwrap().json();
-        seen.extend(page["bulletins"].as_array().unwrap().iter().map(|b| b["content_id"].to_string()));
-        let Some(after) = page["next"].as_str() else { break };
-        next = format!("&after={after}");
-    }
+    let list = |order: &str| {
+        let (mut seen, mut next) = (Vec::new(), String::new());
+        loop {
+            let page = council.http(0).get(&format!("{path}?limit=3{order}{next}")).unwrap().json();
+            seen.extend(page["bulletins"].as_array().unwrap().iter().map(|b| b["content_id"].to_string()));
+            let Some(after) = page["next"].as_str() else { return seen };
+            next = format!("&after={after}");
+        }
+    };
+    let mut seen = list("");
+    seen.reverse();
+    assert_eq!(list("&order=newest"), seen);
     seen.sort();
     seen.dedup();
     assert_eq!(seen.len(), 4);
-    for query in ["limit=0", "limit=1001", "after=x", "content_id=1", "contains=x", "limit=1&limit=2"] {
+    for query in ["limit=0", "limit=1001", "after=x", "order=x", "content_id=1", "contains=x", "limit=1&limit=2"] {
         assert_eq!(council.http(0).get(&format!("{path}?{query}")).unwrap().status, 400, "{query}");
     }
     assert_eq!(council.http(0).get("/api/v1/topics/x").unwrap().status, 400);

@@ -161,8 +161,7 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
     // The published page differs only in that it may ask the log beside it.
     let (offline, mut settings) = page_and_settings(&page);
     settings["log"] = ".".into();
-    let online = offline.replacen("connect-src 'none'", "connect-src 'self'", 1);
-    assert!((online, settings) == page_and_settings(&public.join("verify.html")));
+    assert!((offline, settings) == page_and_settings(&public.join("verify.html")));
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), log, "--council", path(&history)]).success();
     assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], 700);

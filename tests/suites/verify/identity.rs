@@ -166,14 +166,17 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
 
     let mut page =
         room.command("page -c council.json --federation fed:node-1 --registry {node} --lookup {node}/log/");
-    page.args(["--attestor", "The \"Paper\", a=b=namesake.pub"]);
+    page.args(["--attestor", "The \"Paper\", a=b=namesake.pub", "--files-from", "https://images.example/"]);
     jurat_tests::finish(page).success();
     let page = room.read("verify.html");
     let settings = settings_of(&page);
     assert_eq!(settings["attestors"][0]["label"], "The \"Paper\", a=b");
     assert_eq!(settings["attestors"][0]["vkey"], room.read("namesake.pub"));
     assert_eq!(settings["federations"][0]["keys"][0]["revoked_by"], "itself");
-    assert!(page.contains(&format!("connect-src {}", room.council.url(0))));
+    assert!(page.contains(&format!("connect-src 'self' {} https://images.example;", room.council.url(0))));
+    for url in [".", "https://*.example", "https://images.example/photos"] {
+        assert_eq!(jurat_in(&room.path("."), ["page", "--files-from", url]).code, Some(2), "{url}");
+    }
     for url in ["http://a;b", "http://user:word@localhost", "file:///x"] {
         assert_eq!(jurat_in(&room.path("."), ["page", "--lookup", url]).code, Some(2), "{url}");
     }

@@ -137,7 +137,7 @@ async fn readyz(State(following): State<Arc<Following>>) -> Response {
 }
 
 fn page_settings(following: &Following) -> PageSettings {
-    PageSettings::of_cosigners(following.rules.cosigners()).with_log(".")
+    PageSettings::of_cosigners(following.rules.cosigners()).served_by_node()
 }
 
 async fn verify_page(State(following): State<Arc<Following>>) -> Response {

@@ -30,7 +30,7 @@ pub(crate) fn is_browser(headers: &HeaderMap) -> bool {
 /// Returns the settings by which a member's pages check its answers.
 pub(crate) fn settings(shared: &Shared) -> PageSettings {
     let history = shared.member.history.borrow().clone();
-    PageSettings::of_history(&history).with_log(".")
+    PageSettings::of_history(&history).served_by_node()
 }
 
 /// `GET /verify.html`: the page that checks files.

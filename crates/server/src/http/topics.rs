@@ -45,7 +45,7 @@ pub(crate) async fn list(State(shared): State<Arc<Shared>>, reads: Reads, query:
     .await
 }
 
-/// `GET /api/v1/topics/{topic}?equals=&starts_with=&ends_with=&content_id=&after=&limit=`: the matching
+/// `GET /api/v1/topics/{topic}?equals=&starts_with=&ends_with=&content_id=&order=&after=&limit=`: the matching
 /// bulletins of a topic.
 pub(crate) async fn bulletins(
     State(shared): State<Arc<Shared>>,
@@ -138,6 +138,25 @@ impl ListQuery {
     }
 }
 
+/// The bulletin with which a list begins.
+#[derive(Debug)]
+enum Order {
+    Oldest,
+    Newest,
+}
+
+impl FromStr for Order {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text {
+            "oldest" => Ok(Self::Oldest),
+            "newest" => Ok(Self::Newest),
+            _ => Err("it is oldest or newest"),
+        }
+    }
+}
+
 #[derive(Debug)]
 struct TopicQuery {
     topic: TopicId,
@@ -145,6 +164,7 @@ struct TopicQuery {
     starts_with: Vec<u8>,
     ends_with: Vec<u8>,
     content_id: Option<ContentId>,
+    order: Order,
     after: Option<(UnixSeconds, ContentId)>,
     limit: usize,
 }
@@ -157,6 +177,7 @@ impl TopicQuery {
             starts_with: Vec::new(),
             ends_with: Vec::new(),
             content_id: None,
+            order: Order::Oldest,
             after: None,
             limit: DEFAULT_LIMIT,
         };
@@ -167,10 +188,11 @@ impl TopicQuery {
                 "starts_with" => asked.starts_with = text(),
                 "ends_with" => asked.ends_with = text(),
                 "content_id" => asked.content_id = Some(ContentId(read(name, value)?)),
+                "order" => asked.order = read(name, value)?,
                 "after" => asked.after = Some(place(value)?),
                 "limit" => asked.limit = limit(value)?,
                 _ => {
-                    let known = "not a field of this query, which has equals, starts_with, ends_with, content_id, after and limit";
+                    let known = "not a field of this query, which has equals, starts_with, ends_with, content_id, order, after and limit";
                     return Err(wrong(name, &known));
                 }
             }
@@ -187,10 +209,14 @@ impl TopicQuery {
     }
 
     fn answer(&self, board: &Board, rules: &Rules) -> TopicBulletinsJson {
-        let mut found = board
-            .query(&self.topic, self.after, usize::MAX)
-            .filter(|posting| self.matches(posting))
-            .peekable();
+        match self.order {
+            Order::Oldest => self.page(board.query(&self.topic, self.after, usize::MAX), rules),
+            Order::Newest => self.page(board.newest_first(&self.topic, self.after), rules),
+        }
+    }
+
+    fn page<'a>(&self, postings: impl Iterator<Item = &'a Posting>, rules: &Rules) -> TopicBulletinsJson {
+        let mut found = postings.filter(|posting| self.matches(posting)).peekable();
         let (mut bulletins, mut bytes, mut last) = (Vec::new(), 0, None);
         while let Some(posting) = found.next_if(|posting| {
             let length = posting.bulletin.content().len();

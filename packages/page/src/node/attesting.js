@@ -19,7 +19,7 @@ import {
   span,
 } from "../dom.js";
 import { notice } from "../explain.js";
-import { baseName, onChoice, onDrop, Task, withoutClutter } from "../files.js";
+import { baseName, onChoice, Task, withoutClutter } from "../files.js";
 import { unchecked } from "../headline.js";
 import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
@@ -27,6 +27,7 @@ import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor, lookupAt, refreshHistory, settings } from "../trust.js";
 import { download } from "./download.js";
+import { offerEnrolment } from "./enrolment.js";
 import { ownKey, showKey } from "./key.js";
 
 /** @import { Key } from "jurat" */
@@ -45,7 +46,6 @@ let chosen = [];
 export function showAttesting() {
   onChoice(field("attested"), choose);
   onChoice(field("attested-folder"), choose);
-  onDrop(byId("attest"), choose);
   for (const id of ["caption", "is-finding", "with-name"]) byId(id).addEventListener("input", preview);
   byId("attest-form").addEventListener("submit", (event) => {
     event.preventDefault();
@@ -59,6 +59,7 @@ function useKey() {
   const vkey = ownKey()?.vkey;
   const own = vkey ? [{ key: publicKeyIn(vkey), vkey, label: `your key ${nameIn(vkey)}` }] : [];
   settings.attestors = [...builtInPins, ...own];
+  offerEnrolment(ownKey());
   preview();
 }
 
@@ -66,7 +67,7 @@ function useKey() {
 const showProblem = (error) => reveal(byId("attested-result"), problem(error));
 
 /** Nothing can be attested while files are read, least of all those chosen before. @param {Promise<Picked[]>} picked */
-function choose(picked) {
+export function choose(picked) {
   if (field("statement").disabled) return;
   chosen = [];
   byId("attested-result").replaceChildren();

@@ -2,6 +2,7 @@
 
 import { fingerprint } from "jurat";
 import { byId, code, element, hint, isolated, localTime, receiptLink } from "../dom.js";
+import { nameIn, publicKeyIn } from "../signer.js";
 import { ask } from "./api.js";
 
 const SHOWN = 20;
@@ -19,19 +20,30 @@ export async function showEntries(size) {
   for (const redacted of answer.redacted ?? []) byId(`entry-${redacted.index}`)?.replaceChildren(...gap(redacted).childNodes);
   const rows = [...answer.attestations, ...(answer.redacted ?? [])].sort((one, other) => other.index - one.index);
   const added = rows.filter(({ index }) => !byId(`entry-${index}`));
+  const federations = await federationsOf(added);
   place.querySelector(".none")?.remove();
-  place.prepend(...added.map((row) => Object.assign(row.attestor ? entry(row) : gap(row), { id: `entry-${row.index}` })));
+  place.prepend(...added.map((row) => Object.assign(row.attestor ? entry(row, federations.get(row.attestor)) : gap(row), { id: `entry-${row.index}` })));
   while (place.childElementCount > SHOWN) place.lastElementChild.remove();
   const scope = size > SHOWN ? `Only the latest of ${size.toLocaleString()} entries are shown. ` : "";
   byId("latest-scope").textContent = `${scope}This list is the node's word, and each key chooses its own name.`;
   say("No attestations among the latest entries.");
 }
 
+/** Returns the seated or admitted federation in which each signer is at present. @param {{ attestor?: string }[]} rows */
+async function federationsOf(rows) {
+  const found = new Map();
+  for (const vkey of new Set(rows.flatMap(({ attestor }) => attestor ?? []))) {
+    const { federation, standing } = await ask(`api/v1/registry/keys/${publicKeyIn(vkey)}`).catch(() => ({}));
+    if (standing === "in-use" && (federation?.on_council || federation?.admitted)) found.set(vkey, federation.id);
+  }
+  return found;
+}
+
 /** An entry that the node does not serve. @param {{ index: number, decision: number | null, reason: string }} row */
 const gap = ({ index, decision, reason }) => element("li", {}, `Entry ${index} is ${decision === null ? "withheld: " : ""}`, isolated(reason));
 
 /** One attestation: who, what and when, with its receipt to save. */
-function entry(attestation) {
+function entry(attestation, federation) {
   const { index, attestor, batch_time: time, subjects, predicate_type: kind } = attestation;
   const files = subjects.map(({ name, sha256 }) =>
     element("li", {}, isolated(name ?? "a file without a name"), " ", element("code", {}, sha256 ?? "without SHA-256")),
@@ -39,13 +51,16 @@ function entry(attestation) {
   return element(
     "li",
     {},
-    "A key that calls itself ",
-    element("strong", {}, isolated(attestor.split("+")[0])),
-    hint(code(fingerprint(attestor)), " \u2013 ", localTime(time)),
     element(
       "details",
       {},
-      element("summary", {}, `Entry ${index}: `, isolated(subjects.length === 1 ? (subjects[0].name ?? "a file") : `${subjects.length} files`)),
+      element(
+        "summary",
+        {},
+        element("strong", {}, isolated(subjects.length === 1 ? (subjects[0].name ?? "A file") : `${subjects.length} files`)),
+        hint(federation ? `A key of ${federation} that calls itself ` : "A key that calls itself ", isolated(nameIn(attestor))),
+        hint(`Entry ${index} \u00b7 `, localTime(time), " \u00b7 ", code(fingerprint(attestor))),
+      ),
       element("ul", {}, ...files),
       element("p", {}, "Key: ", element("code", {}, attestor)),
       element("p", {}, "Kind of statement: ", element("code", {}, kind)),

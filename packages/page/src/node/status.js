@@ -13,7 +13,6 @@ export async function showStatus() {
   byId("lost").hidden = status !== null;
   if (!status) return null;
   document.title = printable(`${status.name} \u2013 ${status.origin}`);
-  byId("log").textContent = printable(status.origin);
   showAlarms(status.alarms);
   const [, , , time] = /^jurat\.batch (\d+) (\d+) (\d+)$/m.exec(note) ?? [];
   const facts = [

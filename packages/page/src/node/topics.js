@@ -1,13 +1,13 @@
 // Bulletins of a topic, the newest first, and new ones as they come.
 
 import { digest } from "jurat";
-import { byId, element, fill, lines, localTime } from "../dom.js";
+import { byId, element, fill, hint, lines, localTime } from "../dom.js";
 import { ask } from "./api.js";
 
 const SHOWN = 100;
 /** A proxy may hold back the start of a stream. */
 const STREAM_PATIENCE_MS = 3000;
-const CUT_SHORT = "This topic has more bulletins than are shown. Use `jurat topic query` for the rest.";
+const CUT_SHORT = "Only the newest bulletins are shown. The command jurat topic query lists all.";
 
 /** Names that somebody typed here, by the topics' ids: a node knows only those. */
 const names = new Map();
@@ -50,7 +50,9 @@ async function read(topic) {
   const add = (bulletin) => {
     if (seen.has(bulletin.content_id)) return;
     seen.add(bulletin.content_id);
-    place.prepend(element("li", {}, localTime(bulletin.time), element("p", {}, lines(text(bulletin.content)))));
+    // A bulletin from another node may arrive after a newer one.
+    const older = [...place.children].find((row) => row.querySelector("time")?.dateTime <= bulletin.time);
+    place.insertBefore(element("li", {}, hint(localTime(bulletin.time)), element("p", {}, lines(text(bulletin.content)))), older ?? null);
     if (place.childElementCount <= SHOWN) return;
     place.lastElementChild.remove();
     byId("bulletins-scope").textContent = CUT_SHORT;
@@ -67,10 +69,10 @@ async function read(topic) {
     own.onopen = own.onerror = resolve;
     setTimeout(resolve, STREAM_PATIENCE_MS);
   });
-  const { bulletins, next } = await ask(`api/v1/topics/${topic}?limit=${SHOWN}`);
+  const { bulletins, next } = await ask(`api/v1/topics/${topic}?order=newest&limit=${SHOWN}`);
   // Somebody may have chosen another topic meanwhile.
   if (stream !== own) return;
-  bulletins.concat(early).forEach(add);
+  bulletins.reverse().concat(early).forEach(add);
   early = null;
   if (next) byId("bulletins-scope").textContent = CUT_SHORT;
 }

@@ -47,14 +47,16 @@ export async function checkAll(chosen, task, options) {
   const pack = { standIns, withdrawals: await withdrawalsIn(chosen) };
   const lookup = options.node ? lookupAt(options.node, options.signal) : null;
   const isPrivate = await privacyOf(options.node ? manifests : []);
+  // Two files may have the same path, but a verdict must never stand beside another file's picture.
+  const pictures = new Map(chosen.map(({ sha256, picture }) => [sha256, picture]));
 
   /** @type {Result[]} */
   const results = [];
   for (const one of matches) {
     await task.step(options.signal, "Checking", results.length, matches.length);
-    const demands = { ...pins(), signal: options.signal, name: one.path };
+    const demands = { ...pins(lookup !== null), signal: options.signal, name: one.path };
     const result = await checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
-    if (result) results.push(result);
+    if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
   for (const { source } of orphans) {
     results.push({ path: source.path, instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });

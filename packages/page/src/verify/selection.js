@@ -4,6 +4,7 @@ import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
+import { pictureOf } from "../picture.js";
 
 /** @import { StandIn } from "../../../js/src/packed.js" */
 /** @import { Picked } from "../files.js" */
@@ -11,6 +12,7 @@ import { parseAttestation } from "../../../js/src/statement.js";
 /**
  * @typedef {object} Sorting
  * @property {"document" | "receipt" | "manifest" | "policy" | "history"} kind
+ * @property {import("../picture.js").Picture} [picture]
  * @property {Receipt} [receipt]
  * @property {string | null} [sha256] Set once the file is hashed; `null` if it can't be read.
  * @property {boolean} [isDisguised] Whether it only looks like a policy or a history, and so needs a receipt.
@@ -46,7 +48,7 @@ export async function classify(picked, expected) {
   if (!bytes) return { ...picked, kind: "document", sha256: null };
 
   const kind = kindOf(picked.path, new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart(), expected);
-  if (kind !== "receipt") return { ...picked, kind };
+  if (kind !== "receipt") return { ...picked, kind, picture: pictureOf(picked, bytes) };
   return { ...picked, kind, receipt: describe(await beginning(picked.file, RECEIPT_BYTES)) };
 }
 

@@ -11,11 +11,13 @@ import { council, settings } from "../trust.js";
 /** @import { Pin, Settings } from "../trust.js" */
 
 const NO_SIGNERS = "None. The page shows each signer's fingerprint for you to compare.";
+const ADMITTED = "The attestors of every federation that has a seat on the council, or that the council has admitted.";
 const NO_POLICY = "None yet. Get a policy or council.json from the council, not from whoever sent the file.";
 
 export function describeTrust() {
   const { anchor, flaw } = council;
   const signers = [...settings.attestors.map(describePin), ...settings.federations.map(describeKeys)];
+  if (settings.admitted) signers.push(paragraph(ADMITTED));
   return definitions([
     ["Known signers", signers.length > 0 ? element("div", { className: "signers" }, ...signers) : NO_SIGNERS],
     ["Record", anchor ? describeCouncil(anchor) : (flaw ?? NO_POLICY)],
@@ -42,7 +44,7 @@ function describeKeys(federation) {
     describeFederation(federation),
     ` This page has its ${count(federation.keys.length, "key")}${revoked > 0 ? ` (${revoked} revoked)` : ""} as of `,
     time ? localTime(time) : "its making",
-    ", and doesn't know of later changes.",
+    ", and learns of later changes only from the log.",
   );
 }
 

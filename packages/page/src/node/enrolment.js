@@ -1,0 +1,61 @@
+// The file with which a key asks to join a federation. Its layout is in docs/formats.md.
+
+import { hexToBytes } from "@noble/hashes/utils.js";
+import { concat, prefixed, toBase64 } from "../../../js/src/bytes.js";
+import { byId, code, element, field, messageOf, paragraph, problem, saveLink } from "../dom.js";
+import { publicKeyIn } from "../signer.js";
+import { printable } from "../text.js";
+import { council } from "../trust.js";
+import { ask } from "./api.js";
+
+/** @import { Key } from "jurat" */
+
+const DOMAIN = "jurat/v1/registry/enrolment";
+
+/** A follower that has only a policy doesn't know its network, and so offers nothing. @param {Key} [key] */
+export function offerEnrolment(key) {
+  const network = council.anchor?.network;
+  const message = byId("enrol-message");
+  message.replaceChildren();
+  byId("enrolment").hidden = !key || !network;
+  byId("enrolment").ontoggle = suggestFederations;
+  byId("enrol-form").onsubmit = async (event) => {
+    event.preventDefault();
+    if (key && network)
+      message.replaceChildren(await save(key, network, field("federation").value.trim()).catch(problem));
+  };
+}
+
+/** Anyone can register a federation, so only those with a seat are suggested. */
+async function suggestFederations() {
+  /** @type {{ federations: { id: string, name: string, on_council: boolean }[] }} */
+  const { federations } = await ask("api/v1/federations?limit=500").catch(() => ({ federations: [] }));
+  const seated = federations.filter(({ on_council }) => on_council);
+  byId("federations").replaceChildren(
+    ...seated.map(({ id, name }) => element("option", { value: id, label: printable(name) })),
+  );
+}
+
+/** @param {Key} key @param {string} network @param {string} federation */
+async function save(key, network, federation) {
+  await ask(`api/v1/federations/${encodeURIComponent(federation)}`).catch((error) => {
+    throw new Error(`No request was saved: ${messageOf(error)}.`);
+  });
+
+  const signed = concat(
+    prefixed(DOMAIN),
+    hexToBytes(network),
+    prefixed(federation),
+    prefixed(key.name),
+    hexToBytes(publicKeyIn(key.vkey)),
+  );
+  const request = { network, federation, attestor: key.vkey, signature: toBase64(key.sign(signed)) };
+  const name = `${key.name.replace(/[^\p{L}\p{N}]+/gu, "_")}.enrol`;
+  saveLink(`${JSON.stringify(request, null, 2)}\n`, name).click();
+
+  return paragraph(
+    `Send ${name} to your admin, and tell them your fingerprint in person. The file holds no secret. They run `,
+    code(`jurat federation add-attestors ${name} --as ${federation} --key KEY`),
+    ". Attest only after that: earlier statements don't count as your organisation's.",
+  );
+}

@@ -1,0 +1,129 @@
+// Loading the file and the receipt that a link names. Anyone can write a link, so it never decides whom the page trusts.
+
+import { parseManifest, unedited } from "../../../js/src/manifest.js";
+import { baseName, MIB } from "../files.js";
+import { settings } from "../trust.js";
+import { beginning, classify, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./selection.js";
+
+/** @import { Picked, Task } from "../files.js" */
+/** @import { Chosen } from "./selection.js" */
+/** @typedef {(url: URL) => Promise<Picked>} Load */
+
+/** A download is kept in memory, which a phone has little of. */
+const MAX_DOWNLOAD_BYTES = 256 * MIB;
+const MAX_SILENCE_MS = 30_000;
+
+const FOREIGN = "This link leads to a site that this page doesn't load from. Save the file, and choose it below.";
+const UNUSED = "The link's receipt was not used: it can't be loaded, is private, or is about other content.";
+
+/**
+ * @param {URLSearchParams} link
+ * @param {Task} task
+ * @param {AbortSignal} signal
+ * @returns {Promise<{ chosen: Chosen[], remark?: string }>}
+ */
+export async function loadLinked(link, task, signal) {
+  const address = allowed(link.get("file") ?? "");
+  const receipt = link.get("receipt");
+  const receiptAddress = receipt ? allowed(receipt) : null;
+  /** @type {Load} */
+  const load = (url) => download(url, signal, (share) => task.report(signal, `Loading from ${url.host}`, share));
+
+  const [hashed] = await task.hash([await load(address)], signal);
+  const { picture } = await classify(hashed, "document");
+  /** @type {Chosen} */
+  const file = { ...hashed, picture, kind: "document" };
+
+  const own = await loadReceipt(withPath(address, `${address.pathname}.jurat`), load).catch(() => null);
+  // Many sites answer with a page of their own where a file is missing.
+  if (own?.receipt?.type) return { chosen: [file, own] };
+  if (!receiptAddress) return { chosen: [file] };
+
+  const named = await loadEvidence(receiptAddress, hashed.sha256 ?? "", load).catch(() => []);
+  return { chosen: [file, ...named], remark: named.length === 0 ? UNUSED : undefined };
+}
+
+/** @param {URL} url @param {Load} load */
+const loadReceipt = async (url, load) => classify(await load(url), "receipt");
+
+/** @param {URL} url @param {string} pathname */
+const withPath = (url, pathname) => Object.assign(new URL(url), { pathname });
+
+/**
+ * Loads a receipt, with its manifest if it has one. Returns nothing if they are about other content: a link that
+ * pairs a genuine photo with another's receipt must not get it called changed.
+ * @param {URL} url
+ * @param {string} sha256
+ * @param {Load} load
+ */
+async function loadEvidence(url, sha256, load) {
+  const chosen = await loadReceipt(url, load);
+  if (chosen.receipt?.digests.includes(sha256)) return [chosen];
+
+  const path = url.pathname.replace(RECEIPT_SUFFIX, "");
+  if (!chosen.receipt?.type || !MANIFEST_SUFFIX.test(path)) return [];
+  const manifest = await classify(await load(withPath(url, path)), "manifest");
+  const { subjects, summary } = parseManifest(unedited(await beginning(manifest.file, MAX_DOWNLOAD_BYTES)));
+  // A private manifest would keep the page from asking for findings about the file.
+  return !summary.private && subjects.some((subject) => subject.sha256 === sha256) ? [manifest, chosen] : [];
+}
+
+/** Resolves an address, and throws unless the page may load from it. @param {string} address */
+function allowed(address) {
+  const url = new URL(address, location.href);
+  const origins = [location.href, ...(settings.files_from ?? [])].map((known) => new URL(known).origin);
+  if (!/^https?:$/.test(url.protocol) || !origins.includes(url.origin)) throw new Error(FOREIGN);
+  return url;
+}
+
+/** @param {URL} url @param {AbortSignal} signal @param {(share: number) => void} progress @returns {Promise<Picked>} */
+async function download(url, signal, progress) {
+  const control = new AbortController();
+  const abort = () => control.abort();
+  /** @template T @param {Promise<T>} answer */
+  async function inTime(answer) {
+    const timer = setTimeout(abort, MAX_SILENCE_MS);
+    try {
+      return await answer;
+    } catch {
+      throw new Error(`${url.host} doesn't answer, or doesn't let this page read the file.`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  progress(0);
+  signal.addEventListener("abort", abort);
+  try {
+    // With cookies, a link could make the page tell the log the digest of something private.
+    const response = await inTime(fetch(url, { credentials: "omit", signal: control.signal }));
+    // The content security policy stops other redirects, but has to allow the log's origin.
+    const { host } = allowed(response.url);
+    if (!response.ok || !response.body) throw new Error(`${host} doesn't give the file (error ${response.status}).`);
+
+    const announced = Number(response.headers.get("content-length")) || 0;
+    const reader = response.body.getReader();
+    const pieces = [];
+    let length = 0;
+    while (Math.max(length, announced) <= MAX_DOWNLOAD_BYTES) {
+      const { value } = await inTime(reader.read());
+      if (!value) return { path: nameOf(url), file: new File(pieces, ""), host };
+      pieces.push(value);
+      length += value.length;
+      progress(announced && length / announced);
+    }
+    throw new Error(`The file has more than ${MAX_DOWNLOAD_BYTES / MIB} MiB. Save it, and choose it below.`);
+  } finally {
+    signal.removeEventListener("abort", abort);
+    abort();
+  }
+}
+
+/** @param {URL} url */
+function nameOf({ pathname }) {
+  try {
+    return baseName(decodeURIComponent(pathname)) || "file";
+  } catch {
+    return baseName(pathname);
+  }
+}

@@ -1,0 +1,175 @@
+// A newspaper's site, whose links open verdicts.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { after, before, test } from "node:test";
+import { expectVerdict, launch, open, picture } from "./browser.js";
+import { Council } from "./council.js";
+
+const PHONE = { width: 375, height: 667 };
+const CAPTION = "Falcon 9 on the pad at Cape Canaveral, before the launch of DSCOVR.";
+
+const council = new Council();
+const servers = [];
+/** The requests that the three servers got. */
+const served = [];
+let browser, page, photo, site, images, elsewhere;
+
+/** Serves the council's folder, and returns the origin. */
+async function serve() {
+  const server = createServer(({ url, headers }, response) => {
+    const { pathname, searchParams, origin } = new URL(url, `http://${headers.host}`);
+    const path = decodeURIComponent(pathname);
+    served.push({ origin, path, cookie: headers.cookie });
+    response.setHeader("access-control-allow-origin", "*").setHeader("set-cookie", "subscriber=1");
+    if (path === "/moved") response.writeHead(302, { location: searchParams.get("to") }).end();
+    else if (path === "/film") response.writeHead(200, { "content-length": 2 ** 30 }).write("a beginning");
+    else if (existsSync(council.path(path))) response.end(council.read(path));
+    else response.writeHead(404).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  servers.push(server);
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+const writePhoto = (path, mark = path) => council.write(path, Buffer.concat([photo, Buffer.from(mark)]));
+
+function publish(path, key = "desk") {
+  writePhoto(path);
+  council.submit(`attest '${path}' --key ${key}.key --predicate '{"caption":"${CAPTION}"}'`);
+}
+
+const follow = (link) => page.goto(`${site}/verify.html?${new URLSearchParams(link)}`);
+
+async function expectOnFirstScreen(...selectors) {
+  await page.locator(".picture img").evaluate((image) => image.decode());
+  assert.deepEqual(await page.evaluate(() => [scrollY, document.documentElement.scrollWidth]), [0, PHONE.width]);
+  for (const selector of selectors) {
+    const { y, height } = await page.locator(`.verdict ${selector}`).first().boundingBox();
+    assert.ok(y >= 0 && y + height <= PHONE.height, `${selector} ends at ${y + height}`);
+  }
+}
+
+before(async () => {
+  await council.start();
+  [site, images, elsewhere] = await Promise.all([serve(), serve(), serve()]);
+  for (const key of ["desk", "namesake"]) council.makeKey(key, "paper.example/desk");
+  council.page(`--attestor 'The Paper, photo desk=desk.pub' --lookup ${council.url} --files-from ${images}`);
+  browser = await launch();
+  ({ page } = await open(browser, `${site}/verify.html`, { viewport: PHONE, deviceScaleFactor: 2 }));
+
+  // The manual's screenshots show a real photo. Otherwise a tall one, which leaves the least room.
+  photo = process.env.JURAT_PHOTO ? readFileSync(process.env.JURAT_PHOTO) : await page.screenshot({ type: "jpeg" });
+  for (const folder of ["real", "disputed", "withdrawn", "changed"]) publish(`${folder}/launch.jpg`);
+  publish("namesake/launch.jpg", "namesake");
+  writePhoto("changed/launch.jpg", "retouched");
+  council.submit(`attest disputed/launch.jpg --key desk.key --predicate '{"finding":"Not from this week"}' -o finding`);
+  council.submit("withdraw withdrawn/launch.jpg --reason 'We published it with the wrong date.' --key desk.key");
+});
+
+after(async () => {
+  await browser?.close();
+  for (const server of servers) server.close().closeAllConnections();
+  await council.remove();
+});
+
+for (const [folder, tone, ...words] of [
+  ["real", "good", /Signed by The Paper, photo desk/, RegExp(CAPTION), /Not withdrawn as of/],
+  ["disputed", "disputed", /Disputed by The Paper/, /Not from this week/],
+  ["withdrawn", "withdrawn", /with the wrong date/],
+  ["namesake", "unsure", /not the key that this page knows/],
+  ["changed", "bad", /not the file that was signed/],
+]) {
+  test(`a link shows its verdict on a phone's first screen: ${folder}`, async () => {
+    await follow({ file: `${folder}/launch.jpg` });
+    await expectVerdict(page, tone, ...words);
+    await expectOnFirstScreen("h2", "img", ...(tone === "bad" ? [] : ["time", ".statement"]));
+    assert.equal(await page.locator(".picture strong").count(), tone === "good" ? 0 : 1);
+    assert.equal(served.filter(({ path }) => path === `/${folder}/launch.jpg`).length, 1);
+    await picture(page, `link-${folder}`, false);
+  });
+}
+
+test("a withdrawn photo from the disk sends nothing, and its headline says so beside the button", async () => {
+  await follow({});
+  const requests = [];
+  page.on("request", (request) => request.url().startsWith("http") && requests.push(request.url()));
+  await page
+    .getByLabel("Choose files")
+    .setInputFiles(["withdrawn/launch.jpg", "withdrawn/launch.jpg.jurat"].map(council.path));
+  assert.match(await page.locator(".verdict header").innerText(), /The log wasn't asked/);
+  await expectOnFirstScreen("header #ask", "img", "time", ".statement");
+  assert.deepEqual(requests, []);
+  await picture(page, "link-unasked", false);
+
+  await page.locator("#ask").click();
+  await expectVerdict(page, "withdrawn");
+});
+
+test("a link gives no green while the log is out of reach", async () => {
+  await page.route(`${council.url}/**`, (route) => route.abort());
+  await follow({ file: "withdrawn/launch.jpg" });
+  await expectVerdict(page, "unchecked", /no usable answer/);
+  await page.unrouteAll();
+  await page.getByRole("button", { name: "Ask again" }).click();
+  await expectVerdict(page, "withdrawn");
+});
+
+test("files come only from the page's origin and the named ones, without cookies", async () => {
+  await follow({ file: `${images}/real/launch.jpg` });
+  await expectVerdict(page, "good");
+
+  const foreign = `${elsewhere}/real/launch.jpg`;
+  const files = [foreign, `moved?to=${foreign}`, `moved?to=${council.url}/checkpoint`, "data:,text"];
+  for (const link of [...files.map((file) => ({ file })), { file: "real/launch.jpg", receipt: `${foreign}.jurat` }]) {
+    await follow(link);
+    await expectVerdict(page, "unchecked", /Nothing was checked/);
+  }
+  assert.deepEqual(
+    served.filter(({ origin, path, cookie }) => origin === elsewhere || (cookie && path.includes(".jpg"))),
+    [],
+  );
+});
+
+test("a missing or huge file is not checked", async () => {
+  for (const [file, words] of Object.entries({ "gone.jpg": /error 404/, film: /more than 256 MiB/ })) {
+    await follow({ file });
+    await expectVerdict(page, "unchecked", words);
+  }
+});
+
+test("a drawing is checked but not shown, whatever its name", async () => {
+  council.write("drawing.png", '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>');
+  council.submit("attest drawing.png --key desk.key");
+  await follow({ file: "drawing.png" });
+  await expectVerdict(page, "good");
+  assert.equal(await page.locator("img, svg").count(), 0);
+});
+
+test("the log supplies a missing receipt, and another photo's receipt doesn't refute a genuine one", async () => {
+  const file = "späte fotos/launch.jpg";
+  publish(file);
+  council.write(`${file}.jurat`, "<!doctype html>Not found");
+  await follow({ file });
+  await expectVerdict(page, "good");
+
+  rmSync(council.path(`${file}.jurat`));
+  await follow({ file, receipt: "real/launch.jpg.jurat" });
+  await expectVerdict(page, "good");
+  await page.getByText("The link's receipt was not used").waitFor();
+});
+
+test("a link names the receipt of a folder, or one that is kept elsewhere", async () => {
+  for (const name of ["a", "b"]) writePhoto(`gallery/${name}.jpg`);
+  council.submit("attest --manifest gallery --key desk.key");
+  await follow({ file: "gallery/b.jpg", receipt: "gallery.jurat.json.jurat" });
+  await expectVerdict(page, "good", /Lists 2 files/);
+
+  publish("apart.jpg");
+  renameSync(council.path("apart.jpg.jurat"), council.path("17"));
+  council.page("--attestor desk.pub");
+  await follow({ file: "apart.jpg", receipt: "17" });
+  await expectVerdict(page, "good", /The log wasn't asked/);
+});
