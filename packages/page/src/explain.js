@@ -15,7 +15,7 @@ import {
   span,
 } from "./dom.js";
 import { signed } from "./headline.js";
-import { describeFederation, describeRevocation, nameIn, signerOf } from "./signer.js";
+import { dateOfTheft, describeFederation, describeRevocation, nameIn, signerOf } from "./signer.js";
 import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
 import { count } from "./text.js";
 
@@ -55,12 +55,12 @@ export function asOf(time) {
 }
 
 /** @param {Claim} claim @param {Headline} headline @param {string} path */
-export function explain({ verdict, receipt }, headline, path) {
+export function explain({ verdict, receipt, sha256 = "" }, headline, path) {
   const sound = signed(verdict);
   if (!sound) return card(headline, ...refusal(verdict, path));
 
   const link = typeof receipt === "string" && receiptLink(receipt, path);
-  return card(headline, ...confirmation(sound, path), details("Details", technical(sound)), link);
+  return card(headline, ...confirmation(sound, path, sha256), details("Details", technical(sound)), link);
 }
 
 /** @param {Verdict} verdict @param {string} path */
@@ -79,34 +79,35 @@ function differences(manifest) {
     .flatMap(([title, paths]) => [element("h3", {}, `${title}: ${paths.length}`), longList(paths, isolated, 20)]);
 }
 
-/** @param {Valid} verdict @param {string} path */
-function confirmation(verdict, path) {
+/** @param {Valid} verdict @param {string} path @param {string} sha256 */
+function confirmation(verdict, path, sha256) {
   const { manifest, pinned, no_later_than: time } = verdict;
   const signer = signerOf(verdict);
   const formerName = otherName(verdict, path);
 
   return [
-    hint(time ? span("On record no later than ", localTime(time)) : "The receipt proves no time."),
+    hint(time ? span("On record by ", localTime(time)) : "The receipt proves no time."),
     withdrawal(verdict),
     revocation(verdict, signer),
-    !pinned &&
-      signer.federation &&
-      notice("The key did not belong to ", named(signer.federation.id), " when this was logged."),
+    signer.outside && notice("The key did not belong to ", named(signer.outside.id), " when this was logged."),
     showStatement(
       statementOf(verdict),
       `The ${pinned ? "signer" : "unknown key"}'s ${verdict.finding ? "finding" : "words"}`,
     ),
     !pinned && stranger(verdict, signer),
+    path.endsWith("/") &&
+      !manifest &&
+      notice("This is about one file in the folder: ", named(signedName(verdict) ?? sha256), "."),
     formerName && notice("The file was signed under another name: ", named(formerName)),
     ...differences(manifest),
     definitions([
       ["Content", span(named(path), ` is unchanged since ${pinned ? "it was signed" : "this key signed it"}.`)],
       ["Manifest", manifest && `${manifest.private ? "Private; lists" : "Lists"} ${count(manifest.subjects, "file")}`],
       ["Key's name", signer.keyName && isolated(signer.keyName)],
-      ["Federation", (pinned || !signer.federation) && federation(signer)],
+      ["Federation", !signer.outside && federation(signer)],
       ["Statement", withdrawalStatus(verdict)],
       ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked: this log doesn't say."],
-      ["Recorded by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
+      ["Log kept by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
     ]),
   ];
 }
@@ -143,7 +144,7 @@ function revocation(verdict, { standing }) {
     return hint(describeRevocation(standing), standing.stolen_since && " This statement was on record before that.");
   }
 
-  const order = standing.stolen_since
+  const order = dateOfTheft(standing)
     ? "This statement may have been signed after that."
     : "No date of a theft is known, so a thief may have signed at any time.";
   return element("figure", {}, describeRevocation(standing), " ", named(order));

@@ -130,17 +130,13 @@ export function headlineFor(verdict, outcome, doubt) {
       const title = sound.pinned ? span("Revoked key: ", name) : "Signed by an unknown, revoked key";
       return { tone: "revoked", title, advice: "A thief may have signed this. Ask the signer before you rely on it." };
     }
-    case "unknown-signer": {
-      const deed = sound.finding ? "disputes this file" : "made a statement";
-      const said = sound.plain ? "Signed by an unknown key" : `An unknown key ${deed}`;
-      const title = verdict.failed === "withdrawn" ? "An unknown key's statement was withdrawn" : said;
-      return { tone: "unsure", title, advice: "This page can't tell who is behind it." };
-    }
+    case "unknown-signer":
+      return { tone: "unsure", title: byStranger(sound), advice: "This page can't tell who is behind it." };
     case "disputed":
       return {
         tone: "disputed",
         title: span("Disputed by ", name),
-        advice: "Read the finding before you use or share this.",
+        advice: "Read this before you share it.",
       };
     case "trusted":
       if (sound.plain)
@@ -151,8 +147,16 @@ export function headlineFor(verdict, outcome, doubt) {
         advice: "A statement may confirm or dispute a file.",
       };
     default:
-      return doubted(sound, name, doubt);
+      if (sound.pinned || doubt !== "key-unproven") return doubted(sound, name, doubt);
+      return unchecked(byStranger(sound), "The log gave no proof of whose key it is.");
   }
+}
+
+/** @param {Valid} verdict */
+function byStranger({ plain, finding, withdrawal }) {
+  if (withdrawal?.status === "withdrawn") return "An unknown key's statement was withdrawn";
+  if (finding) return "An unknown key disputes this file";
+  return plain ? "Signed by an unknown key" : "An unknown key made a statement";
 }
 
 /** @param {Valid} verdict @param {HTMLElement} name @param {Doubt | null} [doubt] @returns {Headline} */

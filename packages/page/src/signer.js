@@ -42,12 +42,17 @@ export function signerOf(verdict) {
   // Anyone can resubmit a signature under another name, so a known key goes by the name in its pin.
   const pinnedName = pin?.label ?? (pin?.vkey ? nameIn(pin.vkey) : null);
   const voucher = federation ?? verdict.attestor_key?.federation;
-  const federationName = voucher && `${voucher.name} (${voucher.id})`;
+  const federationName = voucher && (voucher.name === voucher.id ? voucher.id : `${voucher.name} (${voucher.id})`);
+  const index = verdict.index ?? 0;
+  const { enrolled_index: from, retired_index: to } = verdict.attestor_key ?? {};
+  const isOutside = !verdict.pinned && (index < (from ?? 0) || index >= (to ?? Infinity));
   return {
     name: verdict.pinned ? (pinnedName ?? federationName ?? "a key that this page knows") : "an unknown key",
     /** The name that a federation's key gives itself, if the signature covers it. */
     keyName: verdict.pinned && !pinnedName && verdict.name_signed ? nameIn(verdict.attestor) : null,
     federation,
+    /** The key's federation, if the statement is from before its enrolment or after its retirement. */
+    outside: isOutside ? voucher : null,
     standing: verdict.attestor_key,
     isNamesake: !verdict.pinned && knownNames().includes(nameIn(verdict.attestor)),
   };
@@ -59,12 +64,15 @@ const knownNames = () => settings.attestors.flatMap(({ label, vkey }) => [label,
 export const describeFederation = ({ id, name = id, on_council: isSeated, admitted, status = "active" }) =>
   span(
     isolated(id),
-    ", which calls itself \u201c",
-    isolated(name),
-    "\u201d. ",
-    isSeated ? "It has a seat on the council." : `The council has ${admitted ? "admitted" : "not admitted"} it.`,
+    name !== id && span(", which calls itself \u201c", isolated(name), "\u201d,"),
+    isSeated
+      ? " has a seat on the council."
+      : ` is registered. The council has ${admitted ? "admitted" : "not admitted"} it.`,
     status !== "active" && ` It is ${status}.`,
   );
+
+/** A theft of unknown date is logged as one in the first second of 1970. @param {Standing} standing */
+export const dateOfTheft = ({ stolen_since: time }) => (Date.parse(time ?? "") >= 1000 ? time : null);
 
 /** Says how a key's use ended, if it did. @param {Standing | null | undefined} standing */
 export function describeRevocation(standing) {
@@ -72,9 +80,11 @@ export function describeRevocation(standing) {
   const { revoked_at: time, revoked_by: revoker, stolen_since: theft, federation } = standing;
   const who = revoker === "itself" ? "The key's holder" : (federation?.id ?? "Its federation");
   return span(
-    revoker ? `${who} revoked the key on ` : "The key was replaced on ",
+    revoker
+      ? `${who} ${theft || revoker === "itself" ? "revoked" : "retired"} the key on `
+      : "The key was replaced on ",
     localTime(time),
-    theft && span(", and claims that it was stolen since ", localTime(theft)),
+    theft && span(", and claims that it was stolen", dateOfTheft(standing) && span(" since ", localTime(theft))),
     ".",
   );
 }

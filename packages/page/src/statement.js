@@ -19,7 +19,7 @@ export const signedName = ({ manifest, subject_name: name }) => (manifest ? mani
 /** The name that a file was signed under, unless it still has it. @param {Verdict} verdict @param {string} path */
 export function otherName(verdict, path) {
   const name = signedName(verdict);
-  return name && baseName(name).normalize() !== baseName(path).normalize() ? name : null;
+  return name && !path.endsWith("/") && baseName(name).normalize() !== baseName(path).normalize() ? name : null;
 }
 
 /** @param {Valid} verdict */

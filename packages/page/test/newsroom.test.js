@@ -185,7 +185,7 @@ test("a page holds a federation's keys and revocations as of its making", async 
   await expectVerdict(page, "good", /Signed by The Wire \(fed:wire\)/, /has not admitted it/, /its keys as of/);
   await picture(page, "verify-federation");
   await check(page, "former.txt");
-  await expectVerdict(page, "good", /fed:wire revoked the key/);
+  await expectVerdict(page, "good", /fed:wire retired the key/);
   await check(page, "desk.txt");
   await expectVerdict(page, "unsure");
   assert.deepEqual(surprises, []);
@@ -231,8 +231,8 @@ test("a new colleague enrols from the browser, and pages that are already open r
   await attestInPage("late.txt");
 
   for (const [name, ...expected] of [
-    ["early.txt", "unsure"],
-    ["late.txt", "good", /Signed by paper \(fed:paper\)/, /Außenbüro_Nord/, /has a seat on the council/],
+    ["early.txt", "unsure", /did not belong to fed:paper/],
+    ["late.txt", "good", /Signed by fed:paper/, /Außenbüro_Nord/, /has a seat on the council/],
   ]) {
     for (const one of [door, reader]) await drop(one, [[name, name]]);
     await ask(reader);

@@ -32,7 +32,11 @@ after(async () => {
 /** Opens a page with a situation's history and pins. */
 async function load(name, { anchor, attestors = [], federations = [], source, files }) {
   const pins = attestors.map((vkey) => ({ vkey, key: hex(parseVkey(vkey).key) }));
-  const settings = Buffer.from(JSON.stringify({ history: anchor, log: ".", attestors: pins, federations }));
+  // A page that was built before any key was enrolled has to learn them all from the log.
+  const lists = federations.map((pin) =>
+    typeof pin === "string" ? { id: pin, name: pin, log_size: 0, keys: [] } : pin,
+  );
+  const settings = Buffer.from(JSON.stringify({ history: anchor, log: ".", attestors: pins, federations: lists }));
   const html = readFileSync(inProject(`crates/pages/assets/${name}.html`), "utf8").replace(
     "<title>",
     `<meta name="jurat-page" content="${settings.toString("base64")}">$&`,
@@ -67,7 +71,7 @@ async function headlineAfterDrop({ files, check, source, now }) {
 }
 
 const WORDS = {
-  "key-unproven": /shows nothing against it|The node says/,
+  "key-unproven": /shows nothing against it|The node says|no proof of whose key/,
   "voided-finding": /A finding about this file may still hold/,
   erased: /last statement was erased/,
   stale: /over an hour old/,

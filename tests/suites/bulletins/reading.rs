@@ -63,7 +63,9 @@ fn a_topic_is_read_in_pages_and_by_what_its_bulletins_say() {
     seen.sort();
     seen.dedup();
     assert_eq!(seen.len(), 4);
-    for query in ["limit=0", "limit=1001", "after=x", "order=x", "content_id=1", "contains=x", "limit=1&limit=2"] {
+    for query in
+        ["limit=0", "limit=1001", "after=x", "order=x", "content_id=1", "contains=x", "limit=1&limit=2"]
+    {
         assert_eq!(council.http(0).get(&format!("{path}?{query}")).unwrap().status, 400, "{query}");
     }
     assert_eq!(council.http(0).get("/api/v1/topics/x").unwrap().status, 400);

@@ -145,18 +145,6 @@ enum Order {
     Newest,
 }
 
-impl FromStr for Order {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        match text {
-            "oldest" => Ok(Self::Oldest),
-            "newest" => Ok(Self::Newest),
-            _ => Err("it is oldest or newest"),
-        }
-    }
-}
-
 #[derive(Debug)]
 struct TopicQuery {
     topic: TopicId,
@@ -188,7 +176,7 @@ impl TopicQuery {
                 "starts_with" => asked.starts_with = text(),
                 "ends_with" => asked.ends_with = text(),
                 "content_id" => asked.content_id = Some(ContentId(read(name, value)?)),
-                "order" => asked.order = read(name, value)?,
+                "order" => asked.order = order(value)?,
                 "after" => asked.after = Some(place(value)?),
                 "limit" => asked.limit = limit(value)?,
                 _ => {
@@ -250,6 +238,14 @@ fn place(text: &str) -> Result<(UnixSeconds, ContentId), Problem> {
         Some((UnixSeconds(time.parse().ok()?), ContentId(content.parse::<Digest>().ok()?)))
     };
     parse().ok_or_else(|| wrong("after", &"it is the \"next\" of an earlier answer"))
+}
+
+fn order(value: &str) -> Result<Order, Problem> {
+    match value {
+        "oldest" => Ok(Order::Oldest),
+        "newest" => Ok(Order::Newest),
+        _ => Err(wrong("order", &"it is oldest or newest")),
+    }
 }
 
 fn limit(value: &str) -> Result<usize, Problem> {

@@ -54,8 +54,8 @@ async function save(key, network, federation) {
   saveLink(`${JSON.stringify(request, null, 2)}\n`, name).click();
 
   return paragraph(
-    `Send ${name} to your admin, and tell them your fingerprint in person. The file holds no secret. They run `,
+    `Send ${name} to your admin, and tell them your fingerprint in person. The file holds no secret. They run:`,
     code(`jurat federation add-attestors ${name} --as ${federation} --key KEY`),
-    ". Attest only after that: earlier statements don't count as your organisation's.",
+    "Attest only after that: earlier statements don't count as your organisation's.",
   );
 }

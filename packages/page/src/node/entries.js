@@ -1,6 +1,7 @@
 // Attestations as the log has them.
 
 import { fingerprint } from "jurat";
+import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { byId, code, element, hint, isolated, localTime, receiptLink } from "../dom.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { ask } from "./api.js";
@@ -45,6 +46,7 @@ const gap = ({ index, decision, reason }) => element("li", {}, `Entry ${index} i
 /** One attestation: who, what and when, with its receipt to save. */
 function entry(attestation, federation) {
   const { index, attestor, batch_time: time, subjects, predicate_type: kind } = attestation;
+  const title = subjects.length === 1 ? (subjects[0].name ?? "A file") : `${subjects.length} files`;
   const files = subjects.map(({ name, sha256 }) =>
     element("li", {}, isolated(name ?? "a file without a name"), " ", element("code", {}, sha256 ?? "without SHA-256")),
   );
@@ -57,9 +59,10 @@ function entry(attestation, federation) {
       element(
         "summary",
         {},
-        element("strong", {}, isolated(subjects.length === 1 ? (subjects[0].name ?? "A file") : `${subjects.length} files`)),
+        element("strong", {}, kind === WITHDRAWAL_TYPE ? "A withdrawal" : isolated(title)),
         hint(federation ? `A key of ${federation} that calls itself ` : "A key that calls itself ", isolated(nameIn(attestor))),
-        hint(`Entry ${index} \u00b7 `, localTime(time), " \u00b7 ", code(fingerprint(attestor))),
+        hint(`Entry ${index} \u00b7 `, localTime(time)),
+        hint(code(fingerprint(attestor))),
       ),
       element("ul", {}, ...files),
       element("p", {}, "Key: ", element("code", {}, attestor)),

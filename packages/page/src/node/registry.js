@@ -29,7 +29,7 @@ function table({ federations, trust }) {
   const rows = federations.map(({ id, name, status, on_council: onCouncil, reputation }) => {
     const trusted = trust.filter(({ source }) => source === id).map(({ target, score }) => `${target} (${percent(score)})`);
     const cells = [onCouncil ? `${status}, on the council` : status, percent(reputation), trusted.join(", ") || "\u2013"];
-    const title = element("th", { scope: "row" }, name, element("br"), element("code", {}, id));
+    const title = element("th", { scope: "row" }, isolated(name), name !== id && element("div", {}, element("code", {}, id)));
     return element("tr", {}, title, ...cells.map((cell) => element("td", {}, cell)));
   });
   return element(

@@ -94,7 +94,7 @@ export class Checker {
     const words = paragraph(named("The log wasn't asked."), ` It may have ${news}.`);
     if (!this.log) return reservation(words, hint("This page has no log to ask. Any node's page has."));
 
-    const privacy = hint(`${this.log.host} learns which files you ask about, but doesn't get them.`);
+    const privacy = hint(`${this.log.host} learns what you ask about, but gets no file.`);
     return reservation(words, this.askButton("Ask the log"), privacy);
   }
 
