@@ -9,6 +9,7 @@ import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { attest, digest, fetchFederation, generateKey, withdraw } from "../js/src/index.js";
+import { topics } from "../js/src/records.js";
 import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
@@ -21,8 +22,10 @@ import {
   keepSource,
   keyRoute,
   recorded,
+  recordRoute,
   sizeOf,
   staticRoutes,
+  topicRoute,
   until,
 } from "./recording.js";
 
@@ -30,7 +33,7 @@ import {
 /** @import { Answer } from "./table.js" */
 
 const STAFF = ["desk", "leaver", "laptop", "phone", "tablet", "rotated"];
-const NAMES = [...STAFF, "admin", "freelancer", "successor", "stranger"];
+const NAMES = [...STAFF, "admin", "freelancer", "successor", "stranger", "loner", "hermit", "camera", "drone"];
 const FINDING = { predicate: { finding: "fabricated" } };
 /** A receipt proves its time only to the second. */
 const TICK_MS = 2100;
@@ -64,6 +67,17 @@ class Newsroom extends Log {
 
   /** Returns the operation's index. @param {string} line */
   administer = (line) => this.submit(`federation ${line} --as fed:paper --key admin.key`).index;
+
+  /** Writes all keys, and registers the paper. Returns the index at which its staff is enrolled. */
+  async found() {
+    for (const [name, key] of Object.entries(keys)) {
+      recorded.keys[name] = key.vkey;
+      this.write(`${name}.pub`, key.vkey);
+      this.write(`${name}.key`, await key.export());
+    }
+    this.submit("federation register fed:paper --name Paper --admin admin.pub --key admin.key");
+    return this.administer(`add-attestors ${STAFF.map((name) => `${name}.pub --key ${name}.key`).join(" ")}`);
+  }
 
   /** The receipts of the stories about some files. @param {string[]} names */
   about = (...names) =>
@@ -158,6 +172,7 @@ async function thefts(log) {
   await log.retract("settled.finding", "admin");
   await log.say("undated", "phone");
 
+  keepSource("before-report", await answersOf(log.url, log.about("after-theft")));
   const retired = { laptop: log.administer(`revoke-key laptop.pub --stolen-since ${theft}`) };
   for (const name of ["phone", "tablet"]) retired[name] = log.submit(`revoke --key ${name}.key`).index;
   log.administer(`revoke-key tablet.pub --stolen-since ${theft}`);
@@ -165,6 +180,22 @@ async function thefts(log) {
   const successor = log.submit(`${rotation} --key rotated.key --key successor.key`).index;
   await log.retract("in-grace.finding", "rotated");
   return { retired, successor };
+}
+
+/** Keys that revoke themselves, without a federation or in one that has a seat. @param {Newsroom} log */
+async function selfRevocations(log) {
+  const asLab = (/** @type {string} */ line) => log.submit(`federation ${line} --as fed:lab --key log`);
+  asLab("add-attestors camera.pub drone.pub --key camera.key --key drone.key");
+  const early = new Date().toISOString();
+  for (const name of ["loner", "hermit", "camera", "drone"]) await log.say(`by-${name}`, name);
+  await pause(TICK_MS);
+  const late = new Date().toISOString();
+
+  for (const name of ["loner", "hermit"]) log.submit(`revoke --key ${name}.key --stolen-since ${late}`);
+  for (const name of ["loner", "camera"]) log.submit(`revoke --key ${name}.key`);
+  log.submit(`revoke --key drone.key --stolen-since ${early}`);
+  asLab("revoke-key camera.pub --with-successors");
+  asLab(`revoke-key drone.pub --stolen-since ${late}`);
 }
 
 /** Returns the index of the retirement. @param {Newsroom} log */
@@ -180,8 +211,12 @@ async function retirement(log) {
 /** Returns the index of the enrolment. @param {Newsroom} log */
 async function enrolment(log) {
   await log.say("before-enrolment", "freelancer");
+  await log.say("annexed", "desk");
+  await log.say("annexed.finding", "freelancer", FINDING);
   const index = log.administer("add-attestors freelancer.pub --key freelancer.key");
   await log.copy("before-enrolment");
+  await log.retract("annexed.finding", "admin");
+  await log.say("by-admin", "admin");
   await log.say("after-enrolment", "freelancer");
   return index;
 }
@@ -238,9 +273,22 @@ function lies(honest) {
     () => honest[`/api/v1/subjects/${withdrawalSubject(attestationIn(files["real.jurat"]))}/proof`],
   );
   lie("drops-receipts", /receipts/, () => 404);
-  lie("denies-admin", RegExp(keyRoute(keys.admin.vkey)), edited({ role: "attestor" }));
+  /** Replaces the proof about a key, and says the same in words. @param {string} name @param {string} key @param {object} words @param {(proof: string) => Answer} change */
+  function deny(name, key, words, change) {
+    const [word, proof] = [keyRoute(keys[key].vkey), recordRoute(keys[key].vkey)];
+    lie(name, RegExp(`${word}|${proof}`), (answer, route) => (route === word ? edited(words) : change)(answer));
+  }
   const inUse = { standing: "in-use", revoked_at: null, grace_until: null, revoked_by: null, stolen_since: null };
-  lie("denies-theft", RegExp(keyRoute(keys.laptop.vkey)), edited(inUse));
+  const old = recorded.sources["before-report"].answers[recordRoute(keys.laptop.vkey)];
+  const { entry } = JSON.parse(old).last;
+  deny("denies-admin", "admin", { role: "attestor" }, () => 404);
+  deny("denies-theft", "laptop", inUse, () => 404);
+  deny("denies-in-words", "laptop", inUse, (proof) => proof);
+  deny("old-proof", "laptop", inUse, () => old);
+  deny("old-index", "laptop", inUse, (proof) => edited({ last: { ...JSON.parse(proof).last, index: 0 } })(proof));
+  deny("old-record", "laptop", inUse, (proof) => edited({ last: { ...JSON.parse(proof).last, entry } })(proof));
+  deny("other-key", "laptop", inUse, () => honest[recordRoute(keys.stranger.vkey)]);
+  lie("hides-federation", RegExp(topicRoute(topics.federation("fed:paper"))), () => 404);
   lie("alters-entries", /tile\/(entries|redacted)/, ({ base64 }) => ({
     base64: btoa(atob(base64).replaceAll('"finding"', '"caption"')),
   }));
@@ -279,18 +327,13 @@ async function newsroom(log) {
   appendFileSync(log.path("log/node.toml"), `\n[publish]\nto = ${JSON.stringify(log.path("public"))}\n`);
   await log.start();
   files["council.json"] = log.anchor;
-  for (const [name, key] of Object.entries(keys)) {
-    recorded.keys[name] = key.vkey;
-    log.write(`${name}.pub`, key.vkey);
-    log.write(`${name}.key`, await key.export());
-  }
-  log.submit("federation register fed:paper --name Paper --admin admin.pub --key admin.key");
-  const staff = log.administer(`add-attestors ${STAFF.map((name) => `${name}.pub --key ${name}.key`).join(" ")}`);
+  const staff = await log.found();
 
   const withheld = await corrections(log);
   const leaver = await retirement(log);
   const { retired, successor } = await thefts(log);
   const freelancer = await enrolment(log);
+  await selfRevocations(log);
   await manifests(log);
   await erasures(log);
 
@@ -306,6 +349,7 @@ async function newsroom(log) {
   const honest = await answersOf(log.url, Object.values(log.receipts), [
     await digest(files.unknown),
     await digest(files.release),
+    await digest(files.debug),
   ]);
   keepSource("node", honest);
   lies(honest);
@@ -323,6 +367,36 @@ async function flood(log) {
   for (let n = 0; n < 110; n += 1) await attest(files.buried, keys.stranger, log.url, log.anchor, { predicate: { n } });
   await log.say("buried.finding", "desk", FINDING);
   keepSource("flooded", await answersOf(log.url, log.about("buried")));
+}
+
+/** A log that begins under version 4 of the rules, and adopts version 5. @param {Newsroom} log */
+async function adoption(log) {
+  log.write("log/genesis.json", JSON.stringify({ ...JSON.parse(log.read("log/genesis.json")), registry_rules: 4 }));
+  await log.start();
+  files["older.json"] = log.anchor;
+  await log.say("older-unenrolled", "desk");
+  await log.found();
+  for (const file of ["older", "older-overruled"]) await log.say(file, "desk");
+  await log.retract("older-overruled", "admin");
+  for (const name of ["phone", "loner", "hermit"]) await log.say(`older-by-${name}`, name);
+  for (const name of ["phone", "loner"]) log.submit(`revoke --key ${name}.key`);
+  await attest({ sha256: recordRoute(keys.hermit.vkey).split("/")[4] }, keys.stranger, log.url, log.anchor);
+
+  const honest = await answersOf(log.url, Object.values(log.receipts));
+  keepSource("rules-4", honest);
+  const start = topicRoute(topics.start);
+  const { registry } = JSON.parse(recorded.sources.flooded.answers[start]);
+  const silent = Object.keys(honest).flatMap((route) => (route.includes("registry/keys") ? [[route, 404]] : []));
+  keepSource("rules-4-follower", Object.fromEntries(silent), "rules-4");
+  keepSource(
+    "feigns-rules",
+    { [start]: JSON.stringify({ ...JSON.parse(honest[start]), registry }) },
+    "rules-4-follower",
+  );
+
+  await log.erase([]);
+  log.submit("proposal create --adopt-rules 5 --description rules --team board --key board.key --as fed:lab --key log");
+  keepSource("adopted", await answersOf(log.url, Object.values(log.receipts)));
 }
 
 /** After two replacements, a history from day one knows too few of the members. @param {Council} council */
@@ -357,6 +431,8 @@ async function replacements(council) {
     });
   }
 
+  council.write("desk.key", await keys.desk.export());
+  council.submit(`federation add-attestors ${keys.desk.vkey} --as fed:lab --key council/lab --key desk.key`);
   for (const file of ["old", "old-debunked"]) await say(file);
   const signers = ["paper", "archive", "university"];
   await replace("lab", signers, () =>
@@ -372,6 +448,7 @@ async function replacements(council) {
 for (const [story, Stage] of [
   [newsroom, Newsroom],
   [flood, Newsroom],
+  [adoption, Newsroom],
   [replacements, Council],
 ]) {
   const stage = new Stage();

@@ -5,6 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { hex, utf8 } from "../js/src/bytes.js";
 import { readReceipt } from "../js/src/receipt.js";
+import { subjectOf, topics } from "../js/src/records.js";
 import { leafHash, parseAttestation, withdrawalSubject } from "../js/src/statement.js";
 import { parseVkey } from "../js/src/vkey.js";
 
@@ -22,6 +23,12 @@ export const attestationIn = (receipt) => parseAttestation(readReceipt(utf8(rece
 
 /** @param {string} vkey */
 export const keyRoute = (vkey) => `/api/v1/registry/keys/${hex(parseVkey(vkey).key)}`;
+
+/** @param {Uint8Array} topic */
+export const topicRoute = (topic) => `/api/v1/subjects/${subjectOf(topic)}/proof`;
+
+/** @param {string} vkey */
+export const recordRoute = (vkey) => topicRoute(topics.key(parseVkey(vkey).key));
 
 /** @param {string} url @returns {Promise<Answer>} */
 export async function get(url) {
@@ -70,6 +77,8 @@ export async function answersOf(url, receipts, digests = []) {
   for (const route of [
     ...staticRoutes(sizeOf(await get(`${url}/checkpoint`))),
     ...attestations.flatMap((one) => [keyRoute(one.attestor.text), `/api/v1/receipts/${hex(leafHash(one))}`]),
+    ...attestations.map((one) => recordRoute(one.attestor.text)),
+    ...[topics.start, topics.federation("fed:paper"), topics.federation("fed:lab")].map(topicRoute),
     ...Array.from(subjects, (subject) => `/api/v1/subjects/${subject}/proof`),
   ]) {
     // Readers ask for a bundle with stand-ins only if the whole one is refused.

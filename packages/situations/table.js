@@ -27,7 +27,7 @@ export const situations = JSON.parse(read("situations.json")).map((row) => ({
   files: Object.fromEntries(Object.entries(row.files).map(([path, name]) => [path, recorded.files[name]])),
   anchor: recorded.files[row.anchor ?? "council.json"],
   attestors: row.attestors?.map((name) => recorded.keys[name]),
-  federations: row.federations?.map((id) => recorded.federations[id]),
+  federations: row.federations?.map((id) => (row.source ? id : recorded.federations[id])),
   now: new Date(1000 * (recorded.sources[row.source ?? "node"].time + (row.age ?? 60))),
 }));
 

@@ -139,6 +139,7 @@ pub const TARGETS: &[Target] = &[
     },
     Target { name: "entry", body: entries::entry, seeds: entries::entry_seeds, memory: DECODER },
     Target { name: "writers", body: writers::screen, seeds: writers::seeds, memory: DECODER },
+    Target { name: "standing", body: entries::standing, seeds: entries::standing_seeds, memory: DECODER },
     Target { name: "redaction", body: entries::redaction, seeds: entries::redaction_seeds, memory: DECODER },
     Target { name: "envelope", body: entries::envelope, seeds: entries::envelope_seeds, memory: DECODER },
     Target { name: "statement", body: entries::statement, seeds: entries::statement_seeds, memory: DECODER },

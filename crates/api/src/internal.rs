@@ -3,11 +3,13 @@
 mod records;
 mod redactions;
 mod sources;
+mod standings;
 mod submissions;
 mod summary;
 
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson};
+pub use standings::{LastEntry, SubjectAnswer};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary};

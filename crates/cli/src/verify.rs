@@ -59,10 +59,10 @@ const RECEIPT_FLAGS: [&str; 14] = [
     checks a proof from 'jurat find --prove'; exit code 1 if the file was attested.\n\n\
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
     checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes the receipt.\n\n\
-    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json --registry http://127.0.0.1:8100\n\
+    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json --node http://127.0.0.1:8100\n\
     exit code 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
     A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
-#[command(group = crate::signers::required())]
+#[command(group = crate::signers::required(), group = clap::ArgGroup::new("asked").multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct Arguments {
     /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
@@ -79,7 +79,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
     attestor: Vec<OsString>,
     /// Accept only attestations by the attestors of this federation, or by another pinned key
-    #[arg(long, value_name = "ID", requires = "registry", conflicts_with_all = ["leaf", "proof", "node"], value_parser = federation_id)]
+    #[arg(long, value_name = "ID", requires = "asked", conflicts_with_all = ["leaf", "proof"], value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Accept only this predicate type, a URI
     #[arg(long = "type", value_name = "URI", conflicts_with_all = ["leaf", "proof"])]
@@ -123,16 +123,16 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Also check for withdrawals, findings and thefts: reads the whole log at this URL or in this directory
-    #[arg(long, value_name = "URL|DIR", conflicts_with = "proof")]
+    #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
     registry: Option<OsString>,
-    /// Or ask this node about the file's digest; what it says of keys is not proven, so no file is trusted
-    #[arg(long, value_name = "URL", conflicts_with_all = ["leaf", "proof", "registry"])]
+    /// Or ask this node for a few proofs, which tells it the file's digest; under rules 1 to 4 no file is trusted
+    #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
     node: Option<String>,
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
     /// Like --node, with the nodes that 'jurat use' remembers
-    #[arg(long)]
+    #[arg(long, group = "asked")]
     online: bool,
 }
 

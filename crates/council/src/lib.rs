@@ -7,6 +7,7 @@ mod genesis;
 mod history;
 mod layout;
 mod newcomer;
+mod recorder;
 mod refusal;
 
 pub use accusation::judge_evidence;
@@ -25,7 +26,8 @@ pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
 pub mod internal {
     pub use crate::{
         change::rejoin::{MAX_REJOINS, Rejoin, voting_key},
-        refusal::judge_by_key,
+        recorder::{Earlier, Recorder, standing_in, standing_subject},
+        refusal::{judge_by_key, judge_subjects},
     };
 
     pub mod layout {

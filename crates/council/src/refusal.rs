@@ -1,8 +1,8 @@
 //! Refusals of entries at execution.
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::StatementError;
-use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules, Rejection};
+use jurat_log::{JsonError, JsonProblem, SearchTerm, StatementError, internal::StandingEntry};
+use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules, Rejection, RulesVersion};
 
 /// Reasons for which an ordered entry has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -52,6 +52,18 @@ pub fn judge_by_key(
     }
     if registry.rules() >= RegistryRules::Second {
         check_findable()?;
+    }
+    Ok(())
+}
+
+/// Checks that an attestation with these terms names no subject that the rules in force reserve. It would hide the last
+/// record of a key's standing.
+pub fn judge_subjects(registry: &Registry, terms: &[SearchTerm]) -> Result<(), StatementError> {
+    let is_reserved =
+        |term: &SearchTerm| matches!(term, SearchTerm::Subject(subject) if StandingEntry::reserves(subject));
+    if registry.version() >= RulesVersion::FIFTH && terms.iter().any(is_reserved) {
+        let problem = JsonProblem::NotA("a file's digest: it is reserved for the standing of keys");
+        return Err(JsonError { place: "a subject's sha256".into(), problem }.into());
     }
     Ok(())
 }

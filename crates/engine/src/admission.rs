@@ -57,7 +57,9 @@ impl Admission {
         let history = self.history.borrow().clone();
         let judge = |registry: &Registry| {
             for key in entry.signers().filter(|key| registry.may_be_unlisted(key)) {
-                if let Ok(Some(notice)) = self.reader.self_revocation(&key) {
+                if let Ok(Some(notice)) = self.reader.self_revocation(&key)
+                    && !entry.takes_date_back(registry, &notice)
+                {
                     return Err(OrderRefusal::RevokedKey {
                         key,
                         grace_until: notice.revocation().grace_until,

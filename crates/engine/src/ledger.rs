@@ -165,6 +165,11 @@ impl Ledger for StoredLedger {
         first_with(&self.reader, term, limit).filter_map(|index| self.item(index).ok()).collect()
     }
 
+    fn last_about(&self, subject: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
+        let last = self.reader.find_last(SearchTerm::Subject(*subject)).map_err(ledger_error)?;
+        last.map(|index| self.item(index)).transpose()
+    }
+
     fn starts_of(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
         starts_of(&self.reader, term, limit)
     }

@@ -8,6 +8,7 @@
 //!               4 council change
 //!               5 ordered time
 //!               6 decision to erase an entry; not an [`Entry`]
+//!               7 standing of a key or a federation; not an [`Entry`]
 //!               0x81, 0x82: an attestation or operation that was refused at execution
 //! attestation = name length(1) || attestor's key name
 //!            || key type(1) = 0x01 || public key(32) || signature(64)
@@ -236,7 +237,8 @@ impl Entry {
         }
     }
 
-    /// Decodes an entry without verifying any signature.
+    /// Decodes an entry without verifying any signature. The kinds 6 and 7, which a council derives from operations, give
+    /// [`EntryError::Kind`]; a reader can skip them.
     pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
         Self::decode_with(bytes, &mut KeyCache::new())
     }

@@ -45,6 +45,7 @@ mod right_edge;
 mod saved_text;
 mod search_term;
 mod size;
+mod standing_entry;
 mod statement;
 mod statement_outline;
 pub mod subject;
@@ -84,6 +85,7 @@ pub mod internal {
             Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction,
             is_reason, item_hash, may_have_redactions, redacted_path, rewrite_bundle,
         },
+        standing_entry::StandingEntry,
         tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable},
         witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
     };

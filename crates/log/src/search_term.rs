@@ -4,7 +4,10 @@ use alloc::{string::ToString, vec::Vec};
 
 use jurat_crypto::{Digest, Vkey};
 
-use crate::{Attestation, Entry, Statement, StatementOutline, Subject, redaction::Erasure};
+use crate::{
+    Attestation, Entry, Statement, StatementOutline, Subject, redaction::Erasure,
+    standing_entry::StandingEntry,
+};
 
 /// A key for searching an index of entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -33,7 +36,7 @@ impl SearchTerm {
         terms
     }
 
-    /// Returns the terms of an encoded entry; none unless it is an attestation, or a decision to erase one.
+    /// Returns the terms of an encoded entry; none unless it is an attestation, a decision to erase one, or a standing.
     #[must_use]
     pub fn of_entry(entry: &[u8]) -> Vec<Self> {
         match Entry::decode(entry) {
@@ -41,7 +44,10 @@ impl SearchTerm {
                 StatementOutline::of(&attestation).map(|outline| outline.terms).unwrap_or_default()
             }
             Ok(_) => Vec::new(),
-            Err(_) => Erasure::decode(entry).map(|_| Erasure::TERM).into_iter().collect(),
+            Err(_) => {
+                let standing = StandingEntry::decode(entry).map(|standing| Self::Subject(standing.subject));
+                standing.into_iter().chain(Erasure::decode(entry).map(|_| Erasure::TERM)).collect()
+            }
         }
     }
 

@@ -140,7 +140,8 @@ impl Terms {
         };
         if !(records.has_rival)(&original)
             && self.payers.is_free_revocation(records.registry, operation, || {
-                has_attested() && !records.has_mark(original)
+                let most = 1 + usize::from(records.registry.may_revoke_again(operation.operation()));
+                has_attested() && (records.search)(SearchTerm::Attestor(original), most).len() < most
             })
         {
             return Bill { original: Some(original), ..Bill::FREE };

@@ -11,6 +11,9 @@ use super::{CheckedEntry, EntryBytes, LedgerError};
 ///
 /// Under the fourth rules, a ledger must also implement `item`, which returns the entry at an index as it is logged.
 /// Otherwise the core halts when a member proposes an erasure, since a guess could set its log apart from the others.
+///
+/// Under the fifth rules, it must implement [`entries_with`](Self::entries_with) or, better,
+/// [`last_about`](Self::last_about). Otherwise it logs other records about keys than the members that do.
 pub trait Ledger {
     /// Size and root of the log.
     fn head(&self) -> (TreeSize, Digest);
@@ -49,6 +52,12 @@ pub trait Ledger {
     fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
         let _ = (term, limit);
         Vec::new()
+    }
+
+    /// Returns the last entry about a subject, as it is logged. The result must be exact for both stored and just appended
+    /// entries.
+    fn last_about(&self, subject: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
+        Ok(self.entries_with(SearchTerm::Subject(*subject), usize::MAX).pop())
     }
 
     /// Like [`entries_with`](Self::entries_with), but the payloads of attestations may be cut off.

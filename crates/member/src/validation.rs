@@ -6,7 +6,7 @@ use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch};
 use jurat_log::{
     AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
     StatementOutline, UnixMillis,
-    internal::{Erasure, Redaction, Tombstone},
+    internal::{Erasure, Redaction, StandingEntry, Tombstone},
 };
 use jurat_trust::{CheckedOperation, KeyBytes, SignedOperation};
 use rand_core::CryptoRng;
@@ -33,8 +33,8 @@ pub(super) enum Content {
     PrivateCommitment,
     CouncilChange,
     OrderedTime,
-    /// The council's decision to erase an entry.
-    Erasure,
+    /// A decision to erase an entry, or a record of standing, which members derive from an operation.
+    Derived,
     /// An entry that the council erased after it was executed.
     Erased(Arc<Tombstone>),
 }
@@ -82,10 +82,10 @@ impl CheckedEntry {
         Self::new(jurat_log::leaf_hash(&bytes.0), bytes, Vec::new(), Content::OrderedTime)
     }
 
-    /// Creates the entry of a decision to erase another.
-    pub(super) fn erasure(erasure: &Erasure) -> Self {
-        let bytes = EntryBytes(erasure.encode().into());
-        Self::new(jurat_log::leaf_hash(&bytes.0), bytes, vec![Erasure::TERM], Content::Erasure)
+    /// Wraps a decision to erase an entry, or a record of standing.
+    pub(super) fn derived(entry: Vec<u8>) -> Self {
+        let (leaf, terms) = (jurat_log::leaf_hash(&entry), SearchTerm::of_entry(&entry));
+        Self::new(leaf, EntryBytes(entry.into()), terms, Content::Derived)
     }
 
     /// Converts the entry to the form that is logged after a refusal. It keeps its leaf hash as submitted, by
@@ -216,7 +216,7 @@ fn read(
         let content = Content::Attestation(key.into());
         return Ok(CheckedEntry::new(leaf, bytes, terms, content));
     }
-    if Erasure::decode(&bytes.0).is_some() {
+    if Erasure::decode(&bytes.0).is_some() || StandingEntry::decode(&bytes.0).is_some() {
         return Err(EntryRefusal::MadeInOrder);
     }
     let content = match Entry::decode_with(&bytes.0, keys)? {

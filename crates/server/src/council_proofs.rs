@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use jurat_log::{
     Entry, LeafIndex,
-    internal::{Erasure, Redaction},
+    internal::{Erasure, Redaction, StandingEntry},
 };
 use jurat_member::{CouncilHistory, Genesis, Position, judge_evidence};
 use jurat_pbft::Sequence;
@@ -55,7 +55,10 @@ pub(crate) fn fold(
     sequence: &mut Sequence,
     entry: &[u8],
 ) -> Option<()> {
-    if Erasure::decode(entry).is_some() || Redaction::decode(entry).is_some() {
+    if Erasure::decode(entry).is_some()
+        || Redaction::decode(entry).is_some()
+        || StandingEntry::decode(entry).is_some()
+    {
         return Some(());
     }
     match Entry::decode(entry).ok()? {

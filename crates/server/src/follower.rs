@@ -143,6 +143,10 @@ pub async fn run_follower_with(
             reader,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
+            first_registry: rules
+                .history()
+                .and_then(|history| history.genesis().registry().ok())
+                .map(Arc::new),
         },
         rules,
         witness: NodeWitness::new(witness, followed_log, config.witness.clone()),

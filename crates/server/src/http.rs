@@ -25,6 +25,7 @@ pub(crate) mod records;
 mod registry;
 pub(crate) mod request_metrics;
 pub(crate) mod search;
+mod standings;
 mod state;
 pub(crate) mod subjects;
 pub(crate) mod tiles;

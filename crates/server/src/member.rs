@@ -125,6 +125,7 @@ pub async fn run_with(
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
+            first_registry: genesis.registry().ok().map(Arc::new),
         },
         mirrors: mirrors.clone(),
         publishing: publisher.as_ref().map(Publisher::progress),

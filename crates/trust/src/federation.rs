@@ -41,7 +41,7 @@ pub enum Status {
 }
 
 impl Status {
-    const fn byte(self) -> u8 {
+    pub(crate) const fn byte(self) -> u8 {
         match self {
             Self::Active => 0,
             Self::Suspended => 1,
@@ -50,7 +50,7 @@ impl Status {
         }
     }
 
-    fn of_byte(byte: u8) -> Result<Self, DecodeError> {
+    pub(crate) fn of_byte(byte: u8) -> Result<Self, DecodeError> {
         match byte {
             0 => Ok(Self::Active),
             1 => Ok(Self::Suspended),

@@ -54,6 +54,34 @@ pub struct KeyReport {
     pub successor: Option<KeyBytes>,
 }
 
+/// One revoker's word about a key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Claim {
+    pub(crate) stolen_since: Option<OrderedTime>,
+}
+
+/// The revocations of a key by itself and by its federation.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Claims {
+    pub(crate) own: Option<Claim>,
+    pub(crate) federation: Option<Claim>,
+}
+
+impl Claims {
+    /// Returns the revoker whose word counts, and its date. A thief can sign with the key, and can register a federation
+    /// for it, but can't speak for an admitted one. Otherwise the earlier date counts, and a retirement hides no theft.
+    pub(crate) fn prevailing(self, federation: Option<&Voucher>) -> (Option<Revoker>, Option<OrderedTime>) {
+        let [own, theirs] = [self.own, self.federation].map(|claim| claim?.stolen_since);
+        let is_admitted = federation.is_some_and(|federation| federation.admitted);
+        let is_overruled = theirs.is_some() && (is_admitted || own.is_none() || theirs < own);
+        if self.own.is_some() && !is_overruled {
+            (Some(Revoker::Itself), own)
+        } else {
+            (self.federation.map(|_| Revoker::Federation), theirs)
+        }
+    }
+}
+
 impl Registry {
     /// Reports on any key, registered or not.
     #[must_use]
@@ -62,17 +90,7 @@ impl Registry {
         let federation = record.map(|record| self.voucher_at(record.federation));
         let latest = record.and_then(|record| self.keys.chain(record.person).next_back());
         let latest = latest.map(|index| self.keys.table.at(index));
-
-        // A thief can sign with the key, and can register a federation for it, but can't speak for an admitted one.
-        let revokers = if federation.as_ref().is_some_and(|federation| federation.admitted) {
-            [Revoker::Federation, Revoker::Itself]
-        } else {
-            [Revoker::Itself, Revoker::Federation]
-        };
-        let notices = revokers.into_iter().filter_map(|revoker| self.keys.notice(*key, revoker));
-        let notice = notices.min_by_key(|notice| notice.stolen_since.is_none());
-        // Earlier rules left no notices, but a retired key that nothing replaced was revoked.
-        let ended_chain = latest.is_some_and(|latest| latest.bytes == *key && latest.revocation.is_some());
+        let (revoked_by, stolen_since) = self.claims(key).prevailing(federation.as_ref());
 
         KeyReport {
             standing: self.standing_of(key),
@@ -82,12 +100,25 @@ impl Registry {
                 Role::Team(_) => KeyRole::Team,
                 Role::Attestor => KeyRole::Attestor,
             }),
-            revoked_by: notice.map(|notice| notice.revoker).or(ended_chain.then_some(Revoker::Federation)),
-            stolen_since: notice.and_then(|notice| notice.stolen_since),
+            revoked_by,
+            stolen_since,
             successor: latest
                 .filter(|latest| latest.bytes != *key && latest.revocation.is_none())
                 .map(|latest| latest.bytes),
         }
+    }
+
+    pub(crate) fn claims(&self, key: &KeyBytes) -> Claims {
+        let [own, federation] = [Revoker::Itself, Revoker::Federation].map(|revoker| {
+            self.keys.notice(*key, revoker).map(|notice| Claim { stolen_since: notice.stolen_since })
+        });
+        // Earlier rules left no notices, but a retired key that nothing replaced was revoked.
+        let ends_chain = self.keys.find(key).is_some_and(|index| {
+            self.keys.chain(index).next_back() == Some(index)
+                && self.keys.table.at(index).revocation.is_some()
+        });
+        let unnoticed = (ends_chain && own.is_none()).then_some(Claim { stolen_since: None });
+        Claims { own, federation: federation.or(unnoticed) }
     }
 
     /// Returns a federation with its standing before the council.

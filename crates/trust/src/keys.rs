@@ -182,11 +182,11 @@ impl Keys {
         self.notices_by_key.get(&(key, revoker)).map(|index| self.notices.at(*index)).or_else(unlisted)
     }
 
-    /// Adds a notice. A later one by the same revoker only corrects the claim.
+    /// Adds a notice. A later one by the same revoker only corrects the claim; a retirement leaves it as it is.
     pub(crate) fn record(&mut self, notice: Notice) {
         let known = self.notices_by_key.entry((notice.key, notice.revoker));
         let index = *known.or_insert_with(|| self.notices.push(notice));
-        if notice.stolen_since.is_some() {
+        if notice.stolen_since.is_some() || notice.revoker == Revoker::Itself {
             self.notices.at_mut(index).stolen_since = notice.stolen_since;
         }
     }

@@ -39,6 +39,7 @@ mod rules;
 mod score;
 mod sequence;
 mod snapshot;
+mod standing;
 mod table;
 mod team;
 mod text;
@@ -94,6 +95,7 @@ pub use witness::{EligibleWitness, Requirements};
 pub mod internal {
     pub use crate::erasure::ERASE;
     pub use crate::payers::{Payer, Payers};
+    pub use crate::standing::{KeyRecord, Occasion, Standing, Term, Topic};
     pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};
     pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};
     pub use crate::{revocation::Notice, unlisted::revocation_mark};

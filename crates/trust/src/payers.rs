@@ -138,8 +138,8 @@ impl Payers {
         key.revocation.is_none_or(|revocation| revocation.grace_until >= self.as_of).then_some(key)
     }
 
-    /// Returns true if this is the one revocation of a key by itself, and the log has seen that key.
-    /// `is_live_in_log` tells whether the log has an attestation by the key, and no revocation.
+    /// Returns true if this is a revocation that a key can still make of itself, and the log has seen that key.
+    /// `is_live_in_log` tells whether the log has an attestation by the key, and no revocation that rules this one out.
     pub fn is_free_revocation(
         &self,
         registry: &Registry,
@@ -151,7 +151,9 @@ impl Payers {
         let notice = registry.keys.notice(key, Revoker::Itself);
 
         operation.signers == [key.0]
-            && notice.is_none_or(|notice| notice.at > self.as_of)
+            && notice.is_none_or(|notice| {
+                notice.at > self.as_of || registry.takes_date_back(&operation.operation, notice)
+            })
             && (registry.keys.find(&key).is_some() || is_live_in_log())
     }
 

@@ -216,8 +216,21 @@ impl Registry {
 
     /// Returns the digest of a network's registry with this state under these rules.
     pub(crate) fn digest_of(rules: RulesVersion, network: NetworkId, committed: &[u8]) -> Digest {
-        let label = alloc::format!("jurat/v{rules}/registry\n");
-        Digest::of_parts(&[label.as_bytes(), network.0.as_bytes(), committed])
+        Digest::of_parts(&[Self::label(rules).as_bytes(), network.0.as_bytes(), committed])
+    }
+
+    /// Returns the text with which the input of a digest begins.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label(rules: RulesVersion) -> alloc::string::String {
+        alloc::format!("jurat/v{rules}/registry\n")
+    }
+
+    /// Returns the whole input of the digest, which proves the version of the rules.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn digest_input(&self) -> Vec<u8> {
+        [Self::label(self.rules).as_bytes(), self.network.0.as_bytes(), &self.committed()].concat()
     }
 
     /// Returns the input of the digest after the network id.

@@ -133,6 +133,12 @@ impl Notice {
         })
     }
 
+    /// Returns the notice without its date of theft.
+    #[must_use]
+    pub const fn undated(self) -> Self {
+        Self { stolen_since: None, ..self }
+    }
+
     /// Returns the times of the revocation.
     #[must_use]
     pub const fn revocation(&self) -> Revocation {
@@ -157,10 +163,29 @@ impl Registry {
             return Err(Rejection::StraySigner(KeyBytes(*stray)));
         }
         if let Some(known) = self.keys.notice(key, Revoker::Itself) {
+            if self.takes_date_back(&operation.operation, known) {
+                return Ok(Step::RevokeItself(known.undated()));
+            }
             return Err(Rejection::RevokedKey { key, grace_until: known.revocation().grace_until });
         }
 
         Ok(Step::RevokeItself(Notice { key, revoker: Revoker::Itself, at, stolen_since: terms.stolen_since }))
+    }
+
+    /// Returns true if an operation is of the kind that may follow its key's dated revocation of itself: one without a
+    /// date. A thief who came first with a late date would otherwise have the last word.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_revoke_again(&self, operation: &Operation) -> bool {
+        self.rules.are_fifth()
+            && operation.as_self_revocation().is_some_and(|(_, terms)| terms.stolen_since.is_none())
+    }
+
+    /// Returns true if an operation [removes the date](Self::may_revoke_again) from its key's own notice.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn takes_date_back(&self, operation: &Operation, known: &Notice) -> bool {
+        known.stolen_since.is_some() && self.may_revoke_again(operation)
     }
 
     pub(crate) fn revoke_itself(&mut self, notice: Notice, events: &mut Vec<Event>) {

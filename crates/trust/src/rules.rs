@@ -88,6 +88,7 @@ impl RulesVersion {
     ///
     /// - Any quorum of seats decides on an action that the network obeys.
     /// - A key's standing can be proven without the whole log.
+    /// - A key that revoked itself with a date of theft can do so once more, without one.
     pub const FIFTH: Self = Self(5);
     /// The version with which new networks should begin.
     pub const LATEST: Self = Self::FIFTH;

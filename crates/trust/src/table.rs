@@ -154,6 +154,11 @@ impl<T> Table<T> {
         self.changed_in[index.place()] > revision
     }
 
+    /// Returns the records that may have changed since the last [`settle`](Self::settle).
+    pub(crate) fn changed(&self) -> impl ExactSizeIterator<Item = &T> {
+        self.changed.iter().map(|index| self.at(Index::new(*index)))
+    }
+
     pub(crate) fn newest_first(&self) -> impl Iterator<Item = &T> {
         self.records.iter().rev()
     }

@@ -47,7 +47,11 @@ impl Registry {
     #[doc(hidden)]
     #[must_use]
     pub fn may_be_unlisted(&self, key: &KeyBytes) -> bool {
-        self.keys.notices.len() >= MAX_LISTED && !self.keys.is_listed(key)
+        self.has_full_list() && !self.keys.is_listed(key)
+    }
+
+    pub(crate) fn has_full_list(&self) -> bool {
+        self.keys.notices.len() >= MAX_LISTED
     }
 
     /// Remembers an unlisted notice.

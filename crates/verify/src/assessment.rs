@@ -1,7 +1,11 @@
 //! The result of one receipt for one file.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
+use jurat_crypto::Digest;
 use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
 
 use crate::{anchor::Rule, report::Report, statement::Nature};
@@ -14,6 +18,8 @@ pub struct Holds {
     pub attestation: Attestation,
     /// The meaning of its statement, or of the manifest that it endorses.
     pub claim: Nature,
+    /// The digests of the files in the folder, if the verdict is about one.
+    pub files: Arc<[Digest]>,
 }
 
 impl Holds {

@@ -76,7 +76,7 @@ pub mod internal {
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
         lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Node, by_attestor, describe_federation},
-        replay::{Refusal, Replayed, Term},
+        replay::{Refusal, Replayed},
         report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
         search::{Matches, What},
         tiles::{

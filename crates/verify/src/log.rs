@@ -46,8 +46,9 @@ impl Verifier {
 
     /// Like [`replay`](Self::replay), but asks for a few proofs about each file, and so tells the source its digest.
     ///
-    /// This finds withdrawals, findings and thefts. A source can't prove that a key was *not* reported stolen, so a
-    /// file without bad news is unchecked, with [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
+    /// A member or follower of a log under version 5 of the rules proves all that a verdict needs. Under earlier rules it
+    /// can't prove that a key was *not* reported stolen, so a file without bad news is unchecked, with
+    /// [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
     pub fn ask(&mut self, source: impl Source) -> Log {
         let lookup =
             self.anchor.update(&source).and_then(|()| Lookup::open(Arc::new(source), Some(&self.anchor)));

@@ -1,13 +1,19 @@
 //! Facts that no receipt can hold, since they may come later: withdrawals, and the standing of keys.
 
 mod attestor_key;
+mod keys;
 mod node;
+mod records;
 
-use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
 
 use jurat_api::{
-    registry_json::{AsOf, KeyQuery, KeyShown},
-    time::{parse_rfc3339, rfc3339_seconds},
+    registry_json::{AsOf, KeyShown},
+    time::rfc3339_seconds,
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
@@ -16,10 +22,10 @@ use jurat_log::{
     internal::{CosignedTimes, Redaction, withdrawal_subject},
     verify_leaf,
 };
-use jurat_trust::{FederationId, KeyRole, Revoker};
 
+use self::records::Records;
 use crate::{
-    Anchor, Failure, Statement,
+    Anchor, Failure,
     advice::Advice,
     anchor::checkpoint,
     replay::Replayed,
@@ -29,8 +35,8 @@ use crate::{
     withdrawal::{Claim, Seen, Status, Withdrawal},
 };
 
-pub(crate) use attestor_key::federation_of;
 pub use attestor_key::{AttestorKey, describe_federation};
+pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, by_attestor};
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
@@ -48,6 +54,11 @@ pub struct Lookup {
     search: RefCell<Search>,
     /// The time for which the members vouch, if their signatures were checked.
     pub(crate) as_of: Option<UnixMillis>,
+    /// A node's proofs about keys, if the members vouch for the checkpoint.
+    records: Option<Box<Records>>,
+    /// Number of questions about keys that got no proven answer.
+    unproven: Cell<u64>,
+    /// A node's word on the keys that it doesn't prove.
     keys: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
     /// The bundle that was read last, with its index.
     bundle: RefCell<Option<(u64, Bundle)>>,
@@ -78,6 +89,8 @@ impl Lookup {
             replayed: None,
             as_of: endorsed.and_then(|(_, times)| Some(times?.as_of)),
             search: RefCell::default(),
+            records: None,
+            unproven: Cell::new(0),
             keys: RefCell::default(),
             bundle: RefCell::default(),
             erasures: RefCell::default(),
@@ -94,7 +107,9 @@ impl Lookup {
         }
 
         lookup.node.announce(lookup.size());
-        Ok(Self { claims: Claims::Node, ..lookup })
+        let records =
+            anchor.map(|_| Box::new(Records::new(lookup.node.clone(), lookup.log.checkpoint.clone())));
+        Ok(Self { claims: Claims::Node, records, ..lookup })
     }
 
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.
@@ -200,21 +215,6 @@ impl Lookup {
         entry.cloned().ok_or_else(|| no_attestation(index))
     }
 
-    /// Returns the registry's record of a key. Followers and published logs answer no such queries.
-    pub fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
-        if let Some(replayed) = self.replayed() {
-            let shown = replayed.key(&key.into());
-            return Some(AsOf::new(self.size(), self.log.checkpoint.root(), &replayed.registry, shown));
-        }
-        let ask = || self.node.get(&KeyQuery::Key(key.into()).path()).ok();
-        self.keys.borrow_mut().entry(*key.as_bytes()).or_insert_with(ask).clone()
-    }
-
-    /// Returns true if the standing of keys is proven. Without that, a source can hide a theft.
-    pub(crate) const fn proves_keys(&self) -> bool {
-        self.replayed.is_some()
-    }
-
     /// Returns the time by which an attestation was logged, if the source has a receipt that proves one.
     pub(crate) fn logged_by(&self, attestation: &Attestation, anchor: &Anchor) -> Option<UnixMillis> {
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
@@ -227,35 +227,12 @@ impl Lookup {
         Some(CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than)
     }
 
-    /// Returns the standing of a key, for an attestation that existed by the given time.
-    pub fn standing(&self, key: &VerifyingKey, existed_by: Option<UnixMillis>) -> Option<AttestorKey> {
-        let AsOf { log_size, time, answer: shown, .. } = self.key(key)?;
-        let proven = self.proves_keys();
-        let as_of = self.as_of().filter(|_| proven).unwrap_or(time);
-        // A prepared revocation has no date, so the key may have been stolen at any time.
-        let is_undated = shown.revoked_by == Some(Revoker::Itself) && shown.stolen_since.is_none();
-        let signed_after_theft =
-            is_undated || shown.is_claimed_stolen_at(existed_by.map_or(u64::MAX, |time| time.0));
-        Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft })
-    }
-
-    /// Returns true if a statement may have been logged after its key was rotated or revoked.
-    pub(crate) fn was_in_grace(&self, statement: &Statement) -> bool {
-        let key = statement.attestor().key();
-        if let Some(replayed) = self.replayed() {
-            return replayed.term(&key.into()).ended.is_some_and(|ended| ended < statement.index);
-        }
-        self.key(key).is_some_and(|AsOf { answer, .. }| {
-            let [ended, until] = [answer.revoked_at, answer.grace_until].map(|time| parse_rfc3339(&time?));
-            ended < until && statement.logged_by.is_none_or(|time| ended <= Some(time.0))
-        })
-    }
-
     /// Finds out whether the signer or their federation has withdrawn a statement.
     pub fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
-        match self.find_withdrawal(attestation, &|_| true) {
+        let (found, is_proven) = self.proves_keys(|| self.find_withdrawal(attestation, &|_| true));
+        match found {
             Ok(found) => {
-                let is_hearsay = !self.proves_keys() && (found.ignored > 0 || found.federation.is_some());
+                let is_hearsay = !is_proven && (found.ignored > 0 || found.federation.is_some());
                 Withdrawal { as_of: self.as_of(), log_size: Some(self.size()), is_hearsay, ..found }
             }
             Err(failure) => Withdrawal::unknown(failure.message()),
@@ -326,24 +303,6 @@ impl Lookup {
             return Ok(Withdrawal { ignored: 1, ..Withdrawal::default() });
         }
         Ok(claim.upheld(federation))
-    }
-
-    /// Returns the signer's federation if the other key is one of its admins. A retired admin counts: the log
-    /// accepted the key's entries only while it worked.
-    pub fn administers(
-        &self,
-        other: &VerifyingKey,
-        signer: &VerifyingKey,
-    ) -> Result<Option<FederationId>, Failure> {
-        let record = |key| {
-            let unknown = format!(
-                "another key claims to withdraw it, and this source can't say whose; {}",
-                Advice::Replay
-            );
-            self.key(key).map(|record| record.answer).ok_or(Failure::Unreachable(unknown))
-        };
-        let Some(federation) = record(signer)?.federation else { return Ok(None) };
-        Ok(federation_of(&record(other)?, KeyRole::Admin).filter(|id| **id == federation.id).cloned())
     }
 }
 

@@ -79,6 +79,8 @@ pub(crate) struct Facts {
     /// Index of their last statement that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     pub(crate) strangers: usize,
+    /// True if the log was searched for findings about the files of a folder.
+    pub(crate) covers_parts: bool,
     /// The reason why a statement by a key that the reader named is not theirs.
     pub(crate) near_miss: Option<String>,
 }

@@ -3,23 +3,24 @@
 //! one that the council certified.
 
 mod erasures;
-mod terms;
+mod standings;
 
 use std::sync::Arc;
 
-use jurat_api::{registry_json::KeyShown, time::rfc3339};
-use jurat_council::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence};
+use jurat_api::registry_json::KeyShown;
+use jurat_council::{
+    CouncilHistory, OrderRefusal, internal::judge_subjects, judge_attestation, judge_evidence,
+};
 use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, internal::Redaction,
-    validate_attestation,
+    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, SearchTerm,
+    internal::Redaction, validate_attestation,
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{KeyBytes, OrderedTime, Registry, Revoker, RulesVersion, SignedOperation};
+use jurat_trust::{KeyBytes, OrderedTime, Registry, RulesVersion, SignedOperation, internal::Term};
 use serde::Serialize;
 
-pub use self::terms::Term;
-use self::terms::Terms;
+use self::standings::Standings;
 use crate::{Anchor, Failure, advice::Advice, tiles::OpenedLog};
 
 /// A registry that was rebuilt from a log.
@@ -37,7 +38,7 @@ pub struct Replayed {
     pub refused: u64,
     /// The first entry that the source withholds.
     pub withheld: Option<Redaction>,
-    terms: Terms,
+    standings: Standings,
 }
 
 impl Replayed {
@@ -85,7 +86,13 @@ impl Replayed {
                 }
             }
         }
-        let Fold { mut registry, operations, batch, refusals, refused, withheld, terms, .. } = fold;
+        let Fold { mut registry, operations, batch, refusals, refused, withheld, standings, .. } = fold;
+        if !standings.due.is_empty() {
+            return Err(erasures::mismatch(
+                withheld.as_ref(),
+                "the log ends before a record of standing that is due".into(),
+            ));
+        }
         if batch.is_some_and(|(sequence, _)| sequence > stamp.sequence) {
             return Err(Failure::False(
                 "the log has operations of later batches than its checkpoint's".into(),
@@ -98,26 +105,17 @@ impl Replayed {
             .advance(OrderedTime(stamp.time.0))
             .map_err(|error| Failure::False(format!("the checkpoint's time: {error}")))?;
         let checkpoint = opened.checkpoint.clone();
-        Ok(Self { registry, checkpoint, stamp, operations, refusals, refused, withheld, terms })
+        Ok(Self { registry, checkpoint, stamp, operations, refusals, refused, withheld, standings })
     }
 
-    /// Returns the standing of a key. An admin's retirement doesn't undo the key's own revocation: only a date does.
-    /// A thief can revoke the key with a late date, so an earlier one from its federation prevails.
+    /// Returns the standing of a key.
     pub fn key(&self, key: &KeyBytes) -> KeyShown {
-        let mut shown = KeyShown::of(&self.registry, key);
-        let term = self.term(key);
-        if let Some(since) = term.reported_stolen.filter(|since| !shown.is_claimed_stolen_at(since.0)) {
-            shown.revoked_by = Some(Revoker::Federation);
-            shown.stolen_since = Some(rfc3339(since.0));
-        } else if term.revoked_itself && shown.stolen_since.is_none() {
-            shown.revoked_by = Some(Revoker::Itself);
-        }
-        shown
+        KeyShown::of(&self.registry, key)
     }
 
     /// Returns the places in the log at which a key's standing changed.
     pub fn term(&self, key: &KeyBytes) -> Term {
-        self.terms.of(key)
+        self.standings.term(key)
     }
 
     /// The digest of the rebuilt registry.
@@ -155,7 +153,7 @@ struct Fold<'h> {
     refusals: Vec<Refusal>,
     refused: u64,
     withheld: Option<Redaction>,
-    terms: Terms,
+    standings: Standings,
 }
 
 /// Maximum number of refusals that are reported with their reasons; the others are only counted.
@@ -182,7 +180,7 @@ impl<'h> Fold<'h> {
             refusals: Vec::new(),
             refused: 0,
             withheld: None,
-            terms: Terms::default(),
+            standings: Standings::default(),
         }
     }
 
@@ -196,6 +194,12 @@ impl<'h> Fold<'h> {
                 self.registry.advance(time).map_err(|error| error.to_string())?;
                 self.batch = Some((ordered.sequence, time));
                 self.batch_start = index;
+                self.standings.after_time(
+                    &mut self.registry,
+                    self.history,
+                    Sequence(ordered.sequence),
+                    index,
+                );
             }
             Entry::RegistryOperation(operation) => {
                 self.apply(index, &operation)?
@@ -233,21 +237,22 @@ impl<'h> Fold<'h> {
     fn apply(&mut self, index: u64, operation: &OpaqueOperation) -> Result<Result<(), OrderRefusal>, String> {
         let (sequence, time) = self.batch.ok_or("an operation with no time before it")?;
         let signed = SignedOperation::decode(operation.as_bytes()).map_err(|error| error.to_string())?;
-        let affected = terms::affected_by(&signed, &self.registry);
-        let operation = signed.operation().clone();
         let checked = signed.verify(self.registry.network()).map_err(|error| error.to_string())?;
         let checked = judge_evidence(&Arc::new(checked), self.history, Sequence(sequence));
+        let occasion = self.registry.occasion(index);
         let applied = self.registry.apply(&checked, time);
         if applied.is_ok() {
-            self.terms.note(index, &affected, &self.registry);
-            self.terms.note_claim(&operation, self.registry.version());
+            self.standings.after_operation(&self.registry, checked.operation(), occasion);
         }
         Ok(applied.map(drop).map_err(OrderRefusal::from))
     }
 
     fn judge(&self, attestation: &Attestation) -> Result<(), OrderRefusal> {
         judge_attestation(&self.registry, attestation.attestor().key(), || {
-            validate_attestation(attestation)?.check_findable()
+            let statement = validate_attestation(attestation)?;
+            statement.check_findable()?;
+            let subjects = statement.subjects().iter().filter_map(jurat_log::Subject::sha256);
+            judge_subjects(&self.registry, &subjects.map(SearchTerm::Subject).collect::<Vec<_>>())
         })
     }
 }

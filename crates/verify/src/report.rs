@@ -84,12 +84,12 @@ pub struct Report {
     /// Only with `--council`: the network whose genesis verification started from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
-    /// Only with `--registry`, or a member as `--node`: the standing of the attestor's key. Fields without a value
+    /// Only with `--registry` or `--node`: the standing of the attestor's key. Fields without a value
     /// are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attestor_key: Option<AttestorKey>,
-    /// Only with `--registry` or `--node`: whether the statement was withdrawn. With `--node`, the status is only
-    /// the node's word if `ignored` is above 0 or `federation` is set.
+    /// Only with `--registry` or `--node`: whether the statement was withdrawn. If a node proves no keys, the status
+    /// is only the node's word if `ignored` is above 0 or `federation` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<Withdrawal>,
     /// Only with `--registry` or `--node`: the index of the proven decision by which the council

@@ -19,6 +19,7 @@ use jurat_log::{UnixMillis, internal::Redaction};
 
 use crate::{
     Doubt, Failure, Log, Outcome, Statement, Verifier,
+    advice::Advice,
     assessment::Assessment,
     lookup::Lookup,
     names,
@@ -102,9 +103,26 @@ impl Verifier {
 
 impl Case {
     fn judge(self, asked: Option<Asked<'_>>) -> Verdict {
-        let answered: Vec<_> =
-            self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
-        let facts = inquiry::gather(&self, &answered, asked);
+        let gather = || {
+            let answered: Vec<_> =
+                self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
+            (inquiry::gather(&self, &answered, asked), answered)
+        };
+        let ((mut facts, answered), are_keys_proven) = match asked.and_then(|asked| asked.lookup.ok()) {
+            Some(lookup) => lookup.proves_keys(gather),
+            None => (gather(), true),
+        };
+        if !are_keys_proven && facts.has_pins {
+            let open = if facts.theirs.is_empty() {
+                "whose key signed it"
+            } else {
+                "that nobody reported the key stolen"
+            };
+            facts
+                .doubts
+                .push((Doubt::KeyUnproven, format!("this source can't prove {open}; {}", Advice::Replay)));
+        }
+
         Verdict {
             case: self,
             lines: lines::sift(answered),
@@ -216,6 +234,11 @@ impl Verdict {
     /// Returns a standing finding by a trusted key or, if the reader trusts nobody, by a receipt's signer.
     pub fn finding(&self) -> Option<&Statement> {
         self.facts.finding(Fate::Stands)
+    }
+
+    /// Returns true if the log was searched for findings about the files of a folder.
+    pub const fn covers_parts(&self) -> bool {
+        self.facts.covers_parts
     }
 
     /// Says for people whether the log was asked, and as of when.

@@ -6,7 +6,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
     Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof, verify_receipt,
 };
-use jurat_trust::{FederationId, KeyBytes, KeyRole};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Term};
 
 use crate::{
     Anchor, Verdict,
@@ -14,8 +14,7 @@ use crate::{
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
     files,
-    lookup::federation_of,
-    replay::Replayed,
+    lookup::Lookup,
     report::Report,
     statement::Nature,
 };
@@ -45,7 +44,7 @@ impl Verifier {
     }
 
     /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement. Only a
-    /// [replayed](Self::replay) log proves who they are; without one, their files are unchecked.
+    /// [`Log`](crate::Log) proves who they are; without one, their files are unchecked.
     #[must_use]
     pub fn trust_federation(mut self, id: FederationId) -> Self {
         self.federations.push(id);
@@ -105,7 +104,9 @@ impl Verifier {
 
         let claim = Nature::of(verified.statement.predicate_type(), verified.statement.predicate());
         match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
-            Ok(attestation) => Judged::Holds(Box::new(Holds { verified, rule, attestation, claim })),
+            Ok(attestation) => {
+                Judged::Holds(Box::new(Holds { verified, rule, attestation, claim, files: Arc::default() }))
+            }
             Err(error) => unchecked(&error.to_string()),
         }
     }
@@ -134,11 +135,10 @@ impl Verifier {
         &self,
         holds: &Holds,
         inner_type: Option<&str>,
-        replayed: Option<&Replayed>,
+        lookup: Option<&Lookup>,
     ) -> Option<(&'static str, String)> {
         let by = &holds.verified.attestor;
-        let knows_all_keys = self.federations.is_empty() || replayed.is_some();
-        if self.has_pins() && knows_all_keys && !self.names(&by.key().into(), replayed) {
+        if self.has_pins() && self.names(&by.key().into(), lookup) == Some(false) {
             let reason = format!(
                 "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
             );
@@ -154,18 +154,26 @@ impl Verifier {
         !self.attestors.is_empty() || !self.federations.is_empty()
     }
 
-    /// Returns true if the reader named a key, or a federation whose attestor it ever was.
-    pub(crate) fn names(&self, key: &KeyBytes, replayed: Option<&Replayed>) -> bool {
-        let is_enrolled = |replayed: &Replayed| {
-            federation_of(&replayed.key(key), KeyRole::Attestor)
-                .is_some_and(|id| self.federations.contains(id))
-        };
-        self.attestors.contains(key) || replayed.is_some_and(is_enrolled)
+    /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.
+    pub(crate) fn names(&self, key: &KeyBytes, lookup: Option<&Lookup>) -> Option<bool> {
+        self.pins(key, lookup, |_| true)
     }
 
     /// Returns true if the reader trusts a key for the entry at an index.
-    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, replayed: Option<&Replayed>) -> bool {
-        self.names(key, replayed.filter(|replayed| replayed.term(key).covers(index)))
+    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, lookup: Option<&Lookup>) -> bool {
+        self.pins(key, lookup, |term| term.covers(index)) == Some(true)
+    }
+
+    fn pins(&self, key: &KeyBytes, lookup: Option<&Lookup>, accept: impl Fn(Term) -> bool) -> Option<bool> {
+        let is_pinned = self.attestors.contains(key);
+        if is_pinned || self.federations.is_empty() {
+            return Some(is_pinned);
+        }
+        let known = lookup?.membership(key)?;
+        let is_enrolled = known
+            .holder
+            .is_some_and(|(id, role)| role == KeyRole::Attestor && self.federations.contains(&id));
+        Some(is_enrolled && accept(known.term))
     }
 }
 

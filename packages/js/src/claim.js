@@ -32,6 +32,8 @@ import { isIncluded } from "./tree.js";
  * @property {boolean} [isUnrelated] Whether it fails because it is about other content, or of another log.
  * @property {boolean} [isPrivate] Whether its manifest may be private, so that the file's digest must not be sent.
  * @property {boolean} [isWithdrawnBySuspect]
+ * @property {boolean} [areKeysProven] Whether the log proved the standing of every key on which its fate depends.
+ * @property {string[]} [parts] The digests of the files, if it is about a folder.
  */
 /** @typedef {Claim & { signed: Signed }} Genuine */
 
@@ -77,7 +79,10 @@ export const checkFolder = (entries, { receipt, manifest }, anchor, options, onl
         ? claim
         : failed(claim, new Failure("folder", `the folder differs from its manifest: ${counts}`));
     const logged = { index: claim.signed.index, pinned: claim.verdict.pinned };
-    return { ...compared, logged, verdict: { ...compared.verdict, manifest: { ...shown, ...differences } } };
+    const parts = parsed.subjects.flatMap(({ name, sha256 }) =>
+      sha256 && (!only || only.has(name ?? "")) ? sha256 : [],
+    );
+    return { ...compared, logged, parts, verdict: { ...compared.verdict, manifest: { ...shown, ...differences } } };
   });
 
 /**
@@ -103,6 +108,12 @@ export async function checkLogged(lookup, search, entry, options) {
 /** Applies a checked manifest to another receipt of it. @param {Genuine} claim @param {Genuine} listing @returns {Genuine} */
 export function withManifest(claim, { verdict: { manifest, renamed, plain, finding } }) {
   return { ...claim, verdict: { ...claim.verdict, manifest, renamed, plain, finding } };
+}
+
+/** Applies the pins again, after the log has proven keys. @param {Genuine} claim @param {Pins} pins @param {api.Demands} demands */
+export function withPins(claim, pins, demands) {
+  const { pinned, unwanted } = pins.identify(claim.signed.attestation.attestor, claim.signed.index);
+  return withType({ ...claim, unwanted, verdict: { ...claim.verdict, pinned } }, demands);
 }
 
 /** Returns a claim's verdict for a caller who refuses other signers and types. @param {Claim} claim */

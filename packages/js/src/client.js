@@ -82,7 +82,7 @@ export async function withdraw(receipt, reason, key, node, anchor, { network, si
   if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
 
   const own = parseVkey(key.vkey);
-  if (!own || !(await mayWithdraw(lookup, own, attestor, await lookup.standing(attestor)))) {
+  if (!own || !(await mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor)))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
   const options = { type: WITHDRAWAL_TYPE, predicate: { reason }, signal };

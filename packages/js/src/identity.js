@@ -29,29 +29,68 @@ export const fingerprint = (key) => fingerprintOf(publicKey(key));
 /** The keys that a caller trusts, by fingerprint: anyone can choose any name. */
 export class Pins {
   /** @param {api.Demands & { standings?: api.Standing[] }} demands A page knows the `standings` of its attestors. */
-  constructor({ attestors, federations, strangers, standings = [] }) {
+  constructor({ attestors, federations, admitted = false, strangers, standings = [] }) {
     /** A pin's term is a range of the log. @type {Map<string, { from?: number, to?: number, standing?: api.DatedStanding }>} */
     this.keys = new Map();
-    for (const { keys, as_of = null, log_size = null } of federations ?? []) {
+    /** The keys that are trusted whatever their federation. @type {Set<string>} */
+    this.forEver = new Set();
+    /** The federations whose keys the log decides, if it is asked. */
+    this.ids = new Set(federations?.filter((pin) => typeof pin === "string"));
+    this.trustsAdmitted = admitted;
+    /** Whether some trusted keys are in no list. */
+    this.needsLog = admitted || this.ids.size > 0;
+    /** The size of the log at which each key's federation was proven. @type {Map<string, number>} */
+    this.proven = new Map();
+
+    const lists = federations?.filter((pin) => typeof pin !== "string") ?? [];
+    for (const { id, keys, as_of = null, log_size = null } of lists) {
+      // A list of bare keys may have any label as its id, which a stranger could register.
+      if (log_size !== null || keys.some((pin) => typeof pin !== "string")) this.ids.add(id);
       for (const pin of keys) {
         if (typeof pin === "string") this.pinForEver(pin);
-        else {
-          const term = { from: pin.enrolled_index ?? undefined, to: pin.retired_index ?? undefined };
-          this.keys.set(fingerprint(pin.key), { ...term, standing: { ...pin, as_of, log_size } });
-        }
+        else this.pinForTerm({ ...pin, as_of, log_size, proven: false });
       }
     }
     for (const pin of [...(attestors ?? []), ...standings]) this.pinForEver(pin);
 
-    this.isEmpty = !attestors?.length && !federations?.length;
+    this.isEmpty = !attestors?.length && !federations?.length && !admitted;
     /** An empty list of pins accepts nobody. */
-    this.refusesStrangers = Boolean(attestors || federations) && strangers !== "accept";
+    this.refusesStrangers = Boolean(attestors || federations || admitted) && strangers !== "accept";
+  }
+
+  /** @param {api.DatedStanding} standing */
+  pinForTerm(standing) {
+    const term = { from: standing.enrolled_index ?? undefined, to: standing.retired_index ?? undefined };
+    this.keys.set(fingerprint(standing.key), { ...term, standing });
+  }
+
+  /** Whether the trust in a key depends on its federation. @param {string} signer */
+  asksAbout(signer) {
+    return (this.trustsAdmitted || this.ids.size > 0) && !this.forEver.has(signer);
+  }
+
+  /** Whether only a proof that is missing could tell if a key is trusted. @param {string} signer @param {boolean} isAsked */
+  isOpen(signer, isAsked) {
+    return this.asksAbout(signer) && !this.proven.has(signer) && (isAsked || (this.needsLog && !this.keys.has(signer)));
+  }
+
+  /** Takes a key's proven federation and term, unless a later proof is known. @param {api.DatedStanding} standing */
+  learn(standing) {
+    const { key, role, federation, log_size } = standing;
+    const signer = fingerprint(key);
+    if (Number(log_size) < (this.proven.get(signer) ?? 0)) return;
+    this.proven.set(signer, Number(log_size));
+
+    const isTrusted = federation && (this.ids.has(federation.id) || (this.trustsAdmitted && federation.admitted));
+    if (isTrusted && role === "attestor") this.pinForTerm(standing);
+    else this.keys.delete(signer);
   }
 
   /** @param {string | api.Standing} pin */
   pinForEver(pin) {
     const signer = fingerprint(typeof pin === "string" ? pin : pin.key);
-    const standing = typeof pin === "string" ? undefined : { as_of: null, log_size: null, ...pin };
+    const standing = typeof pin === "string" ? undefined : { as_of: null, log_size: null, ...pin, proven: false };
+    this.forEver.add(signer);
     this.keys.set(signer, { from: 0, standing: this.keys.get(signer)?.standing ?? standing });
   }
 
@@ -74,7 +113,10 @@ export class Pins {
       ? "outside its time in the federation"
       : "not by an attestor that you asked for";
     const reason = `the file was attested by a key that calls itself ${name} (${signer}), ${problem}`;
-    const unwanted = !pinned && this.refusesStrangers ? new Failure("attestor", reason) : undefined;
+    const refusal = this.isOpen(signer, false)
+      ? unusable(`nothing proves the federation of the key that calls itself ${name} (${signer})`)
+      : new Failure("attestor", reason);
+    const unwanted = !pinned && this.refusesStrangers ? refusal : undefined;
     return { pinned, standing: this.keys.get(signer)?.standing, unwanted };
   }
 }
@@ -94,8 +136,10 @@ export const mayBeStolen = (standing, time) =>
  * Whether a key may have been stolen or retired by some time. The log takes a retired key's entries only in its grace.
  * @param {api.Standing | undefined} standing
  * @param {string | null} time
+ * @param {number} index of the entry that it signed
  */
-export function isSuspect(standing, time) {
+export function isSuspect(standing, time, index) {
+  if (standing?.ended_index) return mayBeStolen(standing, time) || standing.ended_index < index;
   const retired = standing?.revoked_at;
   const hadGrace = retired && isBefore(retired, standing.grace_until);
   return mayBeStolen(standing, time) || Boolean(hadGrace && !isBefore(time, retired));
@@ -105,7 +149,7 @@ export function isSuspect(standing, time) {
 export function withStanding(verdict, standing) {
   if (!standing) return verdict;
   const isLater = mayBeStolen(standing, verdict.no_later_than);
-  return { ...verdict, attestor_key: { ...standing, proven: false, signed_after_theft: isLater } };
+  return { ...verdict, attestor_key: { proven: false, ...standing, signed_after_theft: isLater } };
 }
 
 /** @param {unknown} value @returns {api.Standing} */

@@ -103,7 +103,7 @@ interface Result extends Judgement {
   /** The epoch whose members signed, if the anchor is a history. */
   epoch?: number;
   network?: string;
-  /** The key's standing, by the word of the node or of a pinned federation's list. */
+  /** The key's standing. Unless it is proven, it is the word of the node or of a pinned federation's list. */
   attestor_key?: DatedStanding & { proven: boolean; signed_after_theft: boolean };
   /** Present if a node was asked. */
   withdrawal?: Withdrawal;
@@ -192,9 +192,12 @@ export interface Standing {
   enrolled_index?: number | null;
   /** The first entry for which the federation's key is not trusted. */
   retired_index?: number | null;
+  /** The entry that first rotated or revoked the key; 0 if that was under earlier rules. */
+  ended_index?: number | null;
 }
 
 export interface DatedStanding extends Standing {
+  proven?: boolean;
   as_of: string | null;
   log_size: number | null;
 }
@@ -253,7 +256,13 @@ export interface NetworkOptions extends Options {
 export interface Demands extends NetworkOptions {
   /** Accepts only these keys, as vkeys or in hex, and those of `federations`. An empty list accepts nobody. */
   attestors?: string[];
-  federations?: Federation[];
+  /**
+   * Ids such as "fed:desk", whose attestors a node proves under version 5 of the rules. A list of keys works offline too;
+   * if it came from the registry, a node's proofs replace it.
+   */
+  federations?: (string | Federation)[];
+  /** Also accepts the attestors of every federation that is proven to have a seat or the council's admission. */
+  admitted?: boolean;
   /** With "accept", a key that is not pinned gives a valid verdict with `pinned: false`. */
   strangers?: "refuse" | "accept";
   /** Accepts only this predicate type. */

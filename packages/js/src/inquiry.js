@@ -1,14 +1,15 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
-import { checkLogged, withManifest } from "./claim.js";
+import { checkLogged, withManifest, withPins } from "./claim.js";
 import { reportOf } from "./failure.js";
 import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
-import { Listing } from "./lookup.js";
+import { Listing, MAX_LISTED_ENTRIES, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
 import { decide, isStale } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
 import { UNPROVEN } from "./proof.js";
+import { signerIn } from "./redaction.js";
 import { withdrawalSubject } from "./statement.js";
 import { checkHistory, consult } from "./withdrawal.js";
 
@@ -58,6 +59,8 @@ class Inquiry {
     this.options = options;
     this.pins = new Pins(options);
     this.signers = new Set(evidence.claims.filter(isGenuine).map(({ verdict }) => verdict.fingerprint));
+    /** The signers of all statements that may count. */
+    this.seen = new Set(this.signers);
     this.claims = [...evidence.claims];
     /** The first index of each statement. Anyone can log a copy later, under another name. @type {Map<string, number>} */
     this.firsts = new Map();
@@ -93,13 +96,8 @@ class Inquiry {
     const genuine = claims.filter(isGenuine);
     this.isAsked = true;
 
-    if (sha256 && (this.evidence.isPrivate || claims.some(({ isPrivate }) => isPrivate))) {
-      // Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
-      const isOwn = genuine.some(
-        ({ isPrivate, signed }) => isPrivate && this.matters(signed.attestation, signed.index),
-      );
-      if (!isOwn) this.doubts.push("incomplete");
-    } else if (sha256 && (genuine.length > 0 || claims.length === 0)) {
+    const isPrivate = this.evidence.isPrivate || claims.some((claim) => claim.isPrivate);
+    if (sha256 && !isPrivate && (genuine.length > 0 || claims.length === 0)) {
       // If no receipt holds, one may belong to a private manifest that the reader left out.
       this.list = await this.read(lookup, sha256);
     }
@@ -107,29 +105,69 @@ class Inquiry {
       if (digest) await this.read(lookup, digest, claim);
     }
 
-    for (const [at, claim] of this.claims.entries()) {
-      if (isGenuine(claim)) this.claims[at] = await consult(lookup, claim, at < claims.length);
+    const parts = new Set(this.pins.isEmpty ? [] : genuine.flatMap((claim) => claim.parts ?? []));
+    if (!isPrivate) await this.readParts(lookup, parts);
+    else if (sha256 || parts.size > 0) {
+      // Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
+      const isOwn = genuine.some(
+        ({ isPrivate, signed }) => isPrivate && this.matters(signed.attestation, signed.index),
+      );
+      if (!isOwn) this.doubts.push("incomplete");
     }
+
+    for (const [at, claim] of this.claims.entries()) {
+      if (!isGenuine(claim)) continue;
+      const first = this.firsts.get(claim.signed.id) ?? claim.signed.index;
+      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), at < claims.length, first);
+    }
+  }
+
+  /** Looks for findings against the files of a folder. @param {Lookup} lookup @param {Set<string>} parts */
+  async readParts(lookup, parts) {
+    if (parts.size > MAX_LISTED_ENTRIES) {
+      this.doubts.push("incomplete");
+      return;
+    }
+    for (const part of parts) {
+      // A source that fails would do so for each of thousands of files.
+      const { complete, redacted } = await this.read(lookup, part, "part");
+      if (!complete && redacted.length === 0) return;
+    }
+  }
+
+  /** Asks for a signer's federation, if the pins depend on it. @param {Search} search @param {Uint8Array} key */
+  async identify(search, key) {
+    const signer = fingerprintOf(key);
+    this.seen.add(signer);
+    const standing = this.pins.asksAbout(signer) && (await provenStanding(search, key));
+    if (standing) this.pins.learn(standing);
   }
 
   /**
    * Reads the list about a digest to its end. Statements that were proven before a failure still count.
    * @param {Lookup} lookup
    * @param {string} sha256
-   * @param {Genuine} [listing] The claim of the manifest that has this digest.
+   * @param {Genuine | "part"} [listing] The claim of the manifest that has this digest; "part" for a file in the folder.
    * @returns {Promise<List>}
    */
   async read(lookup, sha256, listing) {
     try {
       const search = await lookup.open(sha256);
       this.times.push(search.proven.as_of);
+      const atHand = this.evidence.claims.filter(isGenuine).map(({ signed }) => signed);
+      if (listing !== "part")
+        for (const { attestation } of atHand) await this.identify(search, attestation.attestor.key);
       const entries = new Listing(lookup, search);
       for await (const entry of entries) await this.add(lookup, search, entry, listing);
       // An answer from before a receipt would hide what was logged in between.
-      for (const { signed } of this.evidence.claims.filter(isGenuine)) await checkHistory(search, signed.checkpoint);
+      for (const { checkpoint } of atHand) await checkHistory(search, checkpoint);
 
       const { redacted, isComplete } = entries;
-      this.erased.push(...redacted.filter(({ decision }) => decision !== null));
+      for (const gap of redacted.filter(({ decision }) => decision !== null)) {
+        this.erased.push(gap);
+        if (!this.pins.asksAbout(gap.fingerprint ?? "")) continue;
+        await this.identify(search, signerIn(await search.tiles.entry(BigInt(gap.index))));
+      }
       if (!isComplete) this.doubts.push("incomplete");
       return {
         sha256,
@@ -147,20 +185,22 @@ class Inquiry {
     }
   }
 
-  /** @param {Lookup} lookup @param {Search} search @param {Entry} entry @param {Genuine} [listing] */
+  /** @param {Lookup} lookup @param {Search} search @param {Entry} entry @param {Genuine | "part"} [listing] */
   async add(lookup, search, entry, listing) {
     const { attestation } = entry;
     const { predicateType, predicate } = attestation.statement;
-    const endorsed = predicateType === MANIFEST_TYPE ? listing : undefined;
-    // Attesting a manifest as an ordinary file doesn't endorse its contents.
+    const endorsed = predicateType === MANIFEST_TYPE && listing !== "part" ? listing : undefined;
+    // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
     if (listing && !endorsed && !natureOf(predicateType, predicate, "").finding) return;
 
     const id = withdrawalSubject(attestation);
     const index = Number(entry.index);
     this.note(id, index);
+    await this.identify(search, attestation.attestor.key);
     const isNeeded = this.firsts.get(id) === index && this.matters(attestation, index);
     if (isNeeded || this.claims.length < (this.options.limit ?? 0)) {
-      const claim = await checkLogged(lookup, search, entry, this.options);
+      const options = listing === "part" ? { ...this.options, name: null } : this.options;
+      const claim = await checkLogged(lookup, search, entry, options);
       const known = this.evidence.claims.find(({ signed }) => signed?.id === id && signed.index === index);
       if (!known || isEarlier(claim, known)) this.claims.push(endorsed ? withManifest(claim, endorsed) : claim);
     } else this.unfetched.set(id, index);
@@ -212,17 +252,20 @@ class Inquiry {
   }
 
   /** Notes what is unproven about a statement whose fate counts. @param {Genuine} claim @param {boolean} isTheirs */
-  noteDoubts({ verdict: { withdrawal, fingerprint: signer } }, isTheirs) {
+  noteDoubts({ verdict: { withdrawal, fingerprint: signer }, areKeysProven }, isTheirs) {
     if (withdrawal?.status === "unknown") this.doubts.push("incomplete");
     if (withdrawal?.status === "not-withdrawn") this.times.push(withdrawal.as_of);
 
-    // A node's answer about a key is only its word, so it could be hiding a theft or an admin's withdrawal.
-    if (isTheirs && (this.isAsked || !this.pins.knowsTerm(signer ?? ""))) this.doubts.push("key-unproven");
+    // Without a proof, a node could be hiding a theft or an admin's withdrawal.
+    if (isTheirs && !(this.isAsked ? areKeysProven : this.pins.knowsTerm(signer ?? "")))
+      this.doubts.push("key-unproven");
   }
 
   conclude() {
     const statements = this.statements();
     for (const { claim, isJudged, isTheirs } of statements) if (claim && isJudged) this.noteDoubts(claim, isTheirs);
+    const signers = [...this.seen, ...this.erased.map(({ fingerprint }) => fingerprint)];
+    if (signers.some((signer) => this.pins.isOpen(signer ?? "", this.isAsked))) this.doubts.push("key-unproven");
     const now = Number(this.options.now ?? Date.now());
     if (this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
 

@@ -9,6 +9,7 @@ import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
 import { checkProof, UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
+import { Records } from "./records.js";
 import { redactionAbout } from "./redaction.js";
 import { restoreText } from "./saved.js";
 import { objectIn, unusable } from "./source.js";
@@ -25,7 +26,7 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
 /** A longer list is not read to its end, and so counts as incomplete. */
-const MAX_LISTED_ENTRIES = 10_000;
+export const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
 const RUN_ENTRIES = 65536n;
 const RECORD_BYTES = 6;
@@ -40,6 +41,8 @@ export class Lookup {
     this.anchor = anchor;
     /** The tiles of the last checkpoint, which the next search usually shares. @type {Tiles | null} */
     this.tiles = null;
+    /** The records of standing at that checkpoint. @type {Records | null} */
+    this.records = null;
     /** Each key is asked about once, so the node can't change its word. @type {Map<string, DatedStanding | undefined>} */
     this.standings = new Map();
   }
@@ -70,9 +73,13 @@ export class Lookup {
       proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
 
     const { size, root } = head.checkpoint;
-    if (this.tiles?.size !== size || !equal(this.tiles.root, root))
+    if (this.tiles?.size !== size || !equal(this.tiles.root, root)) {
       this.tiles = new Tiles(this.source, head.checkpoint);
-    return { ...head, sha256, proof, tiles: this.tiles };
+      this.records = null;
+    }
+    // Only with a proof is it known that the members vouch for the subject map.
+    if (proof !== null) this.records ??= new Records(this.source, head.checkpoint);
+    return { ...head, sha256, proof, tiles: this.tiles, records: this.records };
   }
 
   async latest() {
@@ -147,6 +154,33 @@ export class Lookup {
     return this.standings.get(name);
   }
 }
+
+/** Answers about keys as of one search: proofs, or else the node's word, which can only bring bad news. */
+export class Keys {
+  /** @param {Lookup} lookup @param {Search} search */
+  constructor(lookup, search) {
+    this.lookup = lookup;
+    this.search = search;
+    /** Whether all answers so far were proven. */
+    this.areProven = true;
+  }
+
+  /** Returns a standing of which only the federation and the role are needed. @param {{ key: Uint8Array }} vkey */
+  async role(vkey) {
+    return (await provenStanding(this.search, vkey.key)) ?? this.standing(vkey);
+  }
+
+  /** @param {{ key: Uint8Array }} vkey */
+  async standing(vkey) {
+    const standing = await provenStanding(this.search, vkey.key);
+    if (standing?.proven) return standing;
+    this.areProven = false;
+    return (await this.lookup.standing(vkey)) ?? standing;
+  }
+}
+
+/** @param {Search} search @param {Uint8Array} key */
+export const provenStanding = async ({ records, proven }, key) => records?.standing(key, proven.as_of);
 
 /** One pass over the proven entries about a digest, the oldest first. Strangers can log many, so none is kept. */
 export class Listing {

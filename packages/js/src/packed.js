@@ -30,7 +30,7 @@ export function applyPacked(claim, { withdrawals, standIns }) {
     const reason = textOf(fieldsOf(predicate).reason) || null;
     return {
       ...withWithdrawal(claim, { ...BLANK, status: "withdrawn", index, by, log_size, reason }),
-      isWithdrawnBySuspect: own.every(({ no_later_than: time }) => isSuspect(standing, time)),
+      isWithdrawnBySuspect: own.every(({ no_later_than: time, index }) => isSuspect(standing, time, index)),
     };
   }
 

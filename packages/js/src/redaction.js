@@ -67,3 +67,6 @@ export function readStandIn(item) {
     isAbout: (sha256) => keys.includes(hex(hash([0x13], parseHexHash(sha256) ?? []))),
   };
 }
+
+/** Returns the signer's key in a stand-in, unchecked. @param {Uint8Array} standIn */
+export const signerIn = (standIn) => standIn.subarray(78, 110);

@@ -24,9 +24,9 @@ const parseBit = (text) => required(required(parseDecimal(text)) < KEY_BITS && N
 /** Keeps the first bits of a key, and clears the others. @param {Uint8Array} key @param {number} bits */
 const prefixOf = (key, bits) => key.map((byte, at) => byte & (0xff00 >> Math.min(8, Math.max(0, bits - 8 * at))));
 
-/** The hash by which the map commits to a subject's entries. @param {bigint[]} indexes */
-export const chainOf = (indexes) =>
-  indexes.reduce((chain, index) => hash([0x12], chain, u64(index)), new Uint8Array(32));
+/** The hash by which the map commits to a subject's entries. @param {bigint[]} indexes @param {Uint8Array} earlier */
+export const chainOf = (indexes, earlier = new Uint8Array(32)) =>
+  indexes.reduce((chain, index) => hash([0x12], chain, u64(index)), earlier);
 
 /** @param {Uint8Array} bytes @param {boolean} needsEpoch @returns {SubjectProof} */
 export const readProof = (bytes, needsEpoch) =>

@@ -6,7 +6,7 @@ import { holds } from "./ed25519.js";
 import { Failure, reportOf } from "./failure.js";
 import { isSuspect, withStanding } from "./identity.js";
 import { fieldsOf, valueOrText } from "./json.js";
-import { Listing } from "./lookup.js";
+import { Keys, Listing } from "./lookup.js";
 import { unusable } from "./source.js";
 import { signedMessage } from "./statement.js";
 
@@ -23,15 +23,15 @@ export const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by:
 
 /**
  * Decides whether a key may withdraw a signer's statements. Returns `null` if the log doesn't say.
- * @param {Lookup} lookup
+ * @param {Keys["role"]} roleOf
  * @param {{ key: Uint8Array }} key
  * @param {Vkey} signer
  * @param {api.Standing} [standing] of the signer
  */
-export async function mayWithdraw(lookup, key, signer, standing) {
+export async function mayWithdraw(roleOf, key, signer, standing) {
   if (equal(key.key, signer.key)) return true;
   if (!standing?.federation) return standing ? false : null;
-  const other = await lookup.standing(key);
+  const other = await roleOf(key);
   return other ? other.role === "admin" && other.federation?.id === standing.federation.id : null;
 }
 
@@ -39,17 +39,20 @@ export async function mayWithdraw(lookup, key, signer, standing) {
  * @param {Lookup} lookup
  * @param {Genuine} claim
  * @param {boolean} isAtHand False if the source supplied the receipt, which then can't refute the file.
+ * @param {number} first The index at which the statement was first logged.
  * @returns {Promise<Claim>}
  */
-export async function consult(lookup, claim, isAtHand) {
+export async function consult(lookup, claim, isAtHand, first) {
   const { id, attestation, checkpoint } = claim.signed;
   let known = claim;
   try {
     const search = await lookup.open(id);
     await checkHistory(search, checkpoint);
-    const standing = credible(await lookup.standing(attestation.attestor), claim.verdict.attestor_key);
+    const keys = new Keys(lookup, search);
+    const standing = credible(await keys.standing(attestation.attestor), claim.verdict.attestor_key);
     known = { ...claim, verdict: withStanding(claim.verdict, standing) };
-    return await findWithdrawal(lookup, search, known, standing);
+    const found = await findWithdrawal(keys, known, first, standing);
+    return { ...found, areKeysProven: keys.areProven && standing !== undefined };
   } catch (error) {
     const report = reportOf(error);
     if (report.failed === "history" && isAtHand) return failed(claim, error);
@@ -93,13 +96,14 @@ export async function checkHistory({ checkpoint, tiles }, { origin, size, root }
 }
 
 /**
- * @param {Lookup} lookup
- * @param {Search} search
+ * @param {Keys} keys
  * @param {Genuine} claim
+ * @param {number} first
  * @param {api.Standing} [standing] of the signer
  * @returns {Promise<Genuine>}
  */
-async function findWithdrawal(lookup, search, claim, standing) {
+async function findWithdrawal(keys, claim, first, standing) {
+  const { lookup, search } = keys;
   const signer = claim.signed.attestation.attestor;
   const known = { ...BLANK, as_of: search.proven.as_of, log_size: search.proven.log_size };
   const listing = new Listing(lookup, search);
@@ -110,7 +114,7 @@ async function findWithdrawal(lookup, search, claim, standing) {
   for await (const entry of withOwn(listing, signer)) {
     const { attestor, statement, signature } = entry.attestation;
     if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
-    const counts = await mayWithdraw(lookup, attestor, signer, standing);
+    const counts = await mayWithdraw((key) => keys.role(key), attestor, signer, standing);
     areRolesKnown &&= counts !== null;
     if (!counts || !holds(signature, signedMessage(entry.attestation), attestor.key)) {
       ignored += 1;
@@ -129,10 +133,12 @@ async function findWithdrawal(lookup, search, claim, standing) {
     });
     if (!claim.verdict.finding) return withdrawn;
 
-    // A thief must not clear a finding.
-    const withdrawer = isOwn ? standing : await lookup.standing(attestor);
+    // A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
+    const hasAuthority = isOwn || (standing?.enrolled_index ?? -1) < first;
+    const withdrawer = isOwn ? standing : await keys.standing(attestor);
     const { verdict } = await checkLogged(lookup, search, entry, {});
-    if (withdrawer && !isSuspect(withdrawer, verdict.no_later_than)) return withdrawn;
+    const isClean = withdrawer && !isSuspect(withdrawer, verdict.no_later_than, Number(entry.index));
+    if (hasAuthority && isClean) return withdrawn;
     suspected ??= { ...withdrawn, isWithdrawnBySuspect: true };
   }
   if (suspected) return suspected;

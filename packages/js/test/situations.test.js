@@ -72,6 +72,33 @@ test("a federation's key with an unknown enrolment is not trusted", async () => 
   assert.equal((await callsFor({ ...situation, federations: [{ id: "fed:paper", keys }] })[0]()).doubt, "key-unproven");
 });
 
+test("a federation's id or admission needs a proof, which also replaces an old list", async () => {
+  const ask = async (file, options) => {
+    const { now } = named("a node proves");
+    const verdict = await verify(recorded.files[file], recorded.files[`${file}.jurat`], council, { now, ...options });
+    return [verdict.outcome, verdict.failed, verdict.pinned, verdict.attestor_key?.proven];
+  };
+  const [node, list] = [`${server.url}/node`, recorded.federations["fed:paper"]];
+  const [yes, no] = [
+    ["trusted", null, true, true],
+    ["unknown-signer", "attestor", false, undefined],
+  ];
+  assert.deepEqual(await ask("real", { federations: ["fed:paper"] }), ["unchecked", "registry", false, undefined]);
+  assert.deepEqual(await ask("by-drone", { node, admitted: true }), yes);
+  assert.deepEqual(await ask("real", { node, admitted: true }), no);
+  assert.deepEqual(
+    await ask("after-enrolment", { node, federations: [{ ...list, keys: list.keys.slice(0, 1) }] }),
+    yes,
+  );
+  assert.deepEqual(await ask("real", { node, federations: [{ id: "fed:paper", keys: [recorded.keys.leaver] }] }), no);
+});
+
+test("a federation's record follows its seat", async () => {
+  const { decisive } = await callsFor(named("two replacements: a new finding"))[0]();
+  const { id, on_council, admitted } = decisive.attestor_key.federation;
+  assert.deepEqual([id, on_council, admitted], ["fed:lab", false, false]);
+});
+
 test("a private file's digest is not sent, even if its receipt is damaged", async (t) => {
   const routes = [];
   const spy = await serve((source, route) => routes.push(route) && answerTo(source, route));
@@ -110,8 +137,7 @@ test("no answer that a source drops or alters clears a file, or makes true evide
         tampered = { [route]: answer };
         const { outcome, doubt } = await call();
         assert.ok(!["trusted", "unknown-signer", "invalid"].includes(outcome), `${words}, ${route}: ${outcome}`);
-        // Only a lie about a key can go unnoticed, which is what this doubt says.
-        if (doubt === "key-unproven") assert.match(route, /registry/, words);
+        if (doubt === "key-unproven") assert.ok(route.includes(Buffer.from("standing").toString("hex")), words);
       }
     }
   }

@@ -83,7 +83,7 @@ class Situations(unittest.TestCase):
         seconds = RECORDED["sources"][source or "node"]["time"] + situation.get("age", 60)
         options = {
             "attestors": [RECORDED["keys"][name] for name in situation.get("attestors", ())] or None,
-            "federations": [federation(id) for id in situation.get("federations", ())] or None,
+            "federations": [id if source else federation(id) for id in situation.get("federations", ())] or None,
             "now": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc),
         }
 
@@ -130,6 +130,5 @@ class Situations(unittest.TestCase):
                     self.server.tampered = {route: answer}
                     ruling = call()
                     self.assertNotIn(ruling.outcome, ("trusted", "unknown-signer", "invalid"), (words, route))
-                    # Only a lie about a key can go unnoticed, which is what this doubt says.
                     if ruling.doubt == "key-unproven":
-                        self.assertIn("registry", route, words)
+                        self.assertIn(b"standing".hex(), route, words)

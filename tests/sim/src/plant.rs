@@ -313,6 +313,10 @@ impl Ledger for Tampered {
         self.ledger.record(sequence)
     }
 
+    fn last_about(&self, subject: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
+        self.ledger.last_about(subject)
+    }
+
     fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
         self.ledger.item(index)
     }

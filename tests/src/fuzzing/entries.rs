@@ -7,9 +7,10 @@ use jurat_log::{
     Attestation, AttestationView, Entry, LeafIndex, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
     MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation, OrderedTime, PrivateCommitment,
     STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, StatementOutline, Subject, UnixMillis,
-    internal::{Erasure, Redaction, Tombstone},
+    internal::{Erasure, Redaction, StandingEntry, Tombstone},
     is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
 };
+use jurat_trust::internal::Standing;
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};
@@ -213,4 +214,27 @@ pub(super) fn submission_seeds() -> Vec<Seed> {
         seed("three", [good(0), good(1), good(2)].join("\n")),
         seed("mixed", [good(0), forged, "{}".into(), good(1)].join("\n")),
     ]
+}
+
+pub(super) fn standing(input: &[u8]) -> Option<()> {
+    let entry = StandingEntry::decode(input)?;
+    assert_eq!(entry.encode(), input);
+    assert_eq!(Standing::decode(entry.record).ok()?.encode(), entry.record);
+    Some(())
+}
+
+pub(super) fn standing_seeds() -> Vec<Seed> {
+    let mut registry = fixtures::genesis().registry().expect("a registry");
+    let occasion = registry.occasion(1);
+    let topics = Vec::from_iter(registry.all_topics());
+    let entry = |place: usize| {
+        let record = registry.standing_on(&topics[place], None, occasion).expect("a record").encode();
+        StandingEntry {
+            subject: StandingEntry::subject_of(&topics[place].encode()),
+            index: 2,
+            record: &record,
+        }
+        .encode()
+    };
+    vec![seed("start", entry(0)), seed("federation", entry(1)), seed("key", entry(topics.len() - 1))]
 }

@@ -8,7 +8,8 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, SigningKey};
 use jurat_log::{
-    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, TileCoord, TileKind, TreeSize, split_bundle,
+    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, TileCoord, TileKind, TreeSize,
+    internal::StandingEntry, split_bundle,
 };
 use jurat_tests::{Answer, Attestor, Council, Federation, jurat, path, until, until_true};
 use jurat_trust::{Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, Score};
@@ -17,15 +18,18 @@ use super::{OPERATIONS, WAIT, operate, refused, taken};
 
 const LATER: OrderedTime = OrderedTime(4_000_000_000_000);
 
-/// The entries of a node's log.
-fn entries(council: &Council, member: usize) -> Vec<Entry> {
+/// The entries of a node's log; `None` for a record of standing.
+fn entries(council: &Council, member: usize) -> Vec<Option<Entry>> {
     let http = council.http(member);
     let size = council.status(member).unwrap()["log_size"].as_u64().unwrap();
     let coord = TileCoord::in_tree(TileKind::Entries, 0, TreeSize::new(size).unwrap()).unwrap();
     let bundle = http.get(&format!("/{}", coord.path())).unwrap();
     assert_eq!(bundle.status, 200);
     let entries = split_bundle(coord, &bundle.body).unwrap();
-    entries.into_iter().map(|entry| Entry::decode(entry).unwrap()).collect()
+    entries
+        .into_iter()
+        .map(|entry| StandingEntry::decode(entry).is_none().then(|| Entry::decode(entry).unwrap()))
+        .collect()
 }
 
 /// Sends operations to members at the same time; the answers.
@@ -90,13 +94,19 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
 
     let size = council.until_same_log(6);
     let log = entries(&council, 2);
-    let kind = |entry: &Entry| match entry {
-        Entry::OrderedTime(_) => 't',
-        Entry::RegistryOperation(_) => 'o',
+    let kind = |entry: &Option<Entry>| match entry {
+        Some(Entry::OrderedTime(_)) => 't',
+        Some(Entry::RegistryOperation(_)) => 'o',
+        None => 's',
         _ => '?',
     };
-    assert_eq!(log.iter().map(kind).collect::<String>(), "tototo", "{size}");
-    let Entry::RegistryOperation(first) = &log[1] else { panic!("an operation") };
+    // The records start with four founders and their keys. Each newcomer has two keys, and trust changes no standing.
+    assert_eq!(
+        log.iter().map(kind).collect::<String>(),
+        format!("to{}tosssto", "s".repeat(1 + 8 + 3)),
+        "{size}"
+    );
+    let Some(entry @ Entry::RegistryOperation(first)) = &log[1] else { panic!("an operation") };
     assert_eq!(first, &OpaqueOperation::new(lab.registration()).unwrap());
     for member in 0..4 {
         assert_eq!(entries(&council, member), log);
@@ -106,7 +116,7 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
     let receipt = Receipt::parse(receipt["receipt"].as_str().unwrap().as_bytes()).unwrap();
     let endorsement = council.policy().check(&Note::parse(receipt.checkpoint().as_bytes()).unwrap()).unwrap();
     let (size, root) = (endorsement.checkpoint.size(), endorsement.checkpoint.root());
-    receipt.proof().verify(receipt.index(), size, &log[1].leaf_hash(), root).unwrap();
+    receipt.proof().verify(receipt.index(), size, &entry.leaf_hash(), root).unwrap();
 }
 
 /// The dry run sees only the current state; the order decides between concurrent operations.
@@ -151,7 +161,7 @@ fn of_two_that_exclude_each_other_one_is_refused_when_it_is_its_turn() {
     for (operation, receipt) in refused_in_order {
         // Marked in the log, and proven by a receipt of the mark.
         let index = receipt["index"].as_u64().unwrap();
-        let entry = &log[usize::try_from(index).unwrap()];
+        let entry = log[usize::try_from(index).unwrap()].as_ref().unwrap();
         let operation_in_log = OpaqueOperation::new(operation.clone()).unwrap();
         assert_eq!(*entry, Entry::Refused(RefusedEntry::RegistryOperation(operation_in_log)));
         let receipt = Receipt::parse(receipt["receipt"].as_str().unwrap().as_bytes()).unwrap();

@@ -270,6 +270,7 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     assert_eq!(revoke(junk[0].key(), "?wait=receipt"), 200);
     office.ask(&office.attesting("photo", "ana"));
     office.decide("--writers known");
+    office.ask("revoke --key ana.key --stolen-since 2021-01-01");
     office.ask("revoke --key ana.key");
 
     council.stop(0);
@@ -280,6 +281,14 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     office.refuses(&office.attesting("forgery", "ana"), "not in use");
     let key = KeyBytes::from(&junk[0].key().verifying_key());
     assert_eq!(http.get(&format!("/api/v1/registry/keys/{key}")).unwrap().json()["revoked_by"], "itself");
+    let policy = jurat_tests::path(council.policy_path());
+    for source in ["--node", "--registry"] {
+        let key = office.json(&format!("verify photo --policy {policy} {source} {}", council.url(0)))["attestor_key"].take();
+        assert!(
+            key["proven"] == true && key["revoked_by"] == "itself" && key["stolen_since"].is_null(),
+            "{key}"
+        );
+    }
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod outside;
 mod paper;
 mod saved;
 mod situations;
+mod standings;
 mod withdrawal;
 
 use std::{fs, path::PathBuf};

@@ -17,7 +17,7 @@ fn strict_accepts_only_what_a_trusted_key_plainly_vouches_for() {
 
     check("photo", ": valid", [0, 0], "trusted (the log was not asked)");
     check("photo --registry {node}", ": valid", [0, 0], "trusted (as of ");
-    check("photo --node {node}", ": valid", [0, 3], "--registry");
+    check("photo --node {node}", ": valid", [0, 0], "trusted (as of ");
     assert_eq!(room.verify("photo --strict").code, Some(1));
 
     fs::copy(room.path("photo"), room.path("copy")).unwrap();
@@ -71,19 +71,23 @@ fn a_late_date_from_a_thief_does_not_outweigh_the_federation() {
         room.submit(&format!(
             "federation revoke-key blog-laptop.pub --with-successors --stolen-since {claimed}-01-01 --as fed:blog --key blog-owner.key"
         ));
-        let verdict = room.verify("forgery --federation fed:blog --registry {node}");
-        assert!(verdict.stdout.contains(&format!("stolen since {shown}-01-01")), "{verdict:?}");
+        for source in ["--node", "--registry"] {
+            let verdict = room.verify(&format!("forgery --federation fed:blog {source} {{node}}"));
+            assert!(verdict.stdout.contains(&format!("stolen since {shown}-01-01")), "{verdict:?}");
+        }
     }
 }
 
 #[test]
-fn a_verdict_by_a_manifest_states_its_limits_and_keeps_its_secrets() {
+fn a_verdict_by_a_manifest_covers_its_files_and_keeps_its_secrets() {
     let room = Newsroom::start();
     fs::create_dir(room.path("album")).unwrap();
     fs::write(room.path("album/cover"), "cover").unwrap();
     room.submit("attest album --manifest --key desk.key");
+    assert!(room.verify("album --registry {node}").stdout.contains("findings about single files"));
+    room.submit(r#"attest album/cover --key desk.key --predicate {"finding":"staged"} -o finding"#);
     let verdict = room.verify("album --attestor desk.pub --registry {node}");
-    assert!(verdict.stdout.contains("findings about single files"), "{verdict:?}");
+    assert!(verdict.stdout.contains("DISPUTED") && verdict.stdout.contains("staged"), "{verdict:?}");
     assert!(room.verify("album --registry nowhere --json").stdout.contains(r#""manifest":"#));
 
     // The log has the photo, so the verdict shows whether the node was asked about it.

@@ -135,8 +135,8 @@ impl Run {
 fn play(judge: impl Fn(&Run) -> ([Value; 2], String)) {
     let mut wrong = Vec::new();
     for row in TABLE.as_array().unwrap() {
-        // Only a replay knows a federation's keys.
-        let needs_replay = row["federations"].is_array();
+        // Rust takes no list of a federation's keys, so a replay stands in for one.
+        let needs_replay = row["federations"].is_array() && row["source"].is_null();
         let asked = (!needs_replay).then_some(&row["outcome"]);
         let replayed = row.get("replayed").or(needs_replay.then_some(&row["outcome"]));
 

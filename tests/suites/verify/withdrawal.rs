@@ -122,7 +122,13 @@ fn what_a_node_could_have_invented_is_marked() {
 
     let hex = |file: &str| HEXLOWER.encode(room.read(file).parse::<Vkey>().unwrap().key().as_bytes());
     let disowning = lying(&hex("desk.pub"), hex("namesake.pub"));
-    let verdict = room.verify(&format!("photo --node {disowning}")).stdout;
+    assert_eq!(outcome(&room.verify(&format!("photo --node {disowning} --json"))), "1 withdrawn");
+    let behind = Http::new(disowning.trim_start_matches("http://").parse().unwrap());
+    let without_proofs = liar(behind, &HEXLOWER.encode(b"standing"), "nothing".into());
+    let by_federation =
+        format!("photo --receipt second --federation fed:node-1 --node {without_proofs} --json");
+    assert_eq!(outcome(&room.verify(&by_federation)), "3 registry");
+    let verdict = room.verify(&format!("photo --node {without_proofs}")).stdout;
     assert!(verdict.starts_with("photo: valid, but") && !verdict.contains("not withdrawn"), "{verdict}");
     assert!(room.run(&format!("find photo --node {disowning}")).stdout.contains("[NOT PROVEN"));
 

@@ -118,7 +118,13 @@ impl KeyShown {
     /// Looks up any key, registered or not.
     #[must_use]
     pub fn of(registry: &Registry, key: &KeyBytes) -> Self {
-        let report = registry.key_report(key);
+        Self::of_report(key, registry.key_report(key))
+    }
+
+    /// Shows a report, whether it is a registry's or follows from proven records.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_report(key: &KeyBytes, report: jurat_trust::KeyReport) -> Self {
         let (standing, revocation) = match report.standing {
             KeyStanding::Unknown => ("unknown", None),
             KeyStanding::InUse => ("in-use", None),

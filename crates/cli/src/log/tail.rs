@@ -5,12 +5,15 @@ use std::time::Duration;
 use clap::Args;
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH,
-    internal::{Erasure, Redaction, may_have_redactions},
+    internal::{Erasure, Redaction, StandingEntry, may_have_redactions},
     validate_attestation,
 };
 use jurat_member::{CouncilChange, LayoutError};
 use jurat_server::internal::RedactedEntry;
-use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
+use jurat_trust::{
+    Operation, ProposalId, SequenceDomain, SignedOperation,
+    internal::{Standing, Topic},
+};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
@@ -51,8 +54,8 @@ pub(crate) struct Shown {
     pub(super) index: u64,
     /// Its leaf hash, computed here from the bytes.
     pub(super) leaf_hash: String,
-    /// `attestation`, `registry-operation`, `private-commitment`, `council-change`, `ordered-time` or `erasure`;
-    /// `erased` or `withheld` for a [missing entry](withholding.md); `opaque` in another program's log.
+    /// `attestation`, `registry-operation`, `private-commitment`, `council-change`, `ordered-time`, `standing` or
+    /// `erasure`; `erased` or `withheld` for a [missing entry](withholding.md); `opaque` in another program's log.
     kind: &'static str,
     /// `true`; only for an attestation or operation that was refused when it was executed, and has no effect.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -87,6 +90,9 @@ pub(crate) struct Shown {
     /// Only for a decision to erase an entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     erases: Option<ShownErasure>,
+    /// Only for `standing`: a key in hex, a federation's id, or `start` for the first such entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    topic: Option<String>,
 }
 
 impl Shown {
@@ -107,7 +113,21 @@ impl Shown {
             decision: None,
             reason: None,
             erases: None,
+            topic: None,
         }
+    }
+
+    /// Describes an entry if it is a record of standing.
+    fn of_standing(index: u64, entry: &[u8]) -> Option<Self> {
+        let topic = match Standing::decode(StandingEntry::decode(entry)?.record).ok()?.topic() {
+            Topic::Start => "start".into(),
+            Topic::Federation(id) => id.to_string(),
+            Topic::Key(key) => key.to_string(),
+        };
+        Some(Self {
+            topic: Some(topic),
+            ..Self::new(index, jurat_log::leaf_hash(entry).to_string(), "standing")
+        })
     }
 
     /// Describes an item of a council's log if it is a stand-in, or a decision to erase an entry.
@@ -279,7 +299,8 @@ fn show_entries(source: &Tiles, note: &Note, from: u64, output: Output) -> Resul
 
 /// Returns the description of an entry in the log of this checkpoint, which may be another program's.
 pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<Shown, Unreadable> {
-    if let Some(shown) = Shown::of_redaction(index, bytes).filter(|_| may_have_redactions(checkpoint)) {
+    let derived = Shown::of_redaction(index, bytes).or_else(|| Shown::of_standing(index, bytes));
+    if let Some(shown) = derived.filter(|_| may_have_redactions(checkpoint)) {
         return Ok(shown);
     }
     match (Entry::decode(bytes), BatchStamp::of(checkpoint)) {
@@ -391,6 +412,9 @@ pub(crate) fn describe(shown: &Shown) -> String {
     }
     if let Some(ShownErasure { index, proposal }) = &shown.erases {
         return format!("{:>8}  (council)  erases entry {index}, by proposal {proposal}", shown.index);
+    }
+    if let Some(topic) = &shown.topic {
+        return format!("{:>8}  (standing)  {topic}", shown.index);
     }
     if let Some(data) = &shown.data {
         return format!("{:>8}  {data}", shown.index);

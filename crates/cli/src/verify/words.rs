@@ -31,7 +31,11 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
     if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
         ending += &line("strangers", &format!("statements that don't count: {}", verdict.strangers()));
     }
-    if verdict.log_asked() && verdict.statement().is_some() && verdict.path().is_dir() {
+    if verdict.log_asked()
+        && verdict.statement().is_some()
+        && verdict.path().is_dir()
+        && !verdict.covers_parts()
+    {
         ending += &line("NOT CHECKED", "findings about single files in the folder; name a file to see them");
     }
     let reason = with_flags(verdict.reason());

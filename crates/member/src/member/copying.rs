@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
+use jurat_log::internal::StandingEntry;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
@@ -78,6 +79,8 @@ impl<L: Ledger> Core<L> {
             self.allowance(range.to).may_look_up(1 + batch.requests.len() as u64, 0, now);
             let leaves: Vec<Digest> = batch.requests.iter().map(|request| request.0).collect();
             let mut entries = self.ledger.entries_of(sequence, &leaves)?;
+            // The receiver derives these itself, and they may outnumber the entries that it takes.
+            entries.retain(|entry| StandingEntry::decode(&entry.0).is_none());
             let mut bytes = leaves.len() * size_of::<Digest>();
             entries.retain(|entry| {
                 let fits = bytes + entry.0.len() <= BATCH_BYTES;

@@ -35,7 +35,8 @@ impl<L: Ledger> Core<L> {
             {
                 // The proposal may have been made under earlier rules, which compared nothing.
                 for tombstone in self.true_tombstones(&payload).unwrap_or_default() {
-                    decisions.push(CheckedEntry::erasure(&Erasure { proposal: proposal.0, tombstone }));
+                    decisions
+                        .push(CheckedEntry::derived(Erasure { proposal: proposal.0, tombstone }.encode()));
                 }
             }
         }

@@ -4,13 +4,15 @@
 //! key was taken out of use or if it could not be found later. All of them are logged as refused, so that
 //! they can't be ordered again and anyone who replays the log can judge them too.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{cell::Cell, collections::BTreeSet, sync::Arc};
 
-use jurat_council::internal::judge_by_key;
+use jurat_council::internal::{
+    Earlier, Recorder, judge_by_key, judge_subjects, standing_in, standing_subject,
+};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
-use jurat_trust::{CheckedOperation, KeyBytes, OrderedTime, Registry};
+use jurat_trust::{CheckedOperation, KeyBytes, OrderedTime, Registry, internal::Notice};
 
 use super::Core;
 use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, judge_evidence, validation::Content};
@@ -36,7 +38,7 @@ impl CheckedEntry {
         at: OrderedTime,
     ) -> Result<(), OrderRefusal> {
         match self.content() {
-            Content::Attestation(key) => judge_by_key(registry, *key, || self.check_findable()),
+            Content::Attestation(key) => self.judge_attestation(registry, *key),
             Content::Operation(operation) => {
                 let operation = judge_evidence(operation, history, Sequence(u64::MAX));
                 Ok(registry.check_before_ordering(&operation, at)?)
@@ -44,9 +46,15 @@ impl CheckedEntry {
             Content::PrivateCommitment
             | Content::CouncilChange
             | Content::OrderedTime
-            | Content::Erasure
+            | Content::Derived
             | Content::Erased(_) => Ok(()),
         }
+    }
+
+    fn judge_attestation(&self, registry: &Registry, key: KeyBytes) -> Result<(), OrderRefusal> {
+        judge_by_key(registry, key, || {
+            self.check_findable().and_then(|()| judge_subjects(registry, self.terms()))
+        })
     }
 
     /// Returns the keys that signed an attestation or an operation.
@@ -58,6 +66,13 @@ impl CheckedEntry {
             _ => (None, None),
         };
         attestor.into_iter().chain(operation.into_iter().flatten())
+    }
+
+    /// Returns true if the entry takes the date back from this revocation of its signer.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn takes_date_back(&self, registry: &Registry, known: &Notice) -> bool {
+        matches!(self.content(), Content::Operation(checked) if registry.takes_date_back(checked.operation(), known))
     }
 
     /// Returns true if the entry is a registry operation, which earlier entries may make valid.
@@ -97,6 +112,22 @@ impl<L: Ledger> Core<L> {
         }
     }
 
+    /// Derives entries of standing from the registry and the log's last records. Halts if the log can't be read.
+    fn standings(
+        &mut self,
+        derive: impl FnOnce(&mut Registry, Earlier<'_>) -> Vec<Vec<u8>>,
+    ) -> Vec<CheckedEntry> {
+        let failure = Cell::new(None);
+        let entries = derive(&mut self.registry, &|topic| {
+            let last = self.ledger.last_about(&standing_subject(topic));
+            standing_in(&last.map_err(|error| failure.set(Some(error))).ok()??.0)
+        });
+        if let Some(error) = failure.take() {
+            self.halt(error);
+        }
+        entries.into_iter().map(CheckedEntry::derived).collect()
+    }
+
     /// Advances the registry to the time of a batch, then applies the batch's entries in order.
     pub(super) fn fold(
         &mut self,
@@ -111,21 +142,41 @@ impl<L: Ledger> Core<L> {
             self.recall_revocations(&entries);
         }
         let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
+
+        // Indexes matter only in a batch that begins with its time.
+        let (mut recorder, time_index) = (Recorder::default(), self.ledger.head().0.value());
+        let epoch = self.history.council().epoch();
+        if self.stamp.is_some_and(|last| last.epoch != epoch.0) {
+            let roster = self.history.roster(epoch);
+            folded.logged.extend(
+                self.standings(|registry, earlier| {
+                    recorder.after_change(registry, roster, time_index, earlier)
+                }),
+            );
+        }
+
         // Anyone who replays the log must judge these entries at the same time.
-        let mut needs_time = false;
+        let mut needs_time = !folded.logged.is_empty();
+        let mut standings = Vec::new();
         let mut decisions = Vec::new();
         for entry in entries {
             let verdict = match entry.content() {
-                Content::Attestation(key) => judge_by_key(&self.registry, *key, || entry.check_findable()),
+                Content::Attestation(key) => entry.judge_attestation(&self.registry, *key),
                 Content::Operation(operation) => {
                     let operation = judge_evidence(operation, &self.history, sequence);
-                    let applied = self.apply_operation(&operation, at).map(|made| decisions.extend(made));
-                    applied.map(|()| folded.operations.push(operation)).map_err(OrderRefusal::Operation)
+                    let occasion = self.registry.occasion(time_index + 1 + folded.logged.len() as u64);
+                    self.apply_operation(&operation, at).map_err(OrderRefusal::Operation).map(|made| {
+                        decisions.extend(made);
+                        standings = self.standings(|registry, earlier| {
+                            recorder.after_operation(registry, operation.operation(), occasion, earlier)
+                        });
+                        folded.operations.push(operation);
+                    })
                 }
                 Content::PrivateCommitment
                 | Content::CouncilChange
                 | Content::OrderedTime
-                | Content::Erasure => Ok(()),
+                | Content::Derived => Ok(()),
                 Content::Erased(tombstone) => {
                     needs_time |= tombstone.is_refused();
                     Ok(())
@@ -142,6 +193,7 @@ impl<L: Ledger> Core<L> {
                     entry.into_refused()
                 }
             });
+            folded.logged.append(&mut standings);
         }
         folded.logged.append(&mut decisions);
         if self.ledger.finds_revocations() {

@@ -52,8 +52,8 @@ impl Ledger for MemoryLedger {
     }
 
     fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
-        let all = self.entries.values().map(|(_, bytes)| bytes);
-        all.filter(|bytes| SearchTerm::of_entry(&bytes.0).contains(&term)).take(limit).cloned().collect()
+        let found = self.entries.values().filter(|(_, bytes)| SearchTerm::of_entry(&bytes.0).contains(&term));
+        found.cloned().collect::<BTreeMap<_, _>>().into_values().take(limit).collect()
     }
 
     fn finds_revocations(&self) -> bool {

@@ -8,7 +8,7 @@ use crate::json::shape::{Field, Shape};
 /// The names of schemas, with their types. Other objects are described where they are used.
 const SCHEMAS: &[(&str, &str)] = &[
     ("Receipt", "api::ReceiptAnswer"),
-    ("ProvenSubject", "api::ProvenSubject"),
+    ("ProvenSubject", "api::SubjectAnswer"),
     ("Accepted", "http::Answer.Accepted"),
     ("Refused", "http::Answer.Refused"),
     ("Result", "http::Answer"),

@@ -47,6 +47,8 @@ pub(crate) struct LogView {
     /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
     pub(crate) withheld: Arc<WithheldFile>,
+    /// The registry of the genesis, unless the node follows its log by a policy.
+    pub(crate) first_registry: Option<Arc<jurat_trust::Registry>>,
 }
 
 impl LogView {

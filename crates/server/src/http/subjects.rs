@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query, State, rejection::QueryRejection},
     http::StatusCode,
 };
-use jurat_api::log_json::ProvenSubject;
+use jurat_api::internal::SubjectAnswer;
 use jurat_crypto::Digest;
 use jurat_http::{
     Problem,
@@ -29,7 +29,7 @@ pub(crate) async fn proof(
     Path(sha256): Path<String>,
     reads: Reads,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
-) -> Result<Json<ProvenSubject>, Problem> {
+) -> Result<Json<SubjectAnswer>, Problem> {
     let (sha256, size) = parse(&sha256, query)?;
     let age = size.map_or(0, |size| log.reader.head().size.value().saturating_sub(size.value()));
 
@@ -37,9 +37,11 @@ pub(crate) async fn proof(
         if lane == Lane::RecentProof && age > RECENT_ENTRIES {
             continue;
         }
-        let (seat, reader) = (reads.seat(lane)?, log.reader.clone());
+        let (seat, log) = (reads.seat(lane)?, log.clone());
         let attempt = seat.run(move |is_wanted| {
-            prove_within(&reader, &sha256, size, rows, is_wanted).map_err(|error| problem(&error))
+            let proven =
+                prove_within(&log.reader, &sha256, size, rows, is_wanted).map_err(|error| problem(&error))?;
+            proven.map(|proven| log.with_standing(&sha256, proven)).transpose()
         });
         if let Some(proven) = attempt.await? {
             return Ok(Json(proven));

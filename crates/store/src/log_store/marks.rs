@@ -52,10 +52,13 @@ impl LogReader {
     #[doc(hidden)]
     pub fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LogError> {
         let mark = SearchTerm::Attestor(revocation_mark(key));
-        let found = LeafIndex::new(0).ok().map(|first| self.find(mark, first, 1)).transpose()?;
-        let Some(index) = found.into_iter().flatten().next() else { return Ok(None) };
+        let found = self.find(mark, LeafIndex::default(), 2)?;
+        let Some(&index) = found.first() else { return Ok(None) };
 
         let at = OrderedTime(self.batch_of(index)?.time.0);
-        Ok(short_operation(&self.entry(index)?).and_then(|signed| Notice::of(signed.operation(), at)))
+        let first =
+            short_operation(&self.entry(index)?).and_then(|signed| Notice::of(signed.operation(), at));
+        // A second revocation can only take the date back.
+        Ok(first.map(|notice| if found.len() > 1 { notice.undated() } else { notice }))
     }
 }

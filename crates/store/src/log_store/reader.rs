@@ -76,6 +76,26 @@ impl LogReader {
         Ok(rows.iter().map(|row| row.index).collect())
     }
 
+    /// Returns the last entry with a search term. It bisects the log, so many such entries cost little more than a few.
+    #[doc(hidden)]
+    pub fn find_last(&self, term: SearchTerm) -> Result<Option<LeafIndex>, LogError> {
+        const PAGE: usize = 16;
+        let (mut last, mut from, mut end) = (None, LeafIndex::default(), self.head().size.value());
+        loop {
+            let page = self.find(term, from, PAGE)?;
+            match page.last() {
+                None => end = from.value(),
+                Some(found) if page.len() < PAGE => return Ok(Some(*found)),
+                Some(found) => last = Some(*found),
+            }
+            let start = last.map_or(0, |last| last.value() + 1);
+            match LeafIndex::new(start.midpoint(end)) {
+                Ok(middle) if start < end => from = middle,
+                _ => return Ok(last),
+            }
+        }
+    }
+
     /// Returns the batch that appended a leaf.
     pub fn batch_of(&self, leaf: LeafIndex) -> Result<BatchOrigin, LogError> {
         let size = self.head().size;

@@ -50,6 +50,17 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
+    fn the_last_entry_about_a_subject_is_found(runs in vec((0..3_u8, 0..70_usize), 1..8)) {
+        let subjects: Vec<_> = runs.iter().flat_map(|(s, length)| vec![vec![*s]; *length]).collect();
+        let (mut store, _) = open(&MemFs::new()).unwrap();
+        store.append(batch(1, 0, &subjects)).unwrap();
+        for s in 0..4 {
+            let last = subjects.iter().rposition(|about| about[0] == s).map(|last| index(last as u64));
+            prop_assert_eq!(store.reader().find_last(SearchTerm::Subject(subject(s))).unwrap(), last);
+        }
+    }
+
+    #[test]
     fn every_size_is_proven_from_memory_and_disk(
         batches in vec((vec(vec(0..10_u8, 0..3), 0..9), 0..4_u8), 1..14),
     ) {

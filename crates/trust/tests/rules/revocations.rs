@@ -110,3 +110,28 @@ fn only_an_admitted_federation_overrules_the_claim_of_a_key() {
         assert_eq!(report(&world, "ana").stolen_since, shown);
     }
 }
+
+#[test]
+fn a_retirement_hides_no_revocation_by_the_key_itself() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    vouch(&mut world, "a", "ana").unwrap();
+    revoke_itself(&mut world, "ana", None).unwrap();
+    world.run("a", RevocationTerms::default().revoke(public("ana"))).unwrap();
+    assert_eq!(report(&world, "ana").revoked_by, Some(Revoker::Itself));
+}
+
+#[test]
+fn under_the_fifth_rules_a_key_can_take_its_date_back_but_never_move_it() {
+    let mut world = World::under(RulesVersion::FIFTH);
+    revoke_itself(&mut world, "ana", THEFT).unwrap();
+    let first = report(&world, "ana").standing;
+    world.pass_days(1);
+    assert!(revoke_itself(&mut world, "ana", Some(OrderedTime(1))).is_err());
+
+    revoke_itself(&mut world, "ana", None).unwrap();
+    let KeyReport { standing, stolen_since, .. } = report(&world, "ana");
+    assert_eq!((standing, stolen_since), (first, None));
+    for since in [THEFT, None] {
+        assert!(revoke_itself(&mut world, "ana", since).is_err());
+    }
+}

@@ -1,7 +1,7 @@
 //! The standing of an attestor's key: who vouches for it, and whether it was revoked.
 
 use jurat_api::registry_json::KeyShown;
-use jurat_trust::{FederationId, KeyRole, Status, Voucher};
+use jurat_trust::{Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
 use crate::{names::printable, withdrawal::NODES_WORD};
@@ -25,11 +25,6 @@ pub struct AttestorKey {
 fn without_nulls<S: Serializer>(shown: &KeyShown, serializer: S) -> Result<S::Ok, S::Error> {
     let fields = serde_json::to_value(shown).map_err(S::Error::custom)?;
     serializer.collect_map(fields.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()))
-}
-
-/// Returns the federation in which a key has this role, or had it until it was retired.
-pub(crate) fn federation_of(key: &KeyShown, role: KeyRole) -> Option<&FederationId> {
-    key.federation.as_ref().filter(|_| key.role == Some(role)).map(|federation| &federation.id)
 }
 
 /// Describes a federation by its id, since its name is its own choice.

@@ -1,12 +1,12 @@
 //! Searches at a node, and proofs that their results are complete.
 
 use jurat_api::{
-    internal::{RedactedEntry, SearchAnswer},
+    internal::{RedactedEntry, SearchAnswer, SubjectAnswer},
     log_json::{FoundAttestation, ProvenSubject},
     url::escape,
 };
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Checkpoint, LeafIndex, SubjectProof, SubjectRoot};
+use jurat_log::{Checkpoint, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot};
 use serde::de::DeserializeOwned;
 
 use crate::{Failure, source::SharedSource};
@@ -14,11 +14,12 @@ use crate::{Failure, source::SharedSource};
 /// Maximum number of results that a node puts on one page.
 const MAX_PAGE: usize = 1000;
 /// Maximum number of entries about one subject that are read from a node's list.
-const MAX_LISTED: usize = 10_000;
+pub(crate) const MAX_LISTED: usize = 10_000;
 /// Maximum number of pages without a result in one search. Each covers thousands of entries.
 const MAX_EMPTY_PAGES: usize = 1000;
 
 /// A blocking client of a node.
+#[derive(Clone)]
 pub struct Node(SharedSource);
 
 /// One result of a search at a node.
@@ -90,6 +91,11 @@ impl Node {
         Ok(results)
     }
 
+    /// Returns the node's proof about a subject, unchecked.
+    pub(super) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<SubjectAnswer, Failure> {
+        self.get(&format!("/api/v1/subjects/{subject}/proof?size={}", checkpoint.size()))
+    }
+
     /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,
     /// so the entries of `preferred` are then fetched separately.
     pub fn entries_about(
@@ -99,14 +105,10 @@ impl Node {
         checkpoint: &Checkpoint,
     ) -> Result<EntryList, Failure> {
         let size = checkpoint.size().value();
-        let proven: ProvenSubject = self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
-        let proof =
-            SubjectProof::parse(proven.proof.as_bytes()).ok().filter(|proof| proof.subject() == subject);
-        let entries =
-            proof.and_then(|proof| SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).ok());
-        let Some(Some(entries)) = entries else {
+        let entries = entries_in(&self.proof(subject, checkpoint)?.proven, subject, checkpoint);
+        let Ok(Some(entries)) = entries else {
             // Either the proof is false, or it shows that there are no entries.
-            return Ok(EntryList { indexes: Vec::new(), is_complete: entries.is_some() });
+            return Ok(EntryList { indexes: Vec::new(), is_complete: entries.is_ok() });
         };
 
         let covered = |query: String| -> Result<Vec<u64>, Failure> {
@@ -122,6 +124,19 @@ impl Node {
         }
         Ok(EntryList { indexes, is_complete })
     }
+}
+
+/// Verifies a proof about a subject against a checkpoint, and returns the entries that it shows.
+pub(super) fn entries_in(
+    proven: &ProvenSubject,
+    subject: &Digest,
+    checkpoint: &Checkpoint,
+) -> Result<Option<SubjectEntries>, Failure> {
+    let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(nonsense)?;
+    if proof.subject() != subject {
+        return Err(nonsense("its proof is about another subject"));
+    }
+    SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).map_err(nonsense)
 }
 
 fn nonsense(error: impl std::fmt::Display) -> Failure {

@@ -5,7 +5,7 @@ use std::{
     rc::Rc,
 };
 
-use super::{Item, Loaded, PREDICATE_TYPE, folder::Differences};
+use super::{Content, Item, Loaded, PREDICATE_TYPE, folder::Differences};
 use crate::{
     Verifier,
     assessment::{Assessment, Judged},
@@ -44,6 +44,13 @@ impl Endorsed {
     /// Returns the assessments of a folder.
     pub fn of_folder(&self, folder: &Path, differences: &Differences) -> Vec<Assessment> {
         self.applied(folder, |assessment| {
+            if let Some(holds) = &mut assessment.holds {
+                let files = self.manifest.subjects().iter().filter_map(|item| match item.content {
+                    Content::File(digest) => Some(digest),
+                    Content::Link(_) => None,
+                });
+                holds.files = files.collect();
+            }
             let mut manifest = assessment.report.manifest.take();
             if let Some(manifest) = &mut manifest {
                 manifest.differences = differences.clone();

@@ -23,9 +23,14 @@ pub(super) fn mismatch(withheld: Option<&Redaction>, message: String) -> Failure
 impl Fold<'_> {
     /// Applies an item of the log's bundles.
     pub(super) fn take_item(&mut self, log: &OpenedLog, index: u64, item: &[u8]) -> Result<(), Failure> {
+        let due = self.standings.due.pop_front();
         let taken = if let Some(redaction) = log.redaction(item) {
             self.take_stand_in(redaction);
             Ok(())
+        } else if let Some(due) = due {
+            (due == item)
+                .then_some(())
+                .ok_or_else(|| "it is not the record of standing that follows from the registry".into())
         } else if let Some(erasure) = Erasure::decode(item) {
             self.check_decision(&erasure)
         } else if self.has_false_tombstone(log, item)? {

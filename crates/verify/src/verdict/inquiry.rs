@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     SearchTerm,
     internal::{Redaction, withdrawal_subject},
@@ -15,10 +15,9 @@ use crate::{
     advice::Advice,
     assessment::Assessment,
     files,
-    lookup::Lookup,
+    lookup::{Lookup, MAX_LISTED},
     manifest,
     outcome::{Facts, Fate},
-    replay::Replayed,
     statement::Nature,
     tiles::redactions::withheld_warning,
     withdrawal::{Status, Withdrawal},
@@ -27,7 +26,6 @@ use crate::{
 struct Inquiry<'a> {
     case: &'a Case,
     lookup: Option<&'a Lookup>,
-    replayed: Option<&'a Replayed>,
     facts: Facts,
     /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
     candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
@@ -38,13 +36,23 @@ struct Inquiry<'a> {
     read: BTreeSet<u64>,
 }
 
+/// The relation of a subject to the case, which decides the statements that count. Findings always do.
+#[derive(Clone, Copy)]
+enum About<'a> {
+    /// The file itself.
+    File,
+    /// A manifest, with its claim about the file or folder.
+    Manifest(&'a Statement),
+    /// A file in the folder.
+    Part,
+}
+
 /// Collects the facts of a case. `answered` has its assessments, with the log's answers about them.
 pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'_>>) -> Facts {
     let lookup = asked.and_then(|asked| asked.lookup.ok());
     let mut inquiry = Inquiry {
         case,
         lookup,
-        replayed: lookup.and_then(Lookup::replayed),
         facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
@@ -126,7 +134,7 @@ impl Inquiry<'_> {
     fn is_candidate(&self, statement: &Statement) -> bool {
         let key = statement.attestor().key().into();
         if self.facts.has_pins {
-            self.case.verifier.names(&key, self.replayed)
+            self.case.verifier.names(&key, self.lookup) == Some(true)
         } else {
             self.signers.contains(&key)
         }
@@ -139,7 +147,7 @@ impl Inquiry<'_> {
         }
         if redaction.decision().is_none() {
             self.doubt(Doubt::Incomplete, withheld_warning(redaction));
-        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.replayed) {
+        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.lookup) {
             self.facts.erased = self.facts.erased.max(Some(index));
         }
     }
@@ -165,29 +173,86 @@ impl Inquiry<'_> {
         let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
         let at_hand = self.read.clone();
         for (subject, manifest) in &subjects {
-            let (indexes, mut gap) = lookup.entries_about(subject, preferred.as_ref());
-            for index in BTreeSet::from_iter(indexes).difference(&at_hand) {
-                gap = gap.or(self.read_entry(lookup, *index, subject, manifest.as_ref()).err());
-            }
-            if let Some(gap) = gap {
-                self.doubt(Doubt::Incomplete, gap.message());
+            let about = manifest.as_ref().map_or(About::File, About::Manifest);
+            self.read_list(lookup, subject, about, preferred.as_ref(), &at_hand);
+        }
+        for part in self.parts_to_ask(lookup) {
+            self.facts.covers_parts = true;
+            // A source that fails would do so for each of thousands of files.
+            if !self.read_list(lookup, &part, About::Part, preferred.as_ref(), &at_hand) {
+                break;
             }
         }
+    }
+
+    /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
+    fn read_list(
+        &mut self,
+        lookup: &Lookup,
+        subject: &Digest,
+        about: About<'_>,
+        preferred: Option<&Vkey>,
+        at_hand: &BTreeSet<u64>,
+    ) -> bool {
+        let (indexes, mut gap) = lookup.entries_about(subject, preferred);
+        for index in BTreeSet::from_iter(indexes).difference(at_hand) {
+            gap = gap.or(self.read_entry(lookup, *index, subject, about).err());
+        }
+        if let Some(gap) = &gap {
+            self.doubt(Doubt::Incomplete, gap.message());
+        }
+        gap.is_none()
+    }
+
+    /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.
+    fn parts_to_ask(&mut self, lookup: &Lookup) -> BTreeSet<Digest> {
+        let all = &self.case.assessments;
+        let holds = all.iter().filter(|_| self.facts.has_pins).filter_map(|given| given.holds.as_ref());
+        let parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
+        if parts.is_empty() || lookup.replayed().is_some() {
+            return parts;
+        }
+        if self.keeps_private() {
+            return BTreeSet::new();
+        }
+        if parts.len() > MAX_LISTED {
+            let replay = Advice::Replay;
+            self.doubt(
+                Doubt::Incomplete,
+                format!("a node is asked about at most {MAX_LISTED} files of a folder; {replay}"),
+            );
+            return BTreeSet::new();
+        }
+        parts
+    }
+
+    /// Returns true if a private manifest forbids sending digests. Anyone can write one, so a stranger's leaves a doubt.
+    fn keeps_private(&mut self) -> bool {
+        let Case { assessments, verifier, .. } = self.case;
+        let is_private =
+            |given: &&Assessment| given.report.manifest.as_ref().is_some_and(|manifest| manifest.private);
+        let private: Vec<_> = assessments.iter().filter(is_private).collect();
+        let is_theirs = |statement: Statement| {
+            !self.facts.has_pins
+                || verifier.trusts(&statement.attestor().key().into(), statement.index, self.lookup)
+        };
+
+        let has_own = private
+            .iter()
+            .filter(|given| given.counts())
+            .filter_map(|given| Statement::of_receipt(given))
+            .any(is_theirs);
+        if !private.is_empty() && !has_own {
+            self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
+        }
+        !private.is_empty()
     }
 
     /// Returns the file's digest, unless asking about it could tell the source a secret.
     fn digest_to_ask(&mut self) -> Option<Digest> {
         let Case { file, digest, assessments, .. } = self.case;
-        if self.replayed.is_none() {
-            let is_private =
-                |given: &Assessment| given.report.manifest.as_ref().is_some_and(|manifest| manifest.private);
-            if assessments.iter().any(is_private) {
-                if !assessments.iter().any(|given| is_private(given) && given.counts()) {
-                    self.doubt(
-                        Doubt::Incomplete,
-                        format!("a private file is not looked up; {}", Advice::Replay),
-                    );
-                }
+        if self.lookup.and_then(Lookup::replayed).is_none() {
+            if self.keeps_private() {
                 return None;
             }
             // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
@@ -202,13 +267,13 @@ impl Inquiry<'_> {
         digest.or_else(|| file.is_file().then(|| files::digest(file).ok())?)
     }
 
-    /// Adds an entry if it is about the subject. If that is a manifest, `manifest` is its claim about the file.
+    /// Adds an entry if it is about the subject.
     fn read_entry(
         &mut self,
         lookup: &Lookup,
         index: u64,
         subject: &Digest,
-        manifest: Option<&Statement>,
+        about: About<'_>,
     ) -> Result<(), Failure> {
         if let Some(redaction) = lookup.redaction(index)? {
             if redaction.decision().is_none() || redaction.tombstone.has(SearchTerm::Subject(*subject)) {
@@ -222,13 +287,14 @@ impl Inquiry<'_> {
         };
         self.read.insert(index);
 
-        let statement = match manifest.filter(|_| statement.nature != Nature::Finding) {
-            None => statement,
-            Some(claim) if statement.predicate_type() == manifest::PREDICATE_TYPE => {
+        let statement = match about {
+            _ if statement.nature == Nature::Finding => statement,
+            About::File => statement,
+            About::Manifest(claim) if statement.predicate_type() == manifest::PREDICATE_TYPE => {
                 claim.repeated_by(statement)
             }
-            // Attesting a manifest as an ordinary file doesn't endorse its contents.
-            Some(_) => return Ok(()),
+            // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
+            About::Manifest(_) | About::Part => return Ok(()),
         };
         if !self.is_candidate(&statement) || statement.attestation.verify_signature().is_ok() {
             self.add(statement, None);
@@ -246,7 +312,7 @@ impl Inquiry<'_> {
         self.facts.strangers = self.strangers.len();
         for (mut statement, withdrawal) in std::mem::take(&mut self.candidates).into_values() {
             let (index, kind) = (statement.index, statement.predicate_type());
-            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.replayed);
+            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.lookup);
             let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
             let is_other_type = is_other_type && statement.nature != Nature::Finding;
             self.facts.strangers += usize::from(!is_trusted || is_other_type);
@@ -264,16 +330,11 @@ impl Inquiry<'_> {
         }
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
 
-        if !self.lookup.is_some_and(Lookup::proves_keys) {
-            let replay = Advice::Replay;
-            if self.lookup.is_some() && self.facts.has_pins && !self.facts.theirs.is_empty() {
-                self.doubt(
-                    Doubt::KeyUnproven,
-                    format!("this source can't prove that nobody reported the key stolen; {replay}"),
-                );
-            } else if !verifier.federations.is_empty() && self.facts.strangers > 0 {
-                self.doubt(Doubt::KeyUnproven, format!("the federation's keys are not known; {replay}"));
-            }
+        if self.lookup.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {
+            self.doubt(
+                Doubt::KeyUnproven,
+                "only the log proves who is in a federation, and it was not asked",
+            );
         }
         self.facts
     }
@@ -308,18 +369,15 @@ impl Inquiry<'_> {
     /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Offline, any withdrawal will do.
     fn is_cleared(&self, finding: &Statement) -> bool {
         let Some(lookup) = self.lookup else { return true };
-        let term = |statement: &Statement| {
-            self.replayed
-                .map(|replayed| replayed.term(&statement.attestor().key().into()))
-                .unwrap_or_default()
-        };
+        let enrolled =
+            lookup.membership(&finding.attestor().key().into()).and_then(|known| known.term.enrolled);
 
         let is_clean = |index| {
             let Ok(attestation) = lookup.attestation(index) else { return false };
             let mut withdrawal = Statement::of_entry(index, attestation);
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
             let has_authority = withdrawal.attestor().key() == finding.attestor().key()
-                || term(finding).enrolled.is_none_or(|enrolled| enrolled < finding.index);
+                || enrolled.is_none_or(|enrolled| enrolled < finding.index);
             has_authority
                 && self.may_be_by_thief(&mut withdrawal) == Some(false)
                 && !lookup.was_in_grace(&withdrawal)

@@ -3,6 +3,7 @@
 use super::Asked;
 use crate::{
     Failure, Verifier,
+    advice::Advice,
     assessment::{Assessment, Holds},
     lookup::Lookup,
     report::Report,
@@ -17,12 +18,13 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
     let mut line = given.clone();
     let Some(holds) = &given.holds else { return line };
     let covers = |lookup: &&Lookup| lookup.mismatch(&holds.verified.endorsement.checkpoint).is_none();
-    let replayed = asked.and_then(|asked| asked.lookup.ok().filter(covers)?.replayed());
+    let lookup = asked.and_then(|asked| asked.lookup.ok().filter(covers));
 
     let inner_type = given.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
-    let objection = verifier.objection(holds, inner_type, replayed);
+    let objection = verifier.objection(holds, inner_type, lookup);
     line.is_unwanted = objection.is_some();
-    line.report.pinned = verifier.names(&holds.verified.attestor.key().into(), replayed);
+    let is_named = verifier.names(&holds.verified.attestor.key().into(), lookup);
+    line.report.pinned = is_named == Some(true);
     match (objection, asked) {
         (Some((check, reason)), _) => line.report.fail(check, reason, true),
         (None, Some(asked)) => {
@@ -31,6 +33,14 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
                 given.report.withdrawal.as_ref().filter(|packed| prevails(packed, &line.report))
             {
                 line.report = line.report.with_withdrawal(packed.clone());
+            }
+            if is_named.is_none() && line.report.valid {
+                let (by, replay) = (&holds.verified.attestor, Advice::Replay);
+                line.report.fail(
+                    "registry",
+                    format!("this source can't prove the federation of {by}; {replay}"),
+                    false,
+                );
             }
         }
         (None, None) => {}

@@ -1,26 +1,55 @@
-//! A council of one with its log in memory, for tests. Each entry is a batch of its own, ten seconds after the last.
+//! A council of one with its log in memory, for tests. Each entry takes ten seconds.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
-use jurat_council::{CouncilHistory, Genesis, Member, MemberName, judge_attestor, judge_evidence};
+use data_encoding::BASE64;
+use jurat_council::{
+    CouncilHistory, Genesis, Member, MemberName,
+    internal::{Recorder, standing_subject},
+    judge_attestor, judge_evidence,
+};
 use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
-    OpaqueOperation, Origin, Receipt, SubjectRoot, Tree, UnixMillis, UnixSeconds,
-    internal::{Cause, Redaction, Tombstone},
+    OpaqueOperation, Origin, Receipt, SearchTerm, SubjectEntries, SubjectMap, SubjectNode, SubjectNodes,
+    SubjectNodesMut, Tree, UnixMillis, UnixSeconds,
+    internal::{Cause, Redaction, StandingEntry, Tombstone},
     leaf_hash,
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation};
+use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation, internal::Topic};
+use serde_json::{Value, json};
 
 use crate::{Failure, Source};
 
 pub(super) struct MemoryLog {
     pub(super) history: CouncilHistory,
-    registry: Registry,
+    pub(super) registry: Registry,
+    recorder: Recorder,
+    map: SubjectMap,
+    nodes: Nodes,
+    pub(super) subjects: BTreeMap<Digest, Vec<LeafIndex>>,
     tree: Tree,
     pub(super) entries: Vec<Vec<u8>>,
     files: Files,
+}
+
+#[derive(Clone, Default)]
+struct Nodes(Vec<SubjectNode>);
+
+impl SubjectNodes for Nodes {
+    type Error = Infallible;
+
+    fn node(&mut self, place: u64, _hash: &Digest) -> Result<SubjectNode, Infallible> {
+        Ok(self.0[usize::try_from(place).unwrap()])
+    }
+}
+
+impl SubjectNodesMut for Nodes {
+    fn push(&mut self, node: &SubjectNode) -> Result<u64, Infallible> {
+        self.0.push(*node);
+        Ok(self.0.len() as u64 - 1)
+    }
 }
 
 /// The resources of a source, by path.
@@ -44,14 +73,24 @@ pub(super) const fn time_of(index: usize) -> u64 {
 }
 
 impl MemoryLog {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(rules: RulesVersion) -> Self {
         let origin = Origin::new("log.example").unwrap();
         let member = Member::of_seed(MemberName::new("paper").unwrap(), &origin, &seed()).unwrap();
-        let genesis = Genesis::new(origin, vec![member]).unwrap().with_rules_version(RulesVersion::LATEST);
+        let genesis = Genesis::new(origin, vec![member]).unwrap().with_rules_version(rules);
         let mut registry = genesis.registry().unwrap();
         let history = CouncilHistory::new(genesis).unwrap();
         registry.set_roster(history.roster(Epoch(0)));
-        Self { history, registry, tree: Tree::new(), entries: Vec::new(), files: Files::default() }
+        Self {
+            history,
+            registry,
+            recorder: Recorder::default(),
+            map: SubjectMap::EMPTY,
+            nodes: Nodes::default(),
+            subjects: BTreeMap::new(),
+            tree: Tree::new(),
+            entries: Vec::new(),
+            files: Files::default(),
+        }
     }
 
     pub(super) fn now(&self) -> u64 {
@@ -70,15 +109,20 @@ impl MemoryLog {
 
         let index = LeafIndex::new(self.tree.size().value()).unwrap();
         let path = format!("api/v1/receipts/{}", entry.leaf_hash());
-        let note = self.certify(&[entry]);
+        let note = self.certify(vec![entry.encode()]);
         let proof = InclusionProof::generate(&self.tree, index, self.tree.size()).unwrap();
         let receipt = Receipt::new(attestation, index, proof, &note).to_string();
-        self.files.0.insert(path, serde_json::json!({ "receipt": receipt }).to_string().into());
+        self.files.0.insert(path, json!({ "receipt": receipt }).to_string().into());
         Some(receipt)
     }
 
     /// Logs an operation. Returns false if the registry refuses it.
     pub(super) fn operate(&mut self, operation: Operation, signers: &[SigningKey]) -> bool {
+        self.execute(operation, signers).map(|batch| self.certify(batch)).is_some()
+    }
+
+    /// Applies an operation, and returns the batch that logs it.
+    pub(super) fn execute(&mut self, operation: Operation, signers: &[SigningKey]) -> Option<Vec<Vec<u8>>> {
         let (network, sequence, now) = (self.registry.network(), self.tree.size().value() + 1, self.now());
         let mut signed = SignedOperation::new(operation).unwrap();
         for signer in signers {
@@ -88,22 +132,30 @@ impl MemoryLog {
 
         let checked =
             judge_evidence(&Arc::new(signed.verify(network).unwrap()), &self.history, Sequence(sequence));
-        let is_accepted = self.registry.apply(&checked, OrderedTime(now)).is_ok();
-        if is_accepted {
-            self.certify(&[
-                Entry::OrderedTime(jurat_log::OrderedTime { sequence, time: UnixMillis(now) }),
-                entry,
-            ]);
-        }
-        is_accepted
+        let occasion = self.registry.occasion(self.tree.size().value() + 1);
+        self.registry.apply(&checked, OrderedTime(now)).ok()?;
+        let time = Entry::OrderedTime(jurat_log::OrderedTime { sequence, time: UnixMillis(now) });
+        let records = self.recorder.after_operation(&self.registry, checked.operation(), occasion, &|_| None);
+        Some([vec![time.encode(), entry.encode()], records].concat())
     }
 
-    fn certify(&mut self, batch: &[Entry]) -> Note {
+    /// Logs a batch, whatever it has.
+    pub(super) fn certify(&mut self, batch: Vec<Vec<u8>>) -> Note {
         let (sequence, time) = (self.tree.size().value() + 1, UnixMillis(self.now()));
+        self.registry.advance(OrderedTime(time.0)).unwrap();
+        let mut subjects = Vec::new();
         for entry in batch {
-            self.tree.append(entry.leaf_hash());
-            self.entries.push(entry.encode());
+            let index = LeafIndex::new(self.tree.size().value()).unwrap();
+            for term in SearchTerm::of_entry(&entry) {
+                if let SearchTerm::Subject(subject) = term {
+                    subjects.push((subject, index));
+                    self.subjects.entry(subject).or_default().push(index);
+                }
+            }
+            self.tree.append(leaf_hash(&entry));
+            self.entries.push(entry);
         }
+        self.map.extend(&mut self.nodes, &subjects).unwrap();
 
         let genesis = self.history.genesis();
         let member = &genesis.members()[0];
@@ -113,7 +165,7 @@ impl MemoryLog {
             self.tree.size(),
             self.tree.root(),
             stamp,
-            &SubjectRoot::EMPTY,
+            &self.map.root(),
         );
         let text = checkpoint.to_text();
         let mut note =
@@ -142,13 +194,79 @@ impl MemoryLog {
             items[place] = Redaction { tombstone, cause }.encode();
         }
 
-        let hashes = self.entries.iter().flat_map(|entry| *leaf_hash(entry).as_bytes());
-        let bundle = items
-            .iter()
-            .flat_map(|item| [&u16::try_from(item.len()).unwrap().to_be_bytes(), &item[..]].concat());
         let mut files = self.files.clone();
-        files.0.insert(format!("tile/0/000.p/{}", items.len()), hashes.collect());
-        files.0.insert(format!("tile/entries/000.p/{}", items.len()), bundle.collect());
+        let leaves: Vec<_> = self.entries.iter().map(|entry| leaf_hash(entry)).collect();
+        let root = |tile: &[Digest; 256]| {
+            let mut tree = Tree::new();
+            for leaf in tile {
+                tree.append(*leaf);
+            }
+            tree.root()
+        };
+        let roots: Vec<_> = leaves.as_chunks().0.iter().map(root).collect();
+        files.add_tiles("0", &leaves, |hash| hash.as_bytes().to_vec());
+        files.add_tiles("1", &roots, |hash| hash.as_bytes().to_vec());
+        files.add_tiles("entries", &items, |item| {
+            [&u16::try_from(item.len()).unwrap().to_be_bytes(), &item[..]].concat()
+        });
         files
+    }
+
+    /// Adds a node's answers about some subjects and topics to a source.
+    pub(super) fn answer(&self, files: &mut Files, subjects: Vec<Digest>, topics: &[Topic]) {
+        let (size, mut nodes) = (self.tree.size(), self.nodes.clone());
+        for subject in subjects.into_iter().chain(topics.iter().map(standing_subject)) {
+            let indexes = self.subjects.get(&subject).map_or(&[][..], Vec::as_slice);
+            let proof = self.map.prove(&mut nodes, &subject).unwrap().to_string();
+            let mut answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
+            if StandingEntry::reserves(&subject) {
+                answer["last"] = self.last_of(indexes);
+                answer["registry"] = BASE64.encode(&self.registry.digest_input()).into();
+            } else {
+                files.add_list(&subject, indexes);
+            }
+            files.0.insert(format!("api/v1/subjects/{subject}/proof?size={size}"), answer.to_string().into());
+        }
+    }
+
+    /// Proves the last of these entries.
+    pub(super) fn last_of(&self, indexes: &[LeafIndex]) -> Value {
+        let Some((last, earlier)) = indexes.split_last() else { return Value::Null };
+        let proof = InclusionProof::generate(&self.tree, *last, self.tree.size()).unwrap();
+        json!({
+            "index": last.value(),
+            "earlier": SubjectEntries::chain(None, earlier).to_string(),
+            "entry": BASE64.encode(&self.entries[usize::try_from(last.value()).unwrap()]),
+            "hashes": proof.hashes().iter().map(ToString::to_string).collect::<Vec<_>>(),
+        })
+    }
+}
+
+impl Files {
+    fn add_tiles<T>(&mut self, level: &str, items: &[T], encode: impl Fn(&T) -> Vec<u8>) {
+        for (number, tile) in items.chunks(256).enumerate() {
+            let width = if tile.len() < 256 { format!(".p/{}", tile.len()) } else { String::new() };
+            self.0
+                .insert(format!("tile/{level}/{number:03}{width}"), tile.iter().flat_map(&encode).collect());
+        }
+    }
+
+    fn add_list(&mut self, subject: &Digest, indexes: &[LeafIndex]) {
+        let row = |index: &LeafIndex| {
+            json!({
+                "index": index.value(), "leaf_hash": "", "attestor": "", "batch_time": "", "predicate_type": "", "subjects": [],
+            })
+        };
+        let mut after = String::new();
+        for page in indexes.chunks(1000) {
+            let next = page.last().filter(|last| Some(*last) != indexes.last()).map(|last| last.value());
+            let rows: Vec<_> = page.iter().map(row).collect();
+            let answer = json!({ "log_size": 0, "root": "", "attestations": rows, "next": next });
+            self.0.insert(
+                format!("api/v1/attestations?subject={subject}&limit=1000{after}"),
+                answer.to_string().into(),
+            );
+            after = format!("&after={}", next.unwrap_or_default());
+        }
     }
 }

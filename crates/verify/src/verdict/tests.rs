@@ -1,5 +1,7 @@
 //! Stories about one photo, judged against a log in memory.
 
+mod records;
+
 use std::time::{Duration, UNIX_EPOCH};
 
 use jurat_crypto::{Digest, KeyName, KeyUse, SignatureType, SigningKey, Vkey};
@@ -7,7 +9,9 @@ use jurat_log::{
     Attestation, STATEMENT_PAYLOAD_TYPE,
     internal::{WITHDRAWAL_TYPE, withdrawal_subject},
 };
-use jurat_trust::{Act, FederationId, Operation, OrderedTime, RevocationTerms, Rotation};
+use jurat_trust::{
+    Act, FederationId, Operation, OrderedTime, RevocationTerms, Rotation, RulesVersion, internal::Topic,
+};
 use proptest::{collection::vec, prelude::*, sample::select};
 
 use self::{Step::*, Who::*};
@@ -35,6 +39,8 @@ enum Step {
     Rotate(Who),
     Retire(Who),
     RevokeItself(Who),
+    /// A holder of the key revokes it, and claims that it was safe until now.
+    RevokeLate(Who),
     /// The admin claims a theft just before a statement.
     ReportTheft(Who, usize),
 }
@@ -45,6 +51,10 @@ impl Who {
             Admin => seed().signing_key(KeyUse::Link),
             _ => SigningKey::from_seed(&[self as u8; 32]),
         }
+    }
+
+    fn topic(self) -> Topic {
+        Topic::Key((&self.key().verifying_key()).into())
     }
 
     fn sign(self, subject: &Digest, kind: &str, predicate: &str) -> Attestation {
@@ -77,7 +87,11 @@ struct Story {
 
 impl Story {
     fn of(steps: &[Step]) -> Self {
-        let mut story = Self { log: MemoryLog::new(), said: Vec::new() };
+        Self::under(RulesVersion::LATEST, steps)
+    }
+
+    fn under(rules: RulesVersion, steps: &[Step]) -> Self {
+        let mut story = Self { log: MemoryLog::new(rules), said: Vec::new() };
         for step in steps {
             assert!(story.take(*step), "{step:?} in {steps:?}");
         }
@@ -103,10 +117,11 @@ impl Story {
                     Attestation::new(alias, old.payload_type(), old.payload().to_vec(), *old.signature());
                 return self.log.attest(&copy.unwrap()).is_some();
             }
-            RevokeItself(who) => {
+            RevokeItself(who) | RevokeLate(who) => {
+                let since = matches!(step, RevokeLate(_)).then(|| OrderedTime(self.log.now()));
                 return self
                     .log
-                    .operate(Operation::self_revocation(public(who), None).unwrap(), &[who.key()]);
+                    .operate(Operation::self_revocation(public(who), since).unwrap(), &[who.key()]);
             }
             Enrol(who) => (Act::AddAttestors { keys: vec![public(who)] }, vec![Admin.key(), who.key()]),
             Rotate(who) => {
@@ -121,8 +136,12 @@ impl Story {
                 (RevocationTerms::new(Some(since), false).revoke(public(who)), vec![Admin.key()])
             }
         };
+        self.administer(act, &signers)
+    }
+
+    fn administer(&mut self, act: Act, signers: &[SigningKey]) -> bool {
         let sequence = self.log.entries.len() as u64 + 1;
-        self.log.operate(Operation { federation: paper(), sequence, act }, &signers)
+        self.log.operate(Operation { federation: paper(), sequence, act }, signers)
     }
 
     fn say(&mut self, who: Who, member: &str) -> bool {
@@ -142,9 +161,34 @@ impl Story {
         verifier.confirm(verdict, &log, UNIX_EPOCH + Duration::from_millis(self.log.now()) + age)
     }
 
+    /// Returns the answers of a node, which may hide one entry of its bundles.
+    fn node(&self, hidden: Option<usize>) -> Files {
+        let mut files = self.log.serve(hidden);
+        let subjects =
+            self.said.iter().map(|(_, statement, _)| withdrawal_subject(statement)).chain([photo()]);
+        let keys = [Desk, Ana, Stranger, Admin].map(Who::topic);
+        self.log.answer(
+            &mut files,
+            subjects.collect(),
+            &[&keys[..], &[Topic::Start, Topic::Federation(paper())]].concat(),
+        );
+        files
+    }
+
+    fn at_node(&self) -> Verdict {
+        self.verdict(self.node(None), false, Duration::ZERO)
+    }
+
+    /// Returns the outcome of a replay. Under the fifth rules, a node's proofs must give the same.
     fn outcome(&self) -> Outcome {
         let verdict = self.verdict(self.log.serve(None), true, Duration::ZERO);
         assert_ne!(verdict.doubt(), Some(Doubt::Incomplete), "{verdict}");
+        let asked = self.at_node();
+        if self.log.registry.version() >= RulesVersion::FIFTH {
+            assert_eq!((asked.outcome(), asked.doubt()), (verdict.outcome(), verdict.doubt()), "{asked}");
+        } else {
+            assert_ne!(asked.outcome(), Outcome::Trusted);
+        }
         verdict.outcome()
     }
 }
@@ -165,6 +209,8 @@ fn each_story_has_the_outcome_of_the_rules() {
         (&[Enrol(Ana), Vouch(Ana), Withdraw(Admin, 0)], Withdrawn),
         (&[Vouch(Desk), RevokeItself(Desk)], Stolen),
         (&[Enrol(Ana), Vouch(Ana), Retire(Ana), RevokeItself(Ana)], Stolen),
+        (&[Enrol(Ana), Vouch(Ana), RevokeItself(Ana), Retire(Ana)], Stolen),
+        (&[Enrol(Ana), Vouch(Ana), RevokeLate(Ana), ReportTheft(Ana, 0)], Stolen),
         (&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)], Stolen),
         (&[Enrol(Ana), Vouch(Ana), Vouch(Ana), RevokeItself(Ana), ReportTheft(Ana, 1)], Trusted),
         (&[Enrol(Ana), Vouch(Desk), Debunk(Ana), RevokeItself(Ana)], Unchecked),
@@ -177,7 +223,9 @@ fn each_story_has_the_outcome_of_the_rules() {
         (&[Enrol(Ana), Vouch(Desk), Debunk(Ana), Rotate(Ana), Withdraw(Ana, 1), Withdraw(Admin, 1)], Trusted),
         (&[Vouch(Desk), Debunk(Desk), Enrol(Desk), Withdraw(Admin, 1)], Unchecked),
     ] {
-        assert_eq!(Story::of(steps).outcome(), expected, "{steps:?}");
+        for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH] {
+            assert_eq!(Story::under(rules, steps).outcome(), expected, "{steps:?} under rules {rules}");
+        }
     }
 }
 
@@ -216,6 +264,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
             Enrol(who),
             Rotate(who),
             RevokeItself(who),
+            RevokeLate(who),
             ReportTheft(who, number),
         ];
         let strangers = vec![
@@ -269,8 +318,10 @@ proptest! {
             return Ok(());
         }
 
-        let honest = story.log.serve(None);
-        let mut liars: Vec<_> = (0..story.log.entries.len()).map(|index| story.log.serve(Some(index))).collect();
+        let is_replay = place.is_multiple_of(2);
+        let serve = |hidden| if is_replay { story.log.serve(hidden) } else { story.node(hidden) };
+        let honest = serve(None);
+        let mut liars: Vec<_> = (0..story.log.entries.len()).map(|index| serve(Some(index))).collect();
         for (path, content) in &honest.0 {
             let (mut omitting, mut altering, mut swapping) = (honest.clone(), honest.clone(), honest.clone());
             omitting.0.remove(path);
@@ -279,7 +330,7 @@ proptest! {
             liars.extend([omitting, altering, swapping]);
         }
         for liar in liars {
-            prop_assert_ne!(story.verdict(liar, !place.is_multiple_of(4), Duration::ZERO).outcome(), Outcome::Trusted);
+            prop_assert_ne!(story.verdict(liar, is_replay, Duration::ZERO).outcome(), Outcome::Trusted);
         }
     }
 

@@ -60,6 +60,10 @@ class Genuine(Claim):
     attestation: Attestation
     checkpoint: Checkpoint
     withdrawn: Literal["no", "yes", "by-suspect"] = "no"
+    are_keys_proven: bool = False
+    """Whether the log proved the standing of every key on which its fate depends."""
+    parts: tuple[str, ...] = ()
+    """The digests of the files, if it is about a folder."""
 
     @property
     def type(self) -> str | None:
@@ -110,6 +114,7 @@ class Checker:
             verdict = replace(claim.verdict, manifest=manifest, plain=plain, finding=finding)
             claim = self._with_type(replace(claim, verdict=verdict, is_private=manifest.private))
             if not callable(target):
+                claim = replace(claim, parts=tuple(each.sha256 for each in subjects if each.sha256))
                 return _with_differences(claim, compare_folder(manifest, subjects, target))
 
             own = own_subjects(subjects, name) if name else []
@@ -117,6 +122,12 @@ class Checker:
             return replace(claim, verdict=replace(verdict, renamed=renamed, manifest=replace(manifest, name=signed)))
         except Failure as failure:
             return failed(failure, claim)
+
+    def with_pins(self, claim: Genuine) -> Genuine:
+        """Applies the pins again, after the log has proven keys."""
+        verdict = replace(claim.verdict, pinned=self.pins.trusts(claim.verdict.fingerprint, claim.index))
+        unwanted = self.pins.refusal(claim.attestation.attestor, claim.index)
+        return self._with_type(replace(claim, verdict=verdict, unwanted=unwanted))
 
     def _check_manifest(self, saved: bytes, receipt: bytes) -> tuple[Genuine, bytes]:
         if len(saved) > MAX_MANIFEST_BYTES:

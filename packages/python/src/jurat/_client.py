@@ -91,7 +91,7 @@ def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content
     subject = withdrawal_subject(attestation)
     envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
     signer = attestation.attestor.key
-    if not may_withdraw(lookup, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
+    if not may_withdraw(lookup.standing, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
     return _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
 
@@ -102,7 +102,7 @@ def find(
     anchor: Content | Anchor,
     *,
     attestors: Sequence[str] | None = None,
-    federations: Sequence[Federation] | None = None,
+    federations: Sequence[str | Federation] | None = None,
     type: str | None = None,
     limit: int = 100,
     now: datetime.datetime | None = None,

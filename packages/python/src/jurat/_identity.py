@@ -27,7 +27,7 @@ class Voucher:
 
 @dataclass(frozen=True, kw_only=True)
 class Standing:
-    """A key in the registry, by a node's word. Keys are in hex, and times in RFC 3339."""
+    """A key in the registry, by a node's word unless it is `proven`. Keys are in hex, and times in RFC 3339."""
 
     key: str
     standing: str
@@ -49,6 +49,8 @@ class Standing:
     """A federation's key is trusted from this entry on. If that is unknown, its statements are `unchecked`."""
     retired_index: int | None = None
     """The first entry for which the federation's key is not trusted."""
+    ended_index: int | None = None
+    """The entry that first rotated or revoked the key; 0 if that was under earlier rules."""
 
 
 @dataclass(frozen=True)
@@ -80,8 +82,18 @@ def fingerprint_of(key: bytes) -> str:
 class Pins:
     """The keys that a caller trusts, by fingerprint: anyone can choose any name."""
 
-    def __init__(self, attestors: Sequence[str] | None = None, federations: Sequence[Federation] | None = None) -> None:
-        pins = [*(key for federation in federations or () for key in federation.keys), *(attestors or ())]
+    def __init__(
+        self, attestors: Sequence[str] | None = None, federations: Sequence[str | Federation] | None = None
+    ) -> None:
+        lists = [pin for pin in federations or () if not isinstance(pin, str)]
+        # The federations whose keys the log decides, if it is asked.
+        self._ids = {pin for pin in federations or () if isinstance(pin, str)}
+        self._needs_log = bool(self._ids)
+        # A list of bare keys may have any label as its id, which a stranger could register.
+        self._ids |= {pin.id for pin in lists if any(isinstance(key, Standing) for key in pin.keys)}
+        self._proven: dict[str | None, Standing] = {}
+
+        pins = [*(key for federation in lists for key in federation.keys), *(attestors or ())]
         self._for_ever = {fingerprint(pin) for pin in pins if isinstance(pin, str)}
         self._standings = {fingerprint(pin.key): pin for pin in pins if isinstance(pin, Standing)}
         self.is_empty = not attestors and not federations
@@ -91,11 +103,31 @@ class Pins:
     def standing(self, signer: str | None) -> Standing | None:
         return self._standings.get(signer or "")
 
+    def asks_about(self, signer: str | None) -> bool:
+        """Whether the trust in a key depends on its federation."""
+        return bool(self._ids) and signer not in self._for_ever
+
+    def is_open(self, signer: str | None, is_asked: bool) -> bool:
+        """Whether only a proof that is missing could tell if a key is trusted."""
+        is_unlisted = self._needs_log and signer not in self._standings
+        return self.asks_about(signer) and signer not in self._proven and (is_asked or is_unlisted)
+
+    def learn(self, standing: Standing) -> None:
+        """Takes a key's proven federation and term, unless a later proof is known."""
+        signer = fingerprint(standing.key)
+        self._proven[signer] = max(standing, self._proven.get(signer, standing), key=lambda each: each.log_size or 0)
+
+    def _enrolment(self, signer: str | None) -> Standing | None:
+        proven = self._proven.get(signer)
+        if not proven:
+            return self.standing(signer)
+        return proven if proven.federation and proven.federation.id in self._ids and proven.role == "attestor" else None
+
     def trusts(self, signer: str | None, index: int) -> bool:
         """Whether a key is trusted for an entry, as far as its term is known."""
         if signer in self._for_ever:
             return True
-        pin = self.standing(signer)
+        pin = self._enrolment(signer)
         if not pin or index < (pin.enrolled_index or 0):
             return False
         return pin.retired_index is None or index < pin.retired_index
@@ -110,7 +142,9 @@ class Pins:
         if self.trusts(signer, index) or not self._refuses_strangers:
             return None
         key = f"a key that calls itself {vkey.name} ({signer})"
-        if signer in self._standings:
+        if self.is_open(signer, is_asked=False):
+            return unusable(f"nothing proves the federation of {key}")
+        if self._enrolment(signer):
             return Failure("attestor", f"the file was attested by {key}, outside its time in the federation")
         return Failure("attestor", f"the file was attested by {key}, not by an attestor that you asked for")
 
@@ -125,12 +159,14 @@ def may_be_stolen(standing: Standing | None, time: str | None) -> bool:
     return not is_before(time, standing.stolen_since) if standing.stolen_since else standing.revoked_by == "itself"
 
 
-def is_suspect(standing: Standing | None, time: str | None) -> bool:
+def is_suspect(standing: Standing | None, time: str | None, index: int) -> bool:
     """Whether a key may have been stolen or retired by then. A retired key can log entries only in its grace."""
     if may_be_stolen(standing, time):
         return True
     if not standing or not standing.revoked_at:
         return False
+    if standing.ended_index:
+        return standing.ended_index < index
     return is_before(standing.revoked_at, standing.grace_until) and not is_before(time, standing.revoked_at)
 
 

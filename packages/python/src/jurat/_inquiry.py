@@ -3,19 +3,23 @@
 import datetime
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from ._claim import Checker, Claim, Genuine
 from ._identity import Pins, fingerprint_of, may_be_stolen
-from ._lookup import Entry, Listing, Lookup, Search
+from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import Doubt, Facts, decide
-from ._redaction import Redacted
+from ._redaction import Redacted, signer_in
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
 from ._time import is_before, is_stale
 from ._verdict import Judgement
 from ._withdrawal import check_history, consult
+
+# A digest is that of the file, of a file in the folder, or of the manifest with this claim.
+About = Literal["file", "part"] | Genuine
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,8 @@ class Inquiry:
         self._type = wanted_type
         self._limit = limit
         self._held = [claim for claim in claims if isinstance(claim, Genuine)]
+        # The signers of all statements that may count.
+        self._signers = {claim.verdict.fingerprint for claim in self._held}
         self._logged: list[Claim] = []
         # The first index of each statement. Anyone can log a copy later, under another name.
         self._firsts = {claim.id: claim.index for claim in sorted(self._held, key=lambda claim: -claim.index)}
@@ -50,18 +56,47 @@ class Inquiry:
         """A folder has no digest."""
         self._is_asked = True
 
-        if sha256 and any(claim.is_private for claim in self.at_hand):
-            # Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
-            if not any(claim.is_private and self._matters(claim.attestation, claim.index) for claim in self._held):
-                self._doubts.add("incomplete")
-        elif sha256:
-            self.answer = self._read(lookup, sha256, name, None)
+        is_private = any(claim.is_private for claim in self.at_hand)
+        if sha256 and not is_private:
+            self.answer = self._read(lookup, sha256, name, "file")
         manifests = {claim.verdict.manifest.sha256: claim for claim in self._held if claim.verdict.manifest}
         for digest, claim in manifests.items():
             self._read(lookup, digest, None, claim)
 
-        self.at_hand = [consult(lookup, claim, is_at_hand=True) for claim in self.at_hand]
-        self._logged = [consult(lookup, claim, is_at_hand=False) for claim in self._logged]
+        parts = set() if self._pins.is_empty else {part for claim in self._held for part in claim.parts}
+        # Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
+        is_own = any(claim.is_private and self._matters(claim.attestation, claim.index) for claim in self._held)
+        if not is_private:
+            self._read_parts(lookup, parts)
+        elif (sha256 or parts) and not is_own:
+            self._doubts.add("incomplete")
+
+        self.at_hand = [self._consult(lookup, claim, is_at_hand=True) for claim in self.at_hand]
+        self._logged = [self._consult(lookup, claim, is_at_hand=False) for claim in self._logged]
+
+    def _consult(self, lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
+        if not isinstance(claim, Genuine):
+            return claim
+        pinned = Checker(lookup.anchor, self._pins, self._type).with_pins(claim)
+        return consult(lookup, pinned, self._firsts[claim.id], is_at_hand=is_at_hand)
+
+    def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
+        """Looks for findings against the files of a folder."""
+        if len(parts) > MAX_LISTED_ENTRIES:
+            self._doubts.add("incomplete")
+            return
+        for part in sorted(parts):
+            # A source that fails would do so for each of thousands of files.
+            answer = self._read(lookup, part, None, "part")
+            if isinstance(answer, Failure) or not (answer.is_complete or answer.redacted):
+                return
+
+    def _identify(self, search: Search, key: bytes) -> None:
+        """Asks for a signer's federation, if the pins depend on it."""
+        signer = fingerprint_of(key)
+        self._signers.add(signer)
+        if self._pins.asks_about(signer) and (standing := search.proven_standing(key)):
+            self._pins.learn(standing)
 
     def _matters(self, attestation: Attestation, index: int) -> bool:
         """Whether the fate of a statement can change the outcome."""
@@ -70,14 +105,19 @@ class Inquiry:
             return any(claim.attestation.attestor.key == key for claim in self._held)
         return self._pins.trusts(fingerprint_of(key), index)
 
-    def _read(self, lookup: Lookup, sha256: str, name: str | None, manifest: Genuine | None) -> Listing | Failure:
+    def _read(self, lookup: Lookup, sha256: str, name: str | None, about: About) -> Listing | Failure:
         """Reads the list about a digest to its end. Statements that were proven before a failure still count."""
         try:
             search = Search(lookup, sha256)
             self._times.append(search.proven.as_of)
+            for claim in () if about == "part" else self._held:
+                self._identify(search, claim.attestation.attestor.key)
             listing = Listing(search)
             for entry in listing:
-                self._add(search, entry, name, manifest)
+                self._add(search, entry, name, about)
+            for gap in listing.redacted:
+                if gap.decision is not None and self._pins.asks_about(gap.fingerprint):
+                    self._identify(search, signer_in(search.tiles.entry(gap.index)))
             # An answer from before a receipt would hide what was logged in between.
             for claim in self._held:
                 check_history(search, claim.checkpoint)
@@ -90,15 +130,20 @@ class Inquiry:
             self._doubts.add("incomplete")
         return listing
 
-    def _add(self, search: Search, entry: Entry, name: str | None, manifest: Genuine | None) -> None:
+    def _add(self, search: Search, entry: Entry, name: str | None, about: About) -> None:
         statement = entry.attestation.statement
-        endorsed = manifest if statement.predicate_type == MANIFEST_TYPE else None
-        # Attesting a manifest as an ordinary file doesn't endorse its contents.
-        if manifest and not endorsed and not nature_of(statement.predicate_type, statement.predicate, "").finding:
+        endorsed = about if isinstance(about, Genuine) and statement.predicate_type == MANIFEST_TYPE else None
+        # Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
+        if (
+            about != "file"
+            and not endorsed
+            and not nature_of(statement.predicate_type, statement.predicate, "").finding
+        ):
             return
 
         id = withdrawal_subject(entry.attestation)
         self._firsts[id] = min(entry.index, self._firsts.get(id, entry.index))
+        self._identify(search, entry.attestation.attestor.key)
         is_needed = self._firsts[id] == entry.index and self._matters(entry.attestation, entry.index)
         if is_needed or len(self._logged) < self._limit:
             claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name)
@@ -130,8 +175,10 @@ class Inquiry:
         elif withdrawal and withdrawal.status == "not-withdrawn":
             self._times.append(withdrawal.as_of)
 
-        # A node's answer about a key is only its word, so it could be hiding a theft or an admin's withdrawal.
-        if is_theirs and (self._is_asked or not self._pins.knows_term(claim.verdict.fingerprint)):
+        # Without a proof, a node could be hiding a theft or an admin's withdrawal.
+        if is_theirs and not (
+            claim.are_keys_proven if self._is_asked else self._pins.knows_term(claim.verdict.fingerprint)
+        ):
             self._doubts.add("key-unproven")
 
     def _statements(self, earliest: dict[str, Genuine]) -> list[Facts]:
@@ -146,6 +193,9 @@ class Inquiry:
         genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
         earliest = _earliest(genuine)
         statements = self._statements(earliest)
+        signers = self._signers | {gap.fingerprint for gap in self._erased}
+        if any(self._pins.is_open(signer, self._is_asked) for signer in signers):
+            self._doubts.add("key-unproven")
         if any(is_stale(time, now) for time in self._times):
             self._doubts.add("stale")
 

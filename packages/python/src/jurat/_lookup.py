@@ -12,6 +12,7 @@ from ._json import fields_of, items_of, object_in, text_of
 from ._note import parse_note
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
+from ._records import Records
 from ._redaction import Redacted, redaction_about
 from ._saved import restore_text
 from ._source import Source, unusable
@@ -48,6 +49,7 @@ class Lookup:
         # Each key is asked about once, so the node can't change its word.
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
+        self._last_records: dict[bytes, Records] = {}
         try:
             if anchor.network and (history := source.file("api/v1/council")):
                 self.anchor = update_anchor(anchor, history)
@@ -67,6 +69,11 @@ class Lookup:
         if tree not in self._last_tiles:
             self._last_tiles = {tree: Tiles(self.source, checkpoint)}
         return self._last_tiles[tree]
+
+    def records(self, checkpoint: Checkpoint) -> Records:
+        if checkpoint.root not in self._last_records:
+            self._last_records = {checkpoint.root: Records(self.source, checkpoint)}
+        return self._last_records[checkpoint.root]
 
 
 class Search:
@@ -103,6 +110,10 @@ class Search:
 
         endorsement = rule_for(anchor, self.checkpoint)(note)
         return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
+
+    def proven_standing(self, key: bytes) -> Standing | None:
+        """Only with a proof is it known that the members vouch for the subject map."""
+        return self.lookup.records(self.checkpoint).standing(key, self.proven.as_of) if self.proof else None
 
     def receipt_from_tiles(self, entry: Entry) -> bytes:
         """Such a receipt has the time of the latest checkpoint."""
@@ -148,6 +159,25 @@ class Search:
         """The entries that a copy lists as erased. Look-up files that were made afterwards lack them."""
         rows = items_of(object_in(self.source.file("api/v1/redactions") or b"{}").get("redacted"))
         return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
+
+
+class Keys:
+    """Answers about keys as of one search: proofs, or else the node's word, which can only bring bad news."""
+
+    def __init__(self, search: Search) -> None:
+        self.search = search
+        self.are_proven = True
+
+    def role(self, key: bytes) -> Standing | None:
+        """A standing of which only the federation and the role are needed."""
+        return self.search.proven_standing(key) or self.standing(key)
+
+    def standing(self, key: bytes) -> Standing | None:
+        standing = self.search.proven_standing(key)
+        if standing and standing.proven:
+            return standing
+        self.are_proven = False
+        return self.search.lookup.standing(key) or standing
 
 
 class Listing:

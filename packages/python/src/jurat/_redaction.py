@@ -64,3 +64,8 @@ def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes]]:
 
     count = reader.number(2)
     return signer, [reader.take(32) for _ in range(count)]
+
+
+def signer_in(stand_in: bytes) -> bytes:
+    """The signer's key in a stand-in, unchecked."""
+    return stand_in[78:110]

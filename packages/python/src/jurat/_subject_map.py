@@ -74,9 +74,9 @@ class SubjectProof:
         return reached
 
 
-def chain_of(indexes: Iterable[int]) -> bytes:
+def chain_of(indexes: Iterable[int], earlier: bytes = bytes(32)) -> bytes:
     """The hash by which the map commits to a subject's entries."""
-    chain = bytes(32)
+    chain = earlier
     for index in indexes:
         chain = sha256(b"\x12", chain, unsigned(index, 8))
     return chain

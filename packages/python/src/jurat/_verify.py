@@ -46,7 +46,7 @@ def verify(
     policy: Content | Anchor,
     *,
     attestors: Sequence[str] | None = None,
-    federations: Sequence[Federation] | None = None,
+    federations: Sequence[str | Federation] | None = None,
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,
@@ -60,6 +60,7 @@ def verify(
     `ValueError` for a malformed pin.
 
     - `attestors` and `federations` accept only these keys. An empty list accepts nobody.
+      A federation can be an id such as "fed:desk", whose attestors a `node` proves under version 5 of the rules.
     - `type` accepts only this predicate type, and `network` only the history with this id.
     - `name` is the file's present name, by default that in its path.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
@@ -79,7 +80,7 @@ def judge(
     anchor: Content | Anchor,
     *,
     attestors: Sequence[str] | None = None,
-    federations: Sequence[Federation] | None = None,
+    federations: Sequence[str | Federation] | None = None,
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,

@@ -1,6 +1,6 @@
 """What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from ._checkpoint import Checkpoint
@@ -8,7 +8,7 @@ from ._claim import Checker, Claim, Genuine, failed
 from ._ed25519 import holds
 from ._identity import Standing, is_suspect
 from ._json import fields_of, value_or_text
-from ._lookup import Entry, Listing, Lookup, Search
+from ._lookup import Entry, Keys, Listing, Lookup, Search
 from ._redaction import redaction_about
 from ._source import unusable
 from ._statement import Attestation
@@ -21,30 +21,35 @@ WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1"
 ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node"
 
 
-def may_withdraw(lookup: Lookup, key: bytes, signer: bytes, standing: Standing | None) -> bool | None:
+def may_withdraw(
+    role_of: Callable[[bytes], Standing | None], key: bytes, signer: bytes, standing: Standing | None
+) -> bool | None:
     """Whether a key may withdraw the statements of a signer with this standing; `None` if the log doesn't say."""
     if key == signer:
         return True
     if not standing or not standing.federation:
         return False if standing else None
-    other = lookup.standing(key)
+    other = role_of(key)
     if not other:
         return None
     return other.role == "admin" and other.federation is not None and other.federation.id == standing.federation.id
 
 
-def consult(lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
-    """A receipt that is not at hand was supplied by the source, and so can't refute the file."""
-    if not isinstance(claim, Genuine):
-        return claim
+def consult(lookup: Lookup, claim: Genuine, first: int, *, is_at_hand: bool) -> Claim:
+    """`first` is the index at which the statement was first logged.
+
+    A receipt that is not at hand was supplied by the source, and so can't refute the file.
+    """
     known = claim
     try:
         search = Search(lookup, claim.id)
         check_history(search, claim.checkpoint)
         verdict = replace(claim.verdict, erased_by=_erased_by(search, claim.index, claim.attestation))
-        standing = _credible(lookup.standing(claim.attestation.attestor.key), verdict.attestor_key)
+        keys = Keys(search)
+        standing = _credible(keys.standing(claim.attestation.attestor.key), verdict.attestor_key)
         known = replace(claim, verdict=with_standing(verdict, standing))
-        return _find_withdrawal(search, known, standing)
+        found = _find_withdrawal(keys, known, first, standing)
+        return replace(found, are_keys_proven=keys.are_proven and standing is not None)
     except Failure as failure:
         if failure.check == "history" and is_at_hand:
             return failed(failure, claim)
@@ -85,8 +90,8 @@ def check_history(search: Search, receipt: Checkpoint) -> None:
         raise Failure("history", f"the log has another root at size {size}: keep the receipt as evidence of a fork")
 
 
-def _find_withdrawal(search: Search, claim: Genuine, standing: Standing | None) -> Genuine:
-    lookup = search.lookup
+def _find_withdrawal(keys: Keys, claim: Genuine, first: int, standing: Standing | None) -> Genuine:
+    search = keys.search
     signer = claim.attestation.attestor
     known = Withdrawal(status="not-withdrawn", as_of=search.proven.as_of, log_size=search.proven.log_size)
     listing = Listing(search)
@@ -99,7 +104,7 @@ def _find_withdrawal(search: Search, claim: Genuine, standing: Standing | None) 
         if logged.statement.predicate_type != WITHDRAWAL_TYPE:
             continue
         key = logged.attestor.key
-        counts = may_withdraw(lookup, key, signer.key, standing)
+        counts = may_withdraw(keys.role, key, signer.key, standing)
         are_roles_known &= counts is not None
         if not counts or not holds(logged.signature, logged.signed_message(), key):
             ignored += 1
@@ -110,11 +115,12 @@ def _find_withdrawal(search: Search, claim: Genuine, standing: Standing | None) 
         if not claim.verdict.finding:
             return withdrawn
 
-        # A thief must not clear a finding.
-        withdrawer = standing if key == signer.key else lookup.standing(key)
-        if withdrawer and not is_suspect(
-            withdrawer, Checker(lookup.anchor).logged(search, entry).verdict.no_later_than
-        ):
+        # A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
+        enrolled = standing.enrolled_index if standing else None
+        has_authority = key == signer.key or enrolled is None or enrolled < first
+        withdrawer = standing if key == signer.key else keys.standing(key)
+        time = Checker(search.lookup.anchor).logged(search, entry).verdict.no_later_than
+        if has_authority and withdrawer and not is_suspect(withdrawer, time, entry.index):
             return withdrawn
         suspected = suspected or replace(withdrawn, withdrawn="by-suspect")
     if suspected:

@@ -11,8 +11,9 @@ use jurat_log::{
     BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry,
     internal::{Erasure, Redaction},
 };
+use jurat_member::internal::{Recorder, standing_in};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation};
+use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, internal::Standing};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 
@@ -43,11 +44,15 @@ impl Registry {
 fn apply(
     registry: &mut jurat_trust::Registry,
     operation: &OpaqueOperation,
+    recorder: &mut Recorder,
+    index: LeafIndex,
 ) -> Result<Result<(), Rejection>, String> {
     let operation = SignedOperation::decode(operation.as_bytes()).map_err(|error| error.to_string())?;
     let operation = operation.verify(registry.network()).map_err(|error| error.to_string())?;
     let at = registry.time();
-    Ok(registry.apply(&operation, at).map(drop))
+    let occasion = registry.occasion(index.value());
+    let applied = registry.apply(&operation, at);
+    Ok(applied.map(|_| drop(recorder.after_operation(registry, operation.operation(), occasion, &|_| None))))
 }
 
 /// Replays the registry operations of a log, with nothing but the log.
@@ -56,6 +61,7 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
     let mut registry = facts.setting.genesis.registry().map_err(|error| text(&error))?;
     let reader = core.ledger().ledger.reader();
     let size = core.ledger().certified();
+    let mut recorder = Recorder::default();
     for index in 0..size.value() {
         let index = LeafIndex::new(index).map_err(|error| text(&error))?;
         let bytes = reader.entry(index).map_err(|error| text(&error))?;
@@ -68,11 +74,19 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
             continue;
         }
 
+        if let Some(record) = standing_in(&bytes) {
+            // A federation's seat depends on the council's history, and not on the log alone.
+            if !matches!(record, Standing::Federation(_)) && recorder.last(&record.topic()) != Some(&record) {
+                return Err(format!("entry {index} is not the standing that follows from the log"));
+            }
+            continue;
+        }
+
         let applied = match Entry::decode(&bytes).map_err(|error| text(&error))? {
             Entry::OrderedTime(ordered) => registry.advance(OrderedTime(ordered.time.0)).map(drop),
-            Entry::RegistryOperation(operation) => apply(&mut registry, &operation)?,
+            Entry::RegistryOperation(operation) => apply(&mut registry, &operation, &mut recorder, index)?,
             Entry::Refused(RefusedEntry::RegistryOperation(operation)) => {
-                match apply(&mut registry, &operation)? {
+                match apply(&mut registry, &operation, &mut recorder, index)? {
                     Ok(()) => return Err(format!("entry {index} is marked as refused, and is not")),
                     Err(_) => Ok(()),
                 }

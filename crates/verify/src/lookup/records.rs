@@ -1,0 +1,148 @@
+//! A node's proofs about keys: the last record of standing about each, or that there is none.
+
+use std::{
+    cell::{Cell, OnceCell, RefCell},
+    collections::BTreeMap,
+};
+
+use data_encoding::BASE64;
+use jurat_api::internal::{LastEntry, SubjectAnswer};
+use jurat_council::internal::{standing_in, standing_subject};
+use jurat_crypto::Digest;
+use jurat_log::{BatchStamp, Checkpoint, InclusionProof, LeafIndex, UnixMillis, leaf_hash};
+use jurat_trust::{
+    KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion,
+    internal::{KeyRecord, Standing, Topic},
+};
+
+use super::node::{Node, entries_in};
+
+/// Maximum number of rotations that are followed to name a key's successor. No outcome depends on it.
+const MAX_ROTATIONS: usize = 16;
+/// Number of failed requests after which a node is asked for no more records. Strangers can bring thousands of keys.
+const MAX_FAILURES: u32 = 16;
+
+/// The records of a log at one certified checkpoint. Each method returns `None` if the node doesn't prove the answer.
+pub(super) struct Records {
+    node: Node,
+    checkpoint: Checkpoint,
+    start: OnceCell<Option<Start>>,
+    known: RefCell<BTreeMap<Topic, Option<Last>>>,
+    failures: Cell<u32>,
+}
+
+/// The place from which a log has a record about every key.
+#[derive(Clone, Copy)]
+struct Start {
+    index: u64,
+    has_gap: bool,
+}
+
+/// The last entry about a topic.
+#[derive(Clone)]
+enum Last {
+    /// There is none. The node may have proven the rules too.
+    Absent { are_fifth: bool },
+    /// Its index, and its record if the node proved one.
+    At(u64, Option<Box<Standing>>),
+}
+
+impl Records {
+    pub(super) fn new(node: Node, checkpoint: Checkpoint) -> Self {
+        Self { node, checkpoint, start: OnceCell::new(), known: RefCell::default(), failures: Cell::new(0) }
+    }
+
+    /// Returns the record of a key. A blank one proves only that the key is in no federation.
+    pub(super) fn key(&self, key: &KeyBytes) -> Option<KeyRecord> {
+        let start = self.start()?;
+        match self.last(Topic::Key(*key))? {
+            Last::At(index, record) if index >= start.index => match *record? {
+                Standing::Key(record) => Some(record),
+                _ => None,
+            },
+            // Under earlier rules, anyone could attest a reserved subject.
+            Last::At(..) | Last::Absent { .. } => Some(KeyRecord::blank(*key)),
+        }
+    }
+
+    /// Returns the whole standing of a key, at the time for which the members vouch.
+    pub(super) fn report(&self, key: &KeyBytes, as_of: Option<UnixMillis>) -> Option<KeyReport> {
+        let record = self.key(key)?;
+        let federation = match &record.holder {
+            Some((id, _)) => match self.last(Topic::Federation(id.clone()))?.record()? {
+                Standing::Federation(federation) => Some(federation),
+                _ => return None,
+            },
+            None if record.revocation.is_none() && self.start()?.has_gap => return None,
+            None => None,
+        };
+
+        let next = |record: &KeyRecord| self.key(&record.replaced_by?);
+        let successor = std::iter::successors(next(&record), next)
+            .take(MAX_ROTATIONS)
+            .find(|later| later.revocation.is_none());
+        let now = as_of.max(Some(self.stamp()?.time))?;
+        Some(record.report(federation, successor.map(|successor| successor.key), OrderedTime(now.0)))
+    }
+
+    pub(super) fn stamp(&self) -> Option<BatchStamp> {
+        BatchStamp::of(&self.checkpoint).ok()?
+    }
+
+    fn start(&self) -> Option<Start> {
+        *self.start.get_or_init(|| match self.last(Topic::Start)? {
+            // Under these rules, a log without records has accepted no operation.
+            Last::Absent { are_fifth } => are_fifth.then_some(Start { index: 0, has_gap: false }),
+            Last::At(index, record) => match *record? {
+                Standing::Start { has_gap } => Some(Start { index, has_gap }),
+                _ => None,
+            },
+        })
+    }
+
+    fn last(&self, topic: Topic) -> Option<Last> {
+        self.known.borrow_mut().entry(topic).or_insert_with_key(|topic| self.ask(topic)).clone()
+    }
+
+    fn ask(&self, topic: &Topic) -> Option<Last> {
+        if self.failures.get() >= MAX_FAILURES {
+            return None;
+        }
+        let subject = standing_subject(topic);
+        let answer = self.node.proof(&subject, &self.checkpoint);
+        let SubjectAnswer { proven, last, registry } =
+            answer.inspect_err(|_| self.failures.update(|count| count + 1)).ok()?;
+
+        let Some(entries) = entries_in(&proven, &subject, &self.checkpoint).ok()? else {
+            return Some(Last::Absent {
+                are_fifth: registry.is_some_and(|input| self.proves_fifth_rules(&input)),
+            });
+        };
+        let last = last?;
+        let index = LeafIndex::new(last.index).ok()?;
+        let record = self.included(&last, index).filter(|record| record.topic() == *topic);
+        entries
+            .end_with(last.earlier.parse().ok()?, index)
+            .then(|| Last::At(last.index, record.map(Box::new)))
+    }
+
+    fn included(&self, last: &LastEntry, index: LeafIndex) -> Option<Standing> {
+        let entry = BASE64.decode(last.entry.as_ref()?.as_bytes()).ok()?;
+        let hashes = last.hashes.iter().map(|hash| hash.parse().ok()).collect::<Option<_>>()?;
+        let proof = InclusionProof::new(hashes).ok()?;
+        proof.verify(index, self.checkpoint.size(), &leaf_hash(&entry), self.checkpoint.root()).ok()?;
+        standing_in(&entry)
+    }
+
+    fn proves_fifth_rules(&self, input: &str) -> bool {
+        let input = BASE64.decode(input.as_bytes()).unwrap_or_default();
+        input.starts_with(Registry::label(RulesVersion::FIFTH).as_bytes())
+            && self.stamp().is_some_and(|stamp| stamp.registry == Digest::of(&input))
+    }
+}
+
+impl Last {
+    fn record(self) -> Option<Standing> {
+        if let Self::At(_, Some(record)) = self { Some(*record) } else { None }
+    }
+}

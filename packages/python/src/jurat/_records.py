@@ -1,0 +1,175 @@
+"""A node's proofs about keys: the last record of standing about each, or that there is none."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+from ._checkpoint import Checkpoint
+from ._identity import Standing, Voucher
+from ._json import fields_of, items_of, text_of
+from ._reader import Reader, prefixed
+from ._receipt import is_included
+from ._source import Source, unusable
+from ._subject_map import chain_of, read_proof
+from ._text import Failure, from_base64, parse_hex_hash, sha256, to_base64
+from ._time import format_milliseconds, is_before
+
+START, FEDERATION, KEY = b"\x00", b"\x01", b"\x02"
+ROLES = dict(enumerate(("admin", "team", "attestor")))
+STATUSES = dict(enumerate(("active", "suspended", "quarantined", "dissolved")))
+# The record of a key that was never registered or revoked has none of its eight fields.
+BLANK = bytes(8)
+# An entry has its version, kind, subject and index before the record.
+HEAD_BYTES = 42
+# Maximum number of rotations that are followed to name a key's successor. No outcome depends on it.
+MAX_ROTATIONS = 16
+# Number of failures after which a node is asked for no more records. Strangers can bring thousands of keys.
+MAX_FAILURES = 16
+Value = TypeVar("Value")
+
+
+@dataclass(frozen=True)
+class _Last:
+    index: int
+    """-1 if there is no entry."""
+    body: bytes | None = None
+    are_fifth: bool = False
+
+
+class _KeyRecord:
+    def __init__(self, body: bytes) -> None:
+        reader = Reader(body, "registry")
+
+        def optional(read: Callable[[], Value]) -> Value | None:
+            return read() if reader.number(1) else None
+
+        def u64() -> int:
+            return reader.number(8)
+
+        self.holder = optional(lambda: (reader.text(), ROLES.get(reader.number(1))))
+        self.enrolled, self.ended, self.retired = optional(u64), optional(u64), optional(u64)
+        self.replaced_by = optional(lambda: reader.take(32))
+        self.revocation = optional(lambda: (u64(), u64()))
+        # The dates of theft in the revocations by the key and by its federation; 0 for none.
+        self._own, self._theirs = optional(u64), optional(u64)
+        reader.end()
+
+    def prevailing_claim(self, is_admitted: bool) -> tuple[str | None, int | None]:
+        """The revoker whose word counts, and its date.
+
+        A thief can't speak for an admitted federation. Otherwise the earlier date counts, and a retirement hides no
+        theft.
+        """
+        own, theirs = self._own, self._theirs
+        is_overruled = theirs and (is_admitted or not own or theirs < own)
+        if own is not None and not is_overruled:
+            return "itself", own
+        return None if theirs is None else "federation", theirs
+
+
+class Records:
+    """The records of a log at one certified checkpoint."""
+
+    def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
+        self._source = source
+        self._checkpoint = checkpoint
+        self._known: dict[bytes, _Last | None] = {}
+        self._failures = 0
+
+    def standing(self, key: bytes, as_of: str | None) -> Standing | None:
+        """A key's standing, if its federation and term are proven. `proven` says whether its revocation is too."""
+        start = self._last(START)
+        # Under the fifth rules, a log without records has accepted no operation.
+        if not start or not (start.body or start.are_fifth) or not (record := self._key(key, start)):
+            return None
+        federation = self._federation(record.holder[0]) if record.holder else None
+        if record.holder and not federation:
+            return None
+
+        state, revoked_at, until = "in-use" if federation else "unknown", None, None
+        if record.revocation:
+            revoked_at, until = map(format_milliseconds, record.revocation)
+            is_over = record.revocation[1] < (self._checkpoint.batch_time or 0) or is_before(until, as_of)
+            state = "revoked" if is_over else "in-grace"
+        revoker, since = record.prevailing_claim(federation is not None and federation.admitted)
+        has_gap = start.body == b"\x01"
+        return Standing(
+            key=key.hex(),
+            standing=state,
+            federation=federation,
+            role=record.holder[1] if record.holder else None,
+            revoked_at=revoked_at,
+            grace_until=until,
+            revoked_by=revoker,
+            stolen_since=format_milliseconds(since) if since else None,
+            successor=self._successor(record.replaced_by, start),
+            log_size=self._checkpoint.size,
+            as_of=as_of,
+            proven=bool(federation or revoked_at) or not has_gap,
+            enrolled_index=record.enrolled,
+            ended_index=record.ended,
+            retired_index=record.retired,
+        )
+
+    def _key(self, key: bytes, start: _Last) -> _KeyRecord | None:
+        last = self._last(KEY + key)
+        if not last:
+            return None
+        # Under earlier rules, anyone could attest a reserved subject.
+        body = BLANK if last.index <= start.index else last.body
+        return _KeyRecord(body) if body else None
+
+    def _federation(self, id: str) -> Voucher | None:
+        last = self._last(FEDERATION + prefixed(id))
+        if not last or not last.body:
+            return None
+        reader = Reader(last.body, "registry")
+        name = reader.text()
+        status, seat, admission = reader.take(3)
+        return Voucher(id=id, name=name, status=STATUSES.get(status, ""), on_council=seat == 1, admitted=admission == 1)
+
+    def _successor(self, key: bytes | None, start: _Last) -> str | None:
+        for _ in range(MAX_ROTATIONS):
+            if not key or not (later := self._key(key, start)):
+                break
+            if not later.revocation:
+                return key.hex()
+            key = later.replaced_by
+        return None
+
+    def _last(self, topic: bytes) -> _Last | None:
+        if topic not in self._known and self._failures < MAX_FAILURES:
+            try:
+                self._known[topic] = self._ask(topic)
+            except Failure:
+                self._known[topic] = None
+                self._failures += 1
+        return self._known.get(topic)
+
+    def _ask(self, topic: bytes) -> _Last:
+        checkpoint = self._checkpoint
+        subject = (b"standing" + sha256(topic)[8:]).hex()
+        answer = self._source.json(f"api/v1/subjects/{subject}/proof?size={checkpoint.size}")
+        proof = read_proof(text_of(answer.get("proof")).encode())
+        if proof.sha256 != subject:
+            raise unusable("the proof is about another subject")
+        replace(proof, checkpoint=checkpoint).check_path()
+
+        if not proof.entries:
+            hashed = from_base64(text_of(answer.get("registry"))) or b""
+            is_certified = f"jurat.registry {to_base64(sha256(hashed))}" in checkpoint.extensions
+            return _Last(-1, are_fifth=is_certified and hashed.startswith(b"jurat/v5/registry\n"))
+
+        last = fields_of(answer.get("last"))
+        index, earlier = last.get("index"), parse_hex_hash(last.get("earlier"))
+        if not isinstance(index, int) or not 0 <= index < checkpoint.size or not earlier:
+            raise unusable("the proof names no last entry")
+        if chain_of([index], earlier) != proof.entries.chain:
+            raise unusable("the proof's entry is not the last one")
+
+        entry = from_base64(text_of(last.get("entry"))) or b""
+        hashes = [parse_hex_hash(each) or b"" for each in items_of(last.get("hashes"))]
+        is_record = entry.startswith(b"\x01\x07") and entry.startswith(topic, HEAD_BYTES)
+        if is_record and is_included(sha256(b"\x00", entry), index, checkpoint.size, checkpoint.root, hashes):
+            return _Last(index, entry[HEAD_BYTES + len(topic) :])
+        return _Last(index)
