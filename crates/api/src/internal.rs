@@ -9,7 +9,7 @@ mod summary;
 
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
-pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson};
+pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary};

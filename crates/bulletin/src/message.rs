@@ -171,6 +171,14 @@ impl Message {
         Fields::split(message).map(|fields| *fields.dst)
     }
 
+    /// Returns the sender of an encoded message, without checking it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sender_of(bytes: &[u8]) -> Option<VerifyingKey> {
+        let (_, message) = Promise::split(bytes)?.ok()?;
+        VerifyingKey::from_bytes(*Fields::split(message)?.src).ok()
+    }
+
     /// Returns the id and the promised effort of an encoded message, without checking it.
     #[doc(hidden)]
     #[must_use]

@@ -17,7 +17,7 @@ mod write;
 
 use clap::Subcommand;
 
-use super::{Failure, output::Output};
+use super::{Failure, output::Output, owner::with_warnings};
 
 /// Send sealed messages to council members, and read your inbox
 #[derive(Debug, Subcommand)]
@@ -34,15 +34,16 @@ pub(super) enum Command {
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
-    match command {
-        Command::Send(arguments) => send::run(arguments, output),
-        Command::Write(arguments) => write::run(arguments, output),
-        Command::Address(arguments) => address::run(arguments, output),
-        Command::Inbox(arguments) => inbox::run(arguments, output),
-        Command::Answer(arguments) => answer::run(arguments, output),
-        Command::Fetch(arguments) => fetch::run(arguments, output),
-        Command::Metrics(arguments) => metrics::run(arguments, output),
-        Command::Sent(arguments) => sent::run(arguments, output),
-        Command::Erase(arguments) => erase::run(arguments, output),
-    }
+    let (dir, result) = match command {
+        Command::Send(arguments) => (&arguments.dir, send::run(arguments, output)),
+        Command::Write(arguments) => return write::run(arguments, output),
+        Command::Address(arguments) => return address::run(arguments, output),
+        Command::Inbox(arguments) => (&arguments.dir, inbox::run(arguments, output)),
+        Command::Answer(arguments) => (&arguments.dir, answer::run(arguments, output)),
+        Command::Fetch(arguments) => return fetch::run(arguments, output),
+        Command::Metrics(arguments) => return metrics::run(arguments, output),
+        Command::Sent(arguments) => (&arguments.dir, sent::run(arguments, output)),
+        Command::Erase(arguments) => (&arguments.dir, erase::run(arguments, output)),
+    };
+    with_warnings(dir, result, output)
 }

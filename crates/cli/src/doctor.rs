@@ -44,7 +44,7 @@ struct Finding {
     /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
-    /// for each mirrored log, `evidence`.
+    /// for each mirrored log, `evidence`, `mail` if a member or a guest is running.
     check: &'static str,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
@@ -106,7 +106,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
     let mut wrong = 0;
-    for finding in checks::all(&config, passphrase)? {
+    let mut findings = checks::all(&config, passphrase)?;
+    findings.extend(reports::mail(&arguments.dir, &findings));
+    for finding in findings {
         output.result(&finding, || finding.describe());
         wrong += usize::from(finding.verdict == Verdict::Wrong);
     }

@@ -22,10 +22,22 @@ pub(crate) struct ContentArguments {
 }
 
 impl ContentArguments {
+    /// Returns one content for the text and one for each file, or else standard input.
+    pub(crate) fn each(text: Option<&str>, files: &[PathBuf]) -> Vec<Self> {
+        let note =
+            (text.is_some() || files.is_empty()).then(|| Self { text: text.map(Into::into), file: None });
+        note.into_iter()
+            .chain(files.iter().map(|file| Self { text: None, file: Some(file.clone()) }))
+            .collect()
+    }
+
     /// Opens the content.
     pub(crate) fn open(&self) -> Result<Box<dyn Read + '_>, Failure> {
         Ok(match (&self.text, &self.file) {
             (Some(text), _) => Box::new(text.as_bytes()),
+            (_, Some(path)) if path.is_dir() => {
+                return Err(self.unreadable(&io::ErrorKind::IsADirectory.into()));
+            }
             (_, Some(path)) => Box::new(File::open(path).map_err(|error| self.unreadable(&error))?),
             _ => Box::new(io::stdin()),
         })
@@ -57,11 +69,6 @@ impl ContentArguments {
         self.file.as_deref().and_then(files::name_of)
     }
 
-    /// Returns true if the content comes from standard input.
-    pub(crate) const fn is_standard_input(&self) -> bool {
-        self.text.is_none() && self.file.is_none()
-    }
-
     /// Hands the content to the node of a directory, as that of a request.
     pub(crate) fn send(
         &self,
@@ -83,7 +90,7 @@ impl ContentArguments {
         bar.finish_and_clear();
 
         if answer.is_ok() && outlook.is_cut_off {
-            output.complain("your node has no link to another member: this reaches others only if it gets one within a week");
+            output.complain("your node has no link to another member: this reaches others only if it gets one before this expires");
         }
         answer
     }

@@ -23,7 +23,7 @@ use jurat_server::{
 use super::{
     Failure,
     output::Output,
-    owner::{ask, ask_reader, other_answer},
+    owner::{ask, ask_reader, other_answer, with_warnings},
     text::shown_text,
 };
 
@@ -43,18 +43,19 @@ pub(super) enum Command {
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
-    match command {
-        Command::Create(arguments) => create::run(arguments, output),
-        Command::Invite(arguments) => invite::run(arguments, output),
-        Command::Remove(arguments) => remove::run(arguments, output),
-        Command::Rotate(arguments) => rotate::run(arguments, output),
-        Command::Post(arguments) => post::run(arguments, output),
-        Command::Read(arguments) => read::run(arguments, output),
-        Command::Erase(arguments) => erase::run(arguments, output),
-        Command::List(arguments) => list::run(arguments, output),
-        Command::Members(arguments) => members::run(arguments, output),
-        Command::Forget(arguments) => forget::run(arguments, output),
-    }
+    let (dir, result) = match command {
+        Command::Create(arguments) => (&arguments.dir, create::run(arguments, output)),
+        Command::Invite(arguments) => (&arguments.change.dir, invite::run(arguments, output)),
+        Command::Remove(arguments) => (&arguments.change.dir, remove::run(arguments, output)),
+        Command::Rotate(arguments) => (&arguments.change.dir, rotate::run(arguments, output)),
+        Command::Post(arguments) => (&arguments.dir, post::run(arguments, output)),
+        Command::Read(arguments) => (&arguments.dir, read::run(arguments, output)),
+        Command::Erase(arguments) => (&arguments.dir, erase::run(arguments, output)),
+        Command::List(arguments) => (&arguments.dir, list::run(arguments, output)),
+        Command::Members(arguments) => (&arguments.dir, members::run(arguments, output)),
+        Command::Forget(arguments) => (&arguments.dir, forget::run(arguments, output)),
+    };
+    with_warnings(dir, result, output)
 }
 
 fn ask_gates(dir: &Path, request: GateRequest) -> Result<GateAnswer, Failure> {

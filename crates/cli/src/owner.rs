@@ -1,5 +1,7 @@
 //! Requests to the user's own node, over the socket in its data directory.
 
+mod health;
+
 use std::{
     io::{BufRead, BufReader, Read, Write},
     path::Path,
@@ -15,6 +17,7 @@ use jurat_server::{
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{Failure, output::Output};
+pub(crate) use health::{health, last_contact, warnings, with_warnings};
 
 /// Maximum time of silence. A busy node sends blanks until it has the answer.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -23,6 +26,8 @@ const RECONNECT: Duration = Duration::from_millis(500);
 /// The beginnings of the failures that pass when the node is back.
 const NO_ANSWER: &str = "no answer from the node of";
 const NO_CONNECTION: &str = "can't reach the node of";
+/// The end of the failure of a request that the node does not know.
+const OLDER: &str = "runs an older version than this command; restart it with this program";
 
 /// Sends a request to the running node of a directory.
 pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Failure> {
@@ -38,10 +43,9 @@ pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAn
 
 fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Failure> {
     answer_on(stream, unreachable).map_err(|failure| match failure {
-        Failure::False(reason) if reason.starts_with("not a request") => Failure::Unreachable(format!(
-            "the node of {} runs an older version than this command; restart it with this program",
-            unreachable.0
-        )),
+        Failure::False(reason) if reason.starts_with("not a request") => {
+            Failure::Unreachable(format!("the node of {} {OLDER}", unreachable.0))
+        }
         failure => failure,
     })
 }
@@ -80,8 +84,19 @@ fn answer_on<T: DeserializeOwned>(mut stream: impl BufRead, unreachable: &Unreac
     serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))
 }
 
-fn is_unavailable(reason: &str) -> bool {
+pub(crate) fn is_unavailable(reason: &str) -> bool {
     OwnerAnswer::Refused(reason.into()).unavailable().is_some()
+}
+
+/// Returns true if the node is down or stuck.
+fn is_absent(failure: &Failure) -> bool {
+    let reason = failure.message();
+    reason.starts_with(NO_ANSWER) || reason.starts_with(NO_CONNECTION) || is_unavailable(reason)
+}
+
+/// Returns true if the node does not know the request.
+pub(crate) fn is_older(failure: &Failure) -> bool {
+    failure.message().ends_with(OLDER)
 }
 
 /// Returns what a sender should know, also about a gate.
@@ -99,14 +114,20 @@ pub(crate) fn watch(
     mut changed: impl FnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let mut is_away = false;
+    let mut warned = Vec::new();
     loop {
         let Err(failure) = watch_once(dir, || {
-            is_away = false;
             output.written()?;
-            changed()
+            changed()?;
+            is_away = false;
+
+            let lines: Vec<_> = health(dir)?.iter().flat_map(warnings).collect();
+            output.complain_of(lines.iter().filter(|line| !warned.contains(*line)).cloned());
+            warned = lines;
+            Ok(())
         });
         let reason = failure.message();
-        if !(reason.starts_with(NO_ANSWER) || reason.starts_with(NO_CONNECTION) || is_unavailable(reason)) {
+        if !is_absent(&failure) {
             return Err(failure);
         }
         if !std::mem::replace(&mut is_away, true) {

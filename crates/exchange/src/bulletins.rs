@@ -8,6 +8,7 @@
 //! of it.
 
 mod catching_up;
+mod delivery;
 mod file_handle;
 mod gate_handle;
 pub(crate) mod guests;

@@ -24,7 +24,7 @@ use zeroize::Zeroizing;
 use crate::MAX_FILE_NAME_BYTES;
 pub use courier::{Courier, FileMessage};
 pub use payment::{NotPaid, Payment};
-pub use shelf::{Account, FileRecord, FileState, Need, Offer, Shelf, Sweep};
+pub use shelf::{Account, Addressee, FileRecord, FileState, Need, Offer, Shelf, Sweep};
 
 /// Size of the content of a chunk, in bytes.
 pub const CHUNK_BYTES: usize = 32 << 10;
@@ -60,6 +60,12 @@ impl FileId {
         let (signer, chunks) = bytes.split_first_chunk()?;
         let chunks = u32::from_be_bytes(chunks.try_into().ok()?);
         (chunks > 0).then_some(Self { signer: *signer, chunks })
+    }
+
+    /// Returns the digest by which records and confirmations name the file.
+    #[must_use]
+    pub fn mark(&self) -> Digest {
+        Digest::of_parts(&[b"jurat/v1/file-mark\n", &self.signer, &self.chunks.to_be_bytes()])
     }
 
     /// Number of chunks.

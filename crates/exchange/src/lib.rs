@@ -32,15 +32,16 @@ pub use jurat_codec::EntryBytes;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::bulletins::guests::{
-        Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
+        Custody, Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
     };
     pub use crate::{
         files::{
-            Account, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,
-            FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf, Sweep,
-            Tally,
+            Account, Addressee, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord,
+            FileSealer, FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf,
+            Sweep, Tally,
         },
-        gates::{answer_number, expired_answers},
+        gates::{TipReport, answer_number, expired_answers, open_reports},
+        mail::{Loss, LossReason, RecordChange, RecordName, end_of_use},
         secrets::{SEALED_SECRET_BYTES, SecretSeal},
     };
 

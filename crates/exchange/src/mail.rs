@@ -2,18 +2,23 @@
 //! members until the recipient has it.
 //!
 //! A letter is a private event ([`PrivateRules`]). Every member keeps it until the recipient confirms that it
-//! is stored there, for a week at most ([`spool`]). The recipient files each letter once, however often and
+//! is stored there, for thirty days at most ([`spool`]). The recipient files each letter once, however often and
 //! from whomever it comes, and keeps it until it is erased ([`inbox`]). The sender remembers the state of each
 //! letter ([`sent`]). Messages from non-members wait in the same inbox ([`messages`]).
+//! A letter that the reader will never get is not confirmed, and both ends are told ([`losses`]).
 
 mod attachments;
+mod contact;
 mod filings;
 mod guests;
 mod inbox;
+mod losses;
 mod messages;
 mod parts;
 mod prekeys;
+mod records;
 mod refusal;
+mod ring;
 mod rows;
 mod sending;
 mod sent;
@@ -28,22 +33,34 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use jurat_bulletin::{
     Authors, Freshness, Inbox, PrivateEvent, PrivatePayload, PrivateRefusal, PrivateRules, Rules, UnixSeconds,
 };
-use jurat_crypto::{Digest, MAX_LETTER_BYTES, PrekeyRing, SealError, SignedPrekey, SigningKey, VerifyingKey};
+use jurat_crypto::{Digest, MAX_LETTER_BYTES, SealError, SignedPrekey, SigningKey, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
 use self::{
+    contact::Contact,
     filings::{Filing, Filings},
     inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
+    records::Records,
+    ring::Ring,
     sent::SentLetters,
     shares::{RESERVE, Shares},
     spool::Spool,
     unsealed::Unsealed,
 };
+pub(crate) use self::{
+    guests::TipOutcome,
+    parts::Cargo,
+    sent::read_mark,
+    understanding::{understands_files, understands_parts},
+};
 pub use self::{
     inbox::{LetterHead, MAX_READ_BYTES, READ_LIFE, Writer},
+    losses::{Loss, LossReason},
     messages::{MAX_UNREAD_MESSAGES, NoWriter, NotReceived},
     parts::{Incoming, MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotShared, Outgoing},
+    prekeys::end_of_use,
+    records::{RecordChange, RecordName},
     refusal::MailRefusal,
     rows::{MailChange, MailRow},
     sending::SentLetter,
@@ -51,21 +68,17 @@ pub use self::{
     shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
     single_letters::WaitingLetter,
 };
-pub(crate) use self::{
-    parts::Cargo,
-    sent::read_mark,
-    understanding::{understands_files, understands_parts},
-};
 use super::{
     commitments::entry_of,
     files::FileId,
     sealed_rows::{PlainRow, SealedRows},
 };
 
-/// Time for which a prekey is used, in seconds.
+/// Time for which a prekey is used while its owner is in touch with the council, in seconds.
 pub const PREKEY_LIFE: u32 = 24 * 3600;
-/// Maximum time for the delivery of a letter, in seconds. The secrets that open it are kept for as long.
-pub const INBOX_LIFE: u32 = 7 * 24 * 3600;
+/// Maximum time for the delivery of a letter, in seconds.
+pub const INBOX_LIFE: u32 = 30 * 24 * 3600;
+const WEEK: u32 = 7 * 24 * 3600;
 /// Maximum time by which the beginning of a prekey may be in the future, in seconds: clocks differ.
 const EARLY: u32 = 120;
 /// Time by which the clocks of a sender and a recipient that was away may differ, in seconds. A letter expires
@@ -80,7 +93,7 @@ pub enum NotSent {
     Nobody,
     /// There is no key of the recipient to seal to.
     #[error(
-        "this node has no key of the recipient to seal to: the recipient's node has not been linked to any other for a week, or never was"
+        "this node has no key of the recipient to seal to: the recipient has been away for a month or never was linked, or this node has to reach the council first"
     )]
     NoPrekey,
     /// The message is too long.
@@ -151,7 +164,7 @@ pub struct MailExchange {
     understanding: BTreeSet<[u8; 32]>,
     /// Members whose nodes also take sealed files and numbered posts.
     taking_files: BTreeSet<[u8; 32]>,
-    /// Letters of members to this node whose files are not known to be whole.
+    /// Letters to this node whose files are not known to be whole.
     unconfirmed: BTreeMap<Digest, FileId>,
     /// Letters to this node, by the digest of the event.
     inbox: BTreeMap<Digest, Filed>,
@@ -169,9 +182,11 @@ pub struct MailExchange {
     /// called a replay, which tells its sender that it has arrived. `messages` bounds their number.
     turned_away: BTreeMap<Digest, (UnixSeconds, NotReceived)>,
     prekeys: BTreeMap<[u8; 32], SignedPrekey>,
-    ring: PrekeyRing,
-    /// End of the use of this node's latest prekey.
-    ring_until: u32,
+    ring: Ring,
+    pub(crate) contact: Contact,
+    pub(crate) records: Records,
+    /// The outcomes that this guest has yet to report to sources.
+    pub(crate) tip_outcomes: Vec<TipOutcome>,
     sequence: u64,
     counts: MailCounts,
     /// The last second in which expired items were removed.
@@ -191,7 +206,7 @@ pub enum Arrival {
     Filed(Digest),
     /// The letter is waiting for another member, or for its file.
     Spooled,
-    /// The letter was refused.
+    /// The letter was refused, or is for this node and lost.
     Refused,
 }
 
@@ -220,8 +235,10 @@ impl MailExchange {
             received: BTreeMap::new(),
             turned_away: BTreeMap::new(),
             prekeys: BTreeMap::new(),
-            ring: PrekeyRing::default(),
-            ring_until: 0,
+            ring: Ring::default(),
+            contact: Contact::default(),
+            records: Records::default(),
+            tip_outcomes: Vec::new(),
             sequence: 0,
             counts: MailCounts::default(),
             woken: UnixSeconds(0),
@@ -253,6 +270,9 @@ impl MailExchange {
     /// Handles a letter. If its sender is unknown, one to another member must be newer than its author's others.
     fn arrive_by(&mut self, from: Option<&VerifyingKey>, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
+        if self.loss_mark(&id).is_some() {
+            return Arrival::Refused;
+        }
         if self.filed.contains(&id) {
             return self.confirmation(id);
         }
@@ -283,6 +303,9 @@ impl MailExchange {
             return Err(MailRefusal::Future);
         }
         if !own {
+            if self.has_departed(event.author.as_bytes()) {
+                return Err(MailRefusal::PassedOn);
+            }
             match from {
                 Some(from) if event.author != *from => return Err(MailRefusal::PassedOn),
                 None if !self.spooled.is_newest(&event) => return Err(MailRefusal::Replayed),
@@ -302,28 +325,38 @@ impl MailExchange {
         let leaves_reserve = self.unread_shares.has_room(author, 1 + RESERVE.0, bytes.len() + RESERVE.1);
         if !self.unread_shares.has_room(author, 1, bytes.len()) || !(leaves_reserve || self.has_words(&event))
         {
+            self.defer(id, Some(*author), event.time);
             return Err(MailRefusal::InboxFull);
         }
-        self.file_once(&event, now);
+        self.file_once(&event, now)?;
         self.store_unless_sealed(MailRow::Letter, id, bytes);
         Ok(self.confirmation(id))
     }
 
-    /// Files a letter to this node, and remembers it for as long as it may come again. A letter that does not
-    /// open is recorded in the same way, and its sender gets the same answer.
-    fn file_once(&mut self, event: &PrivateEvent, now: UnixSeconds) {
+    /// Files a letter to this node if it opens, and remembers it for as long as it may come again.
+    fn file_once(&mut self, event: &PrivateEvent, now: UnixSeconds) -> Result<(), MailRefusal> {
+        self.file(event.commitment, event, now)?;
+
         let until = UnixSeconds(event.time.0.saturating_add(INBOX_LIFE + EARLY));
         let filing = Filing { author: *event.author.as_bytes(), sequence: event.sequence, until };
         self.store(MailRow::Filed(event.commitment), filing.encode());
         if let Some(forgotten) = self.filed.add(event.commitment, filing) {
             self.remove(MailRow::Filed(forgotten));
         }
-        self.file(event.commitment, event, now);
+        Ok(())
+    }
+
+    /// Returns true if a key was a member's or a guest's, and is neither any more.
+    pub(crate) fn has_departed(&self, key: &[u8; 32]) -> bool {
+        self.contact.departed.contains(key) && !self.members.contains(key)
     }
 
     /// Checks an event except for its time. Also returns true if it is mail to this node. This changes nothing.
     fn judge(&self, bytes: &[u8]) -> Result<(PrivateEvent, bool), PrivateRefusal> {
-        let event = self.letter_rules.check(bytes, Freshness::Stored, &Members(&self.members))?;
+        // A letter begins with its author.
+        let has_departed = bytes.first_chunk().is_some_and(|author| self.has_departed(author));
+        let authors = if has_departed { &self.contact.departed } else { &self.members };
+        let event = self.letter_rules.check(bytes, Freshness::Stored, &Members(authors))?;
         let PrivatePayload::Mail { recipient, .. } = &event.payload else {
             return Err(PrivateRefusal::Schema);
         };
@@ -344,9 +377,13 @@ impl MailExchange {
             return;
         }
         self.woken = now;
-        self.ring.erase_expired(now.0);
+        self.erase_secrets(now);
         self.expire_inbox(now);
         self.expire_unsealed(now);
+
+        let now = self.agreed_time(now);
+        self.expire_losses(now);
+        self.records.unsent.expire(|written| written.saturating_add(INBOX_LIFE) < now.0);
         self.expire_sent(now);
         self.turned_away.retain(|_, (until, _)| *until >= now);
         let received =

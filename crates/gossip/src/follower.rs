@@ -147,6 +147,14 @@ impl Follower {
         }
     }
 
+    /// Ends the rest of a source that has failed, because the caller has reached it in another way.
+    #[doc(hidden)]
+    pub fn end_rest(&mut self, source: usize) {
+        if let Some(source) = self.sources.get_mut(source).filter(|source| source.state.failures > 0) {
+            source.state.due = None;
+        }
+    }
+
     /// The last published checkpoint.
     #[must_use]
     pub fn head(&self) -> Option<&Checkpoint> {

@@ -7,6 +7,7 @@ mod drafts;
 mod exchange_thread;
 pub(crate) mod files;
 mod gate_requests;
+pub(crate) mod health;
 mod letters;
 mod owner;
 mod owner_access;
@@ -28,7 +29,7 @@ mod transfers;
 use std::{
     net::IpAddr,
     sync::{
-        Arc, PoisonError, RwLock, RwLockReadGuard,
+        Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
 };
@@ -40,10 +41,12 @@ use jurat_crypto::Digest;
 use jurat_engine::{BulletinSink, Clock};
 use jurat_member::{BulletinExchange, BulletinMessage, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
+use jurat_store::internal::Patience;
 use rand::{SeedableRng, rngs::StdRng};
 use tokio::sync::{oneshot, watch};
 use zeroize::Zeroizing;
 
+use crate::http::Shared;
 use answers::AnswerCache;
 pub(crate) use company::guest_standing;
 use exchange_thread::ExchangeThread;
@@ -69,6 +72,9 @@ pub(crate) struct Bulletins {
     answers: AnswerCache,
     clock: Clock,
     queue: Queue,
+    patience: Arc<Patience>,
+    /// The other parts of a member's node, whose alarms the owner sees.
+    services: OnceLock<Weak<Shared>>,
     streams: AtomicU64,
     missed: AtomicU64,
     syncs: AtomicU64,
@@ -175,7 +181,8 @@ impl Bulletins {
     /// Answers a request of the node's owner. Returns `None` if the node is stopping.
     pub(crate) async fn owner_asks(self: &Arc<Self>, request: OwnerRequest) -> Option<OwnerAnswer> {
         if matches!(request, OwnerRequest::Metrics) {
-            return Some(owner::metrics(self.clone()).await);
+            let metrics = self.unless_stuck(owner::metrics(self.clone())).await;
+            return Some(metrics.unwrap_or_else(OwnerAnswer::Refused));
         }
         self.owner_sends(request, None).await
     }
@@ -184,7 +191,7 @@ impl Bulletins {
     async fn reader_asks(&self, request: ReaderRequest) -> Option<ReaderAnswer> {
         let (asker, answer) = oneshot::channel();
         self.queue.push(Job::Reader(request, asker));
-        answer.await.ok()
+        self.unless_stuck(answer).await.unwrap_or_else(|reason| Ok(ReaderAnswer::Refused(reason))).ok()
     }
 
     /// Answers a request of the owner whose content may be a sealed file. Returns `None` if the node is stopping.
@@ -195,11 +202,23 @@ impl Bulletins {
             return None;
         }
 
-        let answer = answer.await.ok()?;
+        let answer =
+            self.unless_stuck(answer).await.unwrap_or_else(|reason| Ok(OwnerAnswer::Refused(reason))).ok()?;
         if is_to_source && !matches!(answer, OwnerAnswer::Refused(_)) {
             answers::until_served(self.clock.now()).await;
         }
         Some(answer)
+    }
+
+    async fn unless_stuck<T>(&self, answer: impl Future<Output = T>) -> Result<T, String> {
+        owner::unless_stuck(answer, owner::STILL_BUSY, || self.patience.is_waiting())
+            .await
+            .map_err(Into::into)
+    }
+
+    /// Lets the owner see the alarms of a member's node.
+    pub(crate) fn show_alarms_of(&self, services: &Arc<Shared>) {
+        self.services.get_or_init(|| Arc::downgrade(services));
     }
 
     /// Returns a receiver that is notified when there may be news for the owner.

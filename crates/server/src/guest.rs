@@ -133,12 +133,17 @@ impl Guest {
         }
     }
 
+    /// Returns the age up to which news from the members counts as current.
+    pub(crate) fn freshness(&self) -> Duration {
+        Duration::from_mins(1) + 2 * self.interval
+    }
+
     /// Returns the reason not to create a gate or to post. A copy that is behind may lack a member's removal.
     pub(crate) fn check_log(&self) -> Result<(), String> {
         if !self.has_log {
             return Err("gates need the log: remove mail.without_log from node.toml".into());
         }
-        if !self.following.contacts.was_log_current_within(Duration::from_mins(1) + 2 * self.interval) {
+        if !self.following.contacts.was_log_current_within(self.freshness()) {
             return Err(
                 "this node's copy of the log is not up to date, and may lack a removal; try again when it is"
                     .into(),

@@ -66,12 +66,14 @@ pub mod internal {
             FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, limit_files,
             write_chunks,
         },
+        health::{Health, LossJson, SentReport},
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
     pub use crate::config::later::LaterSettings;
 
     pub use jurat_api::internal::{
         HostJson, ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
+        WrittenJson,
     };
     pub use jurat_engine::internal::DiskSpace;
 

@@ -110,7 +110,7 @@ pub async fn run_with(
         no_quorum: crate::config::duration(config.http.no_quorum_timeout),
     };
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
-    let router = http::router(Arc::new(Shared {
+    let shared = Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
             WitnessedLog::Own(genesis.origin().clone(), reader.clone(), member.clone()),
@@ -133,7 +133,9 @@ pub async fn run_with(
         link_key: seed.signing_key(KeyUse::Link),
         http_stats: stats,
         requests,
-    }));
+    });
+    bulletins.show_alarms_of(&shared);
+    let router = http::router(shared);
 
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);

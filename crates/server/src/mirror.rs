@@ -61,6 +61,8 @@ struct Inner {
     news: watch::Sender<u64>,
     /// The log that this node follows. The node needs all of its entries.
     followed: Option<Origin>,
+    /// The events of the thread for that log.
+    followed_events: Mutex<Option<mpsc::Sender<Event>>>,
 }
 
 /// A log with a running thread.
@@ -101,6 +103,7 @@ impl Mirrors {
             shown: Mutex::default(),
             news: watch::Sender::new(0),
             followed,
+            followed_events: Mutex::default(),
         }))
     }
 
@@ -117,6 +120,14 @@ impl Mirrors {
     /// Returns a receiver that is notified whenever a state changes.
     pub(crate) fn news(&self) -> watch::Receiver<u64> {
         self.0.news.subscribe()
+    }
+
+    /// Has a source of the followed log asked at once if it is resting after failures.
+    pub(crate) fn has_reached(&self, source: &str) {
+        if let Some(events) = &*self.0.followed_events.lock().unwrap_or_else(PoisonError::into_inner) {
+            // A thread that has ended is started again, and hears of the next visit.
+            let _ = events.send(Event::Reached(source.into()));
+        }
     }
 
     /// Returns a log with its policy and sources as it was added, or `None` if it is not mirrored.
@@ -306,6 +317,9 @@ impl Mirrors {
         };
         let (times, getter) = (self.0.times, self.0.getter.clone());
         let needs_whole = self.0.followed.as_ref() == Some(log.origin());
+        if needs_whole {
+            *self.0.followed_events.lock().unwrap_or_else(PoisonError::into_inner) = Some(send.clone());
+        }
         let dir = &self.0.dir;
         let worker = Worker { dir, log, times, getter, tasks, send, events, show: &show, say, needs_whole };
         worker.run(until).inspect_err(|failure| {

@@ -87,6 +87,13 @@ impl Registry {
         )
     }
 
+    /// Returns the federation that holds or held the seat of a link key.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn seat_holder(&self, link: &KeyBytes) -> Option<&crate::FederationId> {
+        self.holder_of(link).map(|index| &self.federations.at(index).id)
+    }
+
     fn binding_roster(&self) -> Option<&Roster> {
         self.roster.as_ref().filter(|_| self.rules.are_fourth())
     }

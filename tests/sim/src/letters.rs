@@ -37,7 +37,7 @@ use super::{
 const IDLE: u64 = 30 * 60_000;
 /// A node is woken on time for work that is due within this many milliseconds.
 const SOON: u64 = 100;
-/// Time from the end of all faults until everything is settled. A letter waits for a week.
+/// Time from the end of all faults until everything is settled.
 const REST: u64 = 8 * DAY;
 /// Delay of letters at a relay that reorders them.
 const MIXED_UP: u64 = 2 * HOUR;

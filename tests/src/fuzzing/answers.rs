@@ -3,6 +3,7 @@
 use jurat::core::{GateExchange, open_answers};
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, Phrase, SigningKey};
+use jurat_exchange::internal::open_reports;
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};
@@ -30,6 +31,7 @@ pub(super) fn answers(input: &[u8]) -> Option<()> {
         assert_eq!(answer.text[..], *TEXT);
         assert_eq!(answer.author, fixtures::attestor_key().verifying_key());
     }
+    assert_eq!(open_reports(input, &reader(1)), Some(Vec::new()), "an answer passes for a report");
     assert!(open_answers(input, &reader(9)).is_some_and(|answers| answers.is_empty()));
     Some(())
 }

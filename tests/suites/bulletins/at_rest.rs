@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_tests::{Calendar, Council, MessageWriter, command, jurat, path, until, until_true};
+use jurat_tests::{Calendar, Council, MessageWriter, jurat, path, until, until_true};
 use serde_json::Value;
 
 use super::{
@@ -14,28 +14,32 @@ use super::{
     letters::{SECRET, dir, send, sent},
 };
 
-/// Time by which letters may be late, in seconds. The secrets that open them are kept this long.
-const LATE: u64 = 7 * 24 * 3600;
-
 fn prekeys(council: &Council, member: usize) -> Vec<PathBuf> {
     let dir = council.members()[member].dir.join("data/owner/prekeys");
     fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect()
 }
 
 #[test]
-fn the_secret_of_a_prekey_goes_when_it_is_due_while_the_node_runs() {
+fn the_secret_of_a_prekey_goes_only_after_its_successor_is_published() {
     let council = Council::start();
     let secret = until("a prekey", || prekeys(&council, 0).pop().ok_or_else(|| "none yet".to_owned()));
-    let until_second: u64 = secret.file_name().unwrap().to_str().unwrap().parse().unwrap();
-    // A node with a wrong calendar would stop if other members were running.
-    (0..4).for_each(|member| council.kill(member));
-    // The first use of a calendar compiles its library, which must not take from the time that is left.
-    Calendar { ahead: 0 }.give(&mut command());
-    // Half a minute before it is due.
-    let calendar = Calendar::showing(until_second + LATE - 30);
-    council.run_with(0, |command| calendar.give(command));
-    council.until_answers(0);
-    assert!(secret.exists(), "it started too late to show anything");
+    let restart = |days: i64| {
+        // A node with a wrong calendar would stop if other members were running.
+        council.running().into_iter().for_each(|member| council.kill(member));
+        for member in [0, 1] {
+            council.run_with(member, |command| Calendar { ahead: days * 86_400 }.give(command));
+            council.until_answers(member);
+        }
+    };
+
+    restart(20);
+    until_true("the successor", || prekeys(&council, 0).len() == 2);
+    // The other member sends the prekey back before it confirms this letter.
+    sent(&council, 0, 1, "after the prekey");
+    until_true("the confirmation", || jurat(["dm", "sent", dir(&council, 0)]).stdout.contains("delivered"));
+    assert!(secret.exists());
+
+    restart(27);
     until_true("the secret to be erased", || !secret.exists());
     assert!(!prekeys(&council, 0).is_empty(), "the next one is there");
 }

@@ -3,7 +3,9 @@
 use data_encoding::BASE64;
 use jurat::core::{BulletinMessage, EntryBytes};
 use jurat_bulletin::{MAX_PAYLOAD_BYTES, Message, Rules, mail_payload};
-use jurat_crypto::{Domain, KeyUse, Letter, LetterId, NetworkId, SealingKey, SigningKey, VerifyingKey, seal};
+use jurat_crypto::{
+    Digest, Domain, KeyUse, Letter, LetterId, NetworkId, SealingKey, SigningKey, VerifyingKey, seal,
+};
 use jurat_tests::{Council, Eavesdropper, unix_seconds as now, until_true};
 use rand::{SeedableRng, rngs::StdRng};
 use serde_json::Value;
@@ -61,7 +63,7 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
         ("plaintext", sign(now(), &with("_local_plaintext", "hello".into()))),
         ("readable", sign(now(), &with("ciphertext", text.into()))),
         ("transport_lock", sign(now(), &with("transport_lock", "rns".into()))),
-        ("expired", sign(now() - 8 * 24 * 3600, &good)),
+        ("expired", sign(now() - 31 * 24 * 3600, &good)),
         ("future", sign(now() + 300, &good)),
         ("author", altered),
         ("author", signed(&SigningKey::from_seed(&[99; 32]), rules.network, 1, now(), &good)),
@@ -94,12 +96,14 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
     until_true("a letter of another author", || count("passed_on") == 1);
     sent(&council, 2, 1, "from its author");
     until_true("it to be spooled", || council.metric(0, "jurat_mail_spooled") == 3);
-    // A letter to this node that does not open is counted, and answered as if it had opened.
+    // A letter to this node that does not open is counted, and reported as lost.
     let sealed_for_another = letter_to(&rules, &key, &link_key(0));
-    say(&signed(&key, rules.network, sequence + 2, now(), &sealed_for_another));
+    let unopened = signed(&key, rules.network, sequence + 2, now(), &sealed_for_another);
+    say(&unopened);
     until_true("a letter that does not open", || count("sealed") == 1);
-    until_true("the answer", || {
-        hostile.bulletins().iter().any(|message| matches!(message, BulletinMessage::Filed(_)))
-    });
+    let id = Digest::of(&unopened);
+    let lost = Digest::of_parts(&[b"jurat/v1/letter-lost\n\x01", id.as_bytes()]);
+    until_true("the report", || hostile.bulletins().contains(&BulletinMessage::Filed(lost)));
+    assert!(!hostile.bulletins().contains(&BulletinMessage::Filed(id)));
     assert!(inbox(&council, 0).is_empty());
 }

@@ -1,5 +1,7 @@
 //! Editors on nodes of their own, outside the council.
 
+mod delivery;
+
 use std::{fs, process::Command};
 
 use jurat::message_json::MessageTermsJson;
@@ -105,7 +107,7 @@ impl Newsroom {
 }
 
 #[test]
-fn an_editor_without_the_log_gets_letters_and_tips_after_six_days() {
+fn an_editor_without_the_log_gets_letters_and_tips_after_twenty_days() {
     let mut room = Newsroom::start();
     let ana = room.init("ana", 0, "--without-log --follow URL2 --follow URL3");
     let node = room.switch_on("ana");
@@ -137,7 +139,7 @@ fn an_editor_without_the_log_gets_letters_and_tips_after_six_days() {
     }
 
     // The first of the editor's two members stays away.
-    room.calendar = Some(Calendar::showing(u64::from(unix_seconds()) + 6 * 86_400));
+    room.calendar = Some(Calendar::showing(u64::from(unix_seconds()) + 20 * 86_400));
     for member in [0, 2, 3] {
         room.council.run_with(member, |command| room.set_clock(command.args(["--mail-effort", "1"])));
     }

@@ -20,7 +20,7 @@ use std::{
 
 use jurat_crypto::{KeyName, KeyUse};
 use jurat_log::{Checkpoint, Cosignature, Note, NoteText, SubjectRoot, UnixSeconds};
-use jurat_tests::{Attestor, Council, Finished, Node, finish, jurat_in, path};
+use jurat_tests::{Attestor, Council, Finished, Node, finish, path};
 use serde_json::Value;
 
 /// Returns a command for a Python program, by its path from this package. Returns `None` without Python.
@@ -59,7 +59,13 @@ fn attest(council: &Council, member: usize, attestor: &Attestor, files: usize) {
 /// Sets up a guest that reaches a member only through a proxy, and has it write to the last member. Returns the
 /// guest, whose directory is `desk`, and its address.
 fn guest_writes(council: &Council, url: &str, proxy: &str) -> (Node, String) {
-    let run = |line: &str| jurat_in(council.dir(), line.split(' '));
+    // The guest's key is sealed, as in the manual.
+    let passphrase = [("JURAT_PASSPHRASE", "snow on the pass")];
+    let run = |line: &str| {
+        let mut command = jurat_tests::command();
+        command.current_dir(council.dir()).args(line.split(' ')).envs(passphrase);
+        jurat_tests::finish(command)
+    };
     let [first, last] = [0, 3].map(|member| path(&council.members()[member].dir));
     let made = run(&format!(
         "init desk --name ana --guest --without-log --follow {url} --council {first} --proxy {proxy} --json"
@@ -74,7 +80,9 @@ fn guest_writes(council: &Council, url: &str, proxy: &str) -> (Node, String) {
     .success();
 
     let guest = Node::start(&[], &council.dir().join("desk"), &council.dir().join("desk.log"), |command| {
-        command.args(["--mirror-interval", "3", "--mail-effort", "1", "--http-listen", "127.0.0.1:0"]);
+        command
+            .args(["--mirror-interval", "3", "--mail-effort", "1", "--http-listen", "127.0.0.1:0"])
+            .envs(passphrase);
     });
     // The members' keys take minutes on a radio line.
     for (line, text) in [("dm send desk --to node-4 --text hello", "sent"), ("dm sent desk", "delivered")] {

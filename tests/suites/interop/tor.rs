@@ -29,6 +29,10 @@ const RELAYS: usize = 4;
 /// services announce themselves again with it.
 const TOR_PATIENCE: Duration = Duration::from_mins(5);
 
+/// The places in the manual's recipe for an onion service.
+const MANUAL_DIR: &str = "/var/lib/tor/jurat";
+const MANUAL_ADDRESS: &str = "127.0.0.1:8100";
+
 /// A Tor network, which ends with this.
 struct TorNetwork {
     dir: TempDir,
@@ -125,12 +129,16 @@ impl TorNetwork {
         self.processes.push(Process(tor.spawn().unwrap()));
     }
 
-    /// Starts a Tor that offers these addresses as onion services. Returns their names.
+    /// Starts a Tor that offers these addresses as onion services, by the manual's recipe. Returns their names.
     fn offer(&mut self, addresses: &[SocketAddr]) -> Vec<String> {
         let dir = self.dir.path().join("offering");
         let service = |i: usize| dir.join(format!("service{i}"));
+        let recipe = include_str!("../../../docs/network.md").lines();
+        let recipe: String =
+            recipe.filter(|line| line.starts_with("HiddenService")).map(|line| format!("{line}\n")).collect();
+        assert!(recipe.contains(MANUAL_DIR) && recipe.contains(MANUAL_ADDRESS), "{recipe}");
         let lines = addresses.iter().enumerate().map(|(i, address)| {
-            format!("HiddenServiceDir {}\nHiddenServicePort 80 {address}\n", service(i).display())
+            recipe.replace(MANUAL_DIR, path(&service(i))).replace(MANUAL_ADDRESS, &address.to_string())
         });
         self.run("offering", &("SocksPort 0\n".to_owned() + &lines.collect::<String>()));
         let name = |i: usize| {

@@ -15,7 +15,7 @@ use crate::{Failure, draft::ContentArguments, output::Output, owner::other_answe
     Without --text and --file the answer is read from standard input.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The message's id or its first digits, or the key that signed it: `jurat dm inbox` shows both. If the
     /// message is erased, write key:KEY
     message: String,

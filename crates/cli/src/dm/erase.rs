@@ -18,7 +18,7 @@ use crate::{
     Your node seals what is left with a new key, so that no copy in its data can be read any more.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The messages: their ids, or the first digits of them
     #[arg(value_name = "ID", required_unless_present = "read")]
     ids: Vec<String>,

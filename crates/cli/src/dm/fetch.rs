@@ -6,14 +6,14 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{SigningKey, VerifyingKey};
-use jurat_exchange::internal::{Attachment, answer_number, expired_answers};
+use jurat_exchange::internal::{Attachment, TipReport, answer_number, expired_answers, open_reports};
 use jurat_member::{AnswerLetter, Incoming, open_answers};
 use serde::Serialize;
 
 use super::{download::download, line::Line, words::WordsArguments};
 use crate::{
     Failure, client::Client, operation::signing_key, operation_arguments::public_key, output::Output,
-    passphrase::PassphraseArguments, received::Received, saved_files::make_dir,
+    passphrase::PassphraseArguments, received::Received, saved_files::make_dir, text::short_id,
 };
 
 /// Time limit for fetching. The answers of a whole week may come through three relays.
@@ -25,7 +25,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
     after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
     Any member of the network has the answers, for a week, also when the node that wrote them is down. The command\n\
     asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there.\n\
-    Only with --save is a file of more than 55 KiB fetched, which that node can see."
+    Only with --save is a file of more than 55 KiB fetched, which that node can see.\n\
+    A guest also reports each message as delivered or lost. One without a report is waiting, or has expired unconfirmed."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
@@ -73,7 +74,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     for node in &arguments.node {
         result = found.fetch(node, &key, output).inspect_err(|failure| output.complain(failure.message()));
     }
-    let Found { mut lines, mut answers, mut notices } = found;
+    let Found { mut lines, mut answers, mut notices, mut reports } = found;
     if lines.is_empty() {
         return result;
     }
@@ -84,6 +85,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         letters.retain(|answer| answer.author == arguments.from);
         letters.sort_by_key(|answer| (answer_number(answer), answer.time, answer.id));
         letters.dedup_by_key(|answer| answer.id);
+    }
+
+    reports.retain(|report| report.author == arguments.from);
+    reports.sort_by_key(|report| (report.time, report.id));
+    reports.dedup();
+    for TipReport { id, time, lost, .. } in reports {
+        let time = rfc3339_seconds(time.into());
+        let fate = lost.map_or_else(
+            || format!("delivered {time}"),
+            |reason| format!("lost {time}: {reason}; write it again"),
+        );
+        remark(&format!("your message {} was {fate}", short_id(&id.to_string())), output);
     }
 
     let mut last = 0;
@@ -123,6 +136,7 @@ struct Found {
     answers: Vec<AnswerLetter>,
     /// Notices of answers that have expired.
     notices: Vec<AnswerLetter>,
+    reports: Vec<TipReport>,
 }
 
 impl Found {
@@ -134,6 +148,7 @@ impl Found {
         let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
         self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
         self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
+        self.reports.extend(open_reports(&sealed, key).ok_or_else(cut_short)?);
         self.lines.push(line);
         Ok(())
     }

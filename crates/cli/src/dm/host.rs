@@ -6,16 +6,14 @@ use data_encoding::HEXLOWER;
 use hyper::StatusCode;
 use jurat_bulletin::{Effort, Message, Rules};
 use jurat_client::{
-    internal::without_passwords,
-    key_file,
-    message_json::{MessageTermsJson, ReceivedJson},
-    time::parse_rfc3339,
+    internal::without_passwords, key_file, message_json::MessageTermsJson, time::parse_rfc3339,
 };
 use jurat_crypto::{
     Digest, Letter, LetterId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
 };
-use jurat_member::{INBOX_LIFE, PREKEY_LIFE};
-use jurat_server::internal::SourceTermsJson;
+use jurat_exchange::internal::end_of_use;
+use jurat_member::INBOX_LIFE;
+use jurat_server::internal::{SourceTermsJson, WrittenJson};
 use zeroize::Zeroizing;
 
 use super::line::{Line, parsed};
@@ -26,8 +24,6 @@ use crate::{
 
 const PATH: &str = "/api/v1/messages";
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Time from the beginning of a prekey for which its owner can open letters, in seconds, less two hours for clocks.
-const PREKEY_USE: u32 = PREKEY_LIFE + INBOX_LIFE - 2 * 3600;
 
 /// A node whose terms are known.
 pub(super) struct Host<'a> {
@@ -35,6 +31,8 @@ pub(super) struct Host<'a> {
     pub(super) line: Line,
     pub(super) terms: SourceTermsJson,
     pub(super) rules: Rules,
+    /// The node's confirmation of the last letter, unless it had that letter already.
+    pub(super) written: Option<WrittenJson>,
     to: VerifyingKey,
     prekey: SealingPublicKey,
 }
@@ -59,7 +57,7 @@ impl<'a> Host<'a> {
         check_clock(&terms, asked, &rules)?;
         let prekey = prekey(url, &to, &terms.message, &rules)?;
         work.check_price(terms.message.stamp.effort, &rules)?;
-        Ok(Self { url, line, terms, rules, to, prekey })
+        Ok(Self { url, line, terms, rules, written: None, to, prekey })
     }
 
     /// Sends the `last` letter with this content if the node takes it, and else a new one. Returns its id.
@@ -70,13 +68,13 @@ impl<'a> Host<'a> {
         key: &SigningKey,
         work: &mut Work,
     ) -> Result<Digest, Failure> {
-        if let Some(letter) = last.as_ref().filter(|letter| letter.prekey == self.terms.message.prekey)
-            && matches!(
-                self.line.post(PATH, &letter.bytes)?.status,
-                StatusCode::CREATED | StatusCode::CONFLICT
-            )
-        {
-            return Ok(letter.id);
+        self.written = None;
+        if let Some(letter) = last.as_ref().filter(|letter| letter.prekey == self.terms.message.prekey) {
+            let answer = self.line.post(PATH, &letter.bytes)?;
+            if matches!(answer.status, StatusCode::CREATED | StatusCode::CONFLICT) {
+                self.written = parsed(answer).ok();
+                return Ok(letter.id);
+            }
         }
 
         for _ in 0..MOST_STAMPS {
@@ -87,7 +85,10 @@ impl<'a> Host<'a> {
                 Some(price) => *effort = price,
                 // The letter has arrived before, and the line broke during the answer.
                 None if answer.status == StatusCode::CONFLICT => return Ok(letter.id),
-                None => return parsed::<ReceivedJson>(answer).map(|_| letter.id),
+                None => {
+                    self.written = Some(parsed(answer)?);
+                    return Ok(letter.id);
+                }
             }
         }
         Err(Work::outbid(self.terms.message.stamp.effort))
@@ -135,14 +136,12 @@ fn prekey(
         .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))?;
     if signed.owner() != to {
         return Err(Failure::False(format!(
-            "the node at {} has another address, {}; nothing was sent. None of its guests takes messages at the given address",
+            "the node at {} has another address, {}; nothing was sent. None of its guests takes messages at the given address, or that guest has been away for too long",
             without_passwords(url),
             HEXLOWER.encode(signed.owner().as_bytes())
         )));
     }
-    // A node that is away can open letters to its last prekey for a week more.
-    let is_usable = stamp_time().0.checked_sub(signed.begins()).is_some_and(|age| age < PREKEY_USE);
-    let key = signed.key_at(signed.begins()).filter(|_| is_usable).cloned();
+    let key = signed.key_at(signed.begins()).filter(|_| stamp_time().0 < end_of_use(&signed)).cloned();
     key.ok_or_else(|| {
         Failure::False(
             "the node's sealing key is not valid at this time: is this machine's clock right?".into(),

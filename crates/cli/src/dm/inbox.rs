@@ -15,7 +15,7 @@ use crate::{
     Failure,
     handler::{Head, handle, outcome},
     output::Output,
-    owner::{ask, ask_reader, other_answer, watch},
+    owner::{ask, ask_reader, health, other_answer, watch},
     received::Received,
     text::short_id,
 };
@@ -29,10 +29,10 @@ use crate::{
     use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`.\n\
     --exec gives a message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM,\n\
     JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
-    follows. A file stays unread until it was saved.")]
+    follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// Show messages that were read before, too
     #[arg(long)]
     all: bool,
@@ -51,7 +51,8 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut reader = Reader { arguments, output, known: BTreeSet::new(), failures: 0 };
+    let mut reader =
+        Reader { arguments, output, known: BTreeSet::new(), losses: BTreeSet::new(), failures: 0 };
     reader.show_new(arguments.all)?;
     for (letter, file) in letters(&arguments.dir, &ReaderRequest::Arriving)? {
         output.complain(&describe(&letter, &Received::at_node(&arguments.dir, None, file.as_ref())?, None));
@@ -69,6 +70,8 @@ struct Reader<'a> {
     output: Output,
     /// The messages that this run has shown or passed over.
     known: BTreeSet<String>,
+    /// The losses that this run has shown or passed over.
+    losses: BTreeSet<String>,
     /// Number of messages on which the command failed.
     failures: usize,
 }
@@ -89,6 +92,31 @@ impl Reader<'_> {
             }
         }
         self.known = letters.into_iter().map(|letter| letter.id).collect();
+        self.show_losses(with_read)
+    }
+
+    fn show_losses(&mut self, with_seen: bool) -> Result<(), Failure> {
+        let Self { arguments, output, .. } = *self;
+        let mut seen = Vec::new();
+        for loss in health(&arguments.dir)?.unwrap_or_default().losses {
+            if !self.losses.insert(loss.id.clone()) || loss.seen && !with_seen {
+                continue;
+            }
+            let from = loss.from.map(|from| format!("  {from}")).unwrap_or_default();
+            let line = format!("{}  {}{from}  (lost: {})", short_id(&loss.id), loss.time, loss.reason);
+            // A program would take the line for a message, and its user has yet to see the loss.
+            if output.is_json() || arguments.exec.is_some() {
+                output.complain(&line);
+            } else {
+                output.say(&line);
+                seen.push(loss.id);
+            }
+        }
+
+        if !arguments.keep && !seen.is_empty() {
+            output.stored()?;
+            ask_reader(&arguments.dir, &ReaderRequest::SeenLosses(seen))?;
+        }
         Ok(())
     }
 

@@ -10,6 +10,7 @@ use jurat_client::{
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_member::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
+use jurat_server::internal::WrittenJson;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
@@ -45,8 +46,12 @@ pub(crate) struct Arguments {
     /// Its address, 64 hex digits, from whoever runs it: what `jurat dm address` shows there
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     to: VerifyingKey,
-    #[command(flatten)]
-    content: ContentArguments,
+    /// The text to send
+    #[arg(long, value_name = "TEXT")]
+    text: Option<String>,
+    /// A file, which keeps its name; repeat it for several. The text and each file arrive as messages of one person
+    #[arg(long, value_name = "FILE")]
+    file: Vec<PathBuf>,
     /// Write as the same person as before: asks for the eight words that were shown then
     #[arg(long, conflicts_with = "key")]
     again: bool,
@@ -70,45 +75,69 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Shown {
     #[serde(flatten)]
-    received: ReceivedJson,
+    written: WrittenJson,
+    /// Only for a [sealed file](messages.md#files): the number of members to which it was uploaded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file_copies: Option<usize>,
     /// The signing key, in hexadecimal.
     from: String,
     /// The work that its stamp proves; of several letters, that of the last one.
     effort: u32,
     /// The number of attempts for all letters.
     attempts: u64,
-    /// The words that open the answers; only if the key is new.
+    /// The words that open the answers; only if the key is new, and only with the first message.
     #[serde(skip_serializing_if = "Option::is_none")]
     words: Option<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let content = arguments.content.open()?;
-    let (key, words) = arguments.signer()?;
-    let mut source = Source::connect(arguments, key, output)?;
-    let received = ReceivedJson { id: source.write(content, words.as_deref())?.to_string() };
-
-    let from = HEXLOWER.encode(source.key.verifying_key().as_bytes());
-    let shown = Shown {
-        received,
-        from,
-        effort: source.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
-        attempts: source.work.attempts,
-        words,
-    };
-    output.result(&shown, || {
-        let written = format!("written, {}", shown.received.id);
-        let words = shown.words.as_ref();
-        let words = words.map(|words| format!("\nwords for answers, kept nowhere else:  {words}"));
-        written + &words.unwrap_or_default()
-    });
-    match &shown.words {
-        // A reader that ends early, as `head -1` does, leaves the words in the pipe.
-        Some(words) if output.stored().is_err() => {
-            Err(Failure::Unreachable(format!("written; words for answers, kept nowhere else:  {words}")))
+impl Shown {
+    fn describe(&self) -> String {
+        let WrittenJson { received, copies, delivered, members, until } = &self.written;
+        let mut text = format!("written, {}\n", received.id);
+        text += &match members.zip(until.as_ref()) {
+            _ if *delivered => "delivered: 1 member, the recipient, has opened and stored it".into(),
+            Some((members, until)) => format!(
+                "a copy is at {copies} of {members} members until {until}; `jurat dm fetch` shows when it has arrived"
+            ),
+            None => format!("a copy is at {copies} or more members"),
+        };
+        if let Some(copies) = self.file_copies.filter(|_| !delivered) {
+            text += &format!("\nits file is at {copies}, from where the other members fetch it");
         }
-        _ => Ok(()),
+        if let Some(words) = &self.words {
+            text += &format!("\nwords for answers, kept nowhere else:  {words}");
+        }
+        text
     }
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // A mistake in the last file must show before anything is sent.
+    let drafts = ContentArguments::each(arguments.text.as_deref(), &arguments.file);
+    let contents = drafts.iter().map(ContentArguments::open).collect::<Result<Vec<_>, _>>()?;
+    let (key, mut words) = arguments.signer()?;
+    let mut source = Source::connect(arguments, key, output)?;
+    if let Some(limit) = source.hosts.iter().filter_map(|host| host.terms.max_file).max() {
+        drafts.iter().try_for_each(|draft| draft.check_length(limit))?;
+    }
+
+    for (done, (draft, content)) in drafts.iter().zip(contents).enumerate() {
+        let shown = source.write(draft, content, words.take()).inspect_err(|_| {
+            if done > 0 {
+                let rest: Vec<_> = drafts.iter().skip(done).filter_map(ContentArguments::file_name).collect();
+                output.complain(&format!("not written: {}; send the rest with --again", rest.join(", ")));
+            }
+        })?;
+        output.result(&shown, || shown.describe());
+        // A reader that ends early, as `head -1` does, leaves the words in the pipe.
+        if let Some(words) = shown.words.filter(|_| output.stored().is_err()) {
+            let part = if drafts.len() > 1 { "only the first message is " } else { "" };
+            return Err(Failure::Unreachable(format!(
+                "{part}written; words for answers, kept nowhere else:  {words}"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// A source that knows the terms of the named nodes.
@@ -127,9 +156,13 @@ impl<'a> Source<'a> {
         Ok(Self { arguments, key, hosts: successes(hosts.collect(), output)?, work })
     }
 
-    /// Sends the content. Returns the id of the message.
-    fn write(&mut self, mut content: impl std::io::Read, new_words: Option<&str>) -> Result<Digest, Failure> {
-        let given = &self.arguments.content;
+    /// Sends one message.
+    fn write(
+        &mut self,
+        given: &ContentArguments,
+        mut content: impl std::io::Read,
+        words: Option<String>,
+    ) -> Result<Shown, Failure> {
         let terms = self
             .hosts
             .iter()
@@ -140,10 +173,10 @@ impl<'a> Source<'a> {
         let start = Zeroizing::new(next(&mut content, most + 1).map_err(|error| given.unreadable(&error))?);
         if start.len() > most {
             let limit = terms.max_file.ok_or_else(|| too_long(most as u64))?;
-            given.check_length(limit)?;
             let upload =
                 Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
-            return self.upload(&upload, new_words);
+            let id = self.upload(&upload, words.as_deref())?;
+            return Ok(Shown { file_copies: Some(self.hosts.len()), ..self.shown(id, words) });
         }
 
         let name = given.file_name();
@@ -155,7 +188,27 @@ impl<'a> Source<'a> {
         for index in 1..message.parts() {
             self.send_letter(&message.part(index, Some(&first)))?;
         }
-        Ok(first)
+        Ok(self.shown(first, words))
+    }
+
+    /// Sums up what the nodes have said about the last message.
+    fn shown(&self, id: Digest, words: Option<String>) -> Shown {
+        let said = self.hosts.iter().filter_map(|host| host.written.as_ref());
+        let written = WrittenJson {
+            received: ReceivedJson { id: id.to_string() },
+            copies: said.clone().map(|said| said.copies).fold(1, usize::max),
+            delivered: said.clone().map(|said| said.delivered).min().unwrap_or(false),
+            members: said.clone().filter_map(|said| said.members).max(),
+            until: said.filter_map(|said| said.until.clone()).min(),
+        };
+        Shown {
+            written,
+            file_copies: None,
+            from: HEXLOWER.encode(self.key.verifying_key().as_bytes()),
+            effort: self.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
+            attempts: self.work.attempts,
+            words,
+        }
     }
 
     /// Sends a file, and then the letter with its key. So the reader never sees an upload that was abandoned.
@@ -219,7 +272,7 @@ impl Arguments {
             return Ok((signing_key(path, &self.passphrase)?, None));
         }
         if self.again || self.words.are_given() {
-            let phrase = self.words.read(!self.content.is_standard_input())?;
+            let phrase = self.words.read(self.text.is_some() || !self.file.is_empty())?;
             return Ok((phrase.key_for(&self.to), None));
         }
         let phrase = words::new()?;

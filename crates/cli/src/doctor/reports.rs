@@ -1,9 +1,11 @@
 //! Findings that the node itself reports. They are passed on whole, so that `doctor` never disagrees with it.
 
+use std::path::Path;
+
 use jurat_server::{Config, Status, internal::last_stop};
 
 use super::Finding;
-use crate::client::Client;
+use crate::{client::Client, owner};
 
 /// Returns the alarms and troubles in a running node's status.
 pub(super) fn of_status(status: &Status) -> Vec<Finding> {
@@ -41,6 +43,25 @@ pub(super) async fn readiness(client: &Client) -> Option<Finding> {
         answer.problem().detail,
         "clients may have to wait; if this lasts, read the node's log",
     ))
+}
+
+/// Returns the state of a running node's mail, without the alarms that are among the `earlier` findings.
+pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
+    let health = match owner::health(dir) {
+        Ok(Some(health)) => health,
+        Err(failure) if owner::is_unavailable(failure.message()) => {
+            return vec![Finding::warning("mail", failure.message(), "the node's log has the details")];
+        }
+        // The node has no mail, or is not running, as another finding says.
+        _ => return Vec::new(),
+    };
+
+    let mut warnings = owner::warnings(&health);
+    warnings.retain(|warning| earlier.iter().all(|finding| finding.found != *warning));
+    if warnings.is_empty() {
+        return vec![Finding::ok("mail", owner::last_contact(&health))];
+    }
+    warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect()
 }
 
 /// Returns the reason for which a node stopped by itself.

@@ -13,7 +13,7 @@ use crate::{Failure, output::Output};
 #[command(after_help = "Example: jurat gate create council/node-1 'snow on the pass'")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The gate's name; only members see it
     name: String,
 }

@@ -15,7 +15,7 @@ use crate::{Failure, output::Output};
     any more.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// Only in this gate: its name, or the first digits of its id
     gate: Option<String>,
     /// Also erase files that were listed and not saved, and posts that a command failed on

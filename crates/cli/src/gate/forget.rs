@@ -15,7 +15,7 @@ use crate::{Failure, output::Output};
     stopped is forgotten before this node can be invited again.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The gate: its name, or the first digits of its id
     gate: String,
 }

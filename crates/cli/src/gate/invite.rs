@@ -13,7 +13,7 @@ use crate::{Failure, output::Output};
     puts one first; the other is proposed again while this command waits.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    change: ChangeArguments,
+    pub(super) change: ChangeArguments,
     /// The names of the council's members to add
     #[arg(required = true, value_name = "MEMBER")]
     members: Vec<String>,

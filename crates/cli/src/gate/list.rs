@@ -12,7 +12,7 @@ use crate::{Failure, output::Output};
 #[command(after_help = "Example: jurat gate list council/node-1")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {

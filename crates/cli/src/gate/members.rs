@@ -12,7 +12,7 @@ use crate::{Failure, output::Output, owner::outlook};
 #[command(after_help = "Example: jurat gate members council/node-1 'snow on the pass'")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The gate: its name, or the first digits of its id
     gate: String,
 }

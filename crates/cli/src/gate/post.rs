@@ -20,7 +20,7 @@ const POLLS: usize = 25;
 )]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// The gate: its name, or the first digits of its id
     gate: String,
     #[command(flatten)]
@@ -36,8 +36,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     for _ in 0..POLLS {
         let found = gates(&arguments.dir, Some(&arguments.gate))?;
         change_waits = found.iter().any(|gate| gate.change_waits);
-        if !found.iter().any(|gate| gate.awaits_change)
-            && outlook(&arguments.dir, Some(&arguments.gate))?.departed.is_empty()
+        let outlook = outlook(&arguments.dir, Some(&arguments.gate))?;
+        if !found.iter().any(|gate| gate.awaits_change) && outlook.departed.is_empty() && !outlook.awaits_log
         {
             break;
         }

@@ -35,7 +35,7 @@ use crate::{
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// Only this gate: its name, or the first digits of its id
     gate: Option<String>,
     /// Show posts and changes that you have read before, too

@@ -12,7 +12,7 @@ use crate::{Failure, output::Output};
     To leave a gate, ask another member to remove you.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    change: ChangeArguments,
+    pub(super) change: ChangeArguments,
     /// The names of the members to remove, or their keys if they left the council
     #[arg(required = true, value_name = "MEMBER")]
     members: Vec<String>,

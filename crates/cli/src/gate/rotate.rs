@@ -12,7 +12,7 @@ use crate::{Failure, output::Output};
     Do it now and then: nothing else ends what a thief of the node's data can read.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    change: ChangeArguments,
+    pub(super) change: ChangeArguments,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {

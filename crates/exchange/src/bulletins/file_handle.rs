@@ -8,8 +8,8 @@ use jurat_pbft::{Now, ReplicaId};
 
 use super::{BulletinExchange, BulletinMessage, unix_seconds};
 use crate::{
-    NotDone, NotSent, Outgoing, SentLetter,
-    files::{Attachment, FileId, Need},
+    INBOX_LIFE, NotDone, NotSent, Outgoing, SentLetter,
+    files::{Addressee, Attachment, FileId, Need},
 };
 
 #[doc(hidden)]
@@ -24,12 +24,16 @@ impl BulletinExchange {
     ) -> Result<SentLetter, NotSent> {
         let message = Outgoing { content: &file.encode(), ordered, ..Outgoing::default() };
         let sent = self.mail.send_letters(to, &message, true, now.wall.0, &mut self.entropy)?;
+        self.note_outgoing(file.id.mark(), now);
         Ok(self.spread_letters(sent, now))
     }
 
     /// Makes a post that stands for a sealed file.
     pub fn post_attachment(&mut self, gate: &GateId, file: &Attachment, now: Now) -> Result<Digest, NotDone> {
-        self.gates.publish(gate, &file.encode(), &self.mail, unix_seconds(now), &mut self.entropy)
+        let id =
+            self.gates.publish(gate, &file.encode(), &self.mail, unix_seconds(now), &mut self.entropy)?;
+        self.note_outgoing(file.id.mark(), now);
+        Ok(id)
     }
 
     /// Returns the files that the reader's letters and posts stand for.
@@ -50,7 +54,25 @@ impl BulletinExchange {
                 self.guests.confirm(author.as_bytes(), *letter, now);
             }
         }
+        self.report_tips(now);
         !letters.is_empty()
+    }
+
+    /// Returns true if the recipient of a file has yet to confirm it. `letter` is that of the file's offer.
+    #[must_use]
+    pub fn keeps_file(&self, file: &FileId, letter: &Digest) -> bool {
+        self.mail.is_under_way(letter) || self.guests.awaits_file(letter.as_bytes(), file)
+    }
+
+    /// Returns the addressee of a file that a source hands to this member.
+    #[must_use]
+    pub fn addressee(&self, to: &VerifyingKey, file: &FileId) -> Addressee {
+        if !self.guests.is_guest(to.as_bytes()) {
+            return Addressee::Host;
+        }
+        // A member that holds mail for only a week would take the address for an unknown letter, and keep no copy.
+        let can_end = self.mail.holding_time() == INBOX_LIFE && self.guests.awaits_file(to.as_bytes(), file);
+        Addressee::Guest(can_end.then(|| Digest::from_bytes(*to.as_bytes())))
     }
 
     /// Returns the linked members whose nodes take sealed files.

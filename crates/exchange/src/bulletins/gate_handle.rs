@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     EntryBytes, GateExchange, GateNote, GateRow, NotAnswered, NotDone, Outgoing, StorageKey, Stretch,
+    files::Attachment,
 };
 
 /// Time between two looks at the log while something waits for it, in milliseconds.
@@ -120,7 +121,11 @@ impl BulletinExchange {
 
     /// Answers the author of a message to this node, who signed it with `to`.
     pub fn answer(&mut self, to: &VerifyingKey, text: &[u8], now: Now) -> Result<Digest, NotAnswered> {
-        self.gates.answer(to, text, unix_seconds(now), &mut self.entropy)
+        let id = self.gates.answer(to, text, unix_seconds(now), &mut self.entropy)?;
+        if let Some(file) = Attachment::of(text) {
+            self.note_outgoing(file.id.mark(), now);
+        }
+        Ok(id)
     }
 
     /// The gates.
@@ -153,6 +158,7 @@ impl BulletinExchange {
         }
         for id in self.gates.take_fresh() {
             self.guests.claim(id, now);
+            self.note_outgoing(id, now);
             self.items.insert(id, Item::Gate(id));
             let Some((spreader, bytes)) = self.spreader.as_mut().zip(self.gates.item(&id)) else { continue };
             let body = item::body(GATE_ITEM, &bytes);

@@ -6,6 +6,7 @@
 
 mod admission;
 mod backlog;
+mod contact;
 mod feed;
 mod intake;
 mod notice;
@@ -23,17 +24,21 @@ use jurat_gossip::Budget;
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{BulletinExchange, unix_seconds};
-use crate::EntryBytes;
+use crate::{EntryBytes, INBOX_LIFE};
 pub use admission::GuestStanding;
 use feed::Feed;
 use notice::{Card, Content, Kind, Notice, Slot};
 use notices::Notices;
+pub use sources::Custody;
 pub use ticket::{Errand, Ticket, TicketError};
 pub(super) use visit::GuestFrame;
 pub use visit::{NotHosted, Reply, Session, Visit};
 
 /// A link key, as it is stored and sent.
 type Key = [u8; 32];
+
+/// The addressee of a confirmation that concerns only the members.
+const NOBODY: Key = [0; 32];
 
 /// A guest's stand-in for a seat. It never leaves the node.
 const NO_SEAT: ReplicaId = ReplicaId(u16::MAX);
@@ -70,6 +75,12 @@ pub(super) struct Guests {
     orders: (Vec<(Digest, Digest)>, u64),
     /// Time until which a guest expects more items of gates.
     fetching_until: u64,
+    /// The link keys of former members.
+    former_members: BTreeSet<Key>,
+    /// The calendar time at which each member last had nothing more for this guest, in milliseconds.
+    emptied: BTreeMap<Key, u64>,
+    /// The time of the latest notice of this node that was on its disk at the start, in milliseconds.
+    restored_through: u64,
     refused: BTreeMap<&'static str, u64>,
 }
 
@@ -90,6 +101,9 @@ impl Guests {
             budgets: BTreeMap::new(),
             orders: (Vec::new(), 0),
             fetching_until: 0,
+            former_members: BTreeSet::new(),
+            emptied: BTreeMap::new(),
+            restored_through: 0,
             refused: BTreeMap::new(),
         }
     }
@@ -171,7 +185,10 @@ impl BulletinExchange {
 
     /// Restores the stored notices. Call this, and on a member [`judge_guests`](Self::judge_guests), before restoring mail.
     pub fn restore_notices(&mut self, rows: &[Vec<u8>]) {
-        for notice in rows.iter().filter_map(|row| codec::decode(row).ok()) {
+        for notice in rows.iter().filter_map(|row| codec::decode::<Notice>(row).ok()) {
+            if notice.author == self.guests.own {
+                self.guests.restored_through = self.guests.restored_through.max(notice.time);
+            }
             self.guests.notices.restore(notice);
         }
         self.count_lists();
@@ -188,7 +205,7 @@ impl BulletinExchange {
     }
 
     pub(super) fn wake_guests(&mut self, now: Now) {
-        if self.guests.notices.expire(now.wall.0) {
+        if self.guests.notices.expire(u64::from(self.mail.agreed_time(unix_seconds(now)).0) * 1_000) {
             self.count_lists();
             self.admit_guests();
         }
@@ -224,7 +241,8 @@ impl BulletinExchange {
             effort: self.mail.least_price().amount(),
         };
         self.guests.note_price(card.effort, now);
-        self.guests.renew(Content::Card(card), u64::MAX, now);
+        // Members forget the card of a guest that stays away, and take no expired one.
+        self.guests.renew(Content::Card(card), u64::from(INBOX_LIFE) * 1_000, now);
     }
 
     /// Gives mail and gates the keys of those nodes to which this one has no link.
@@ -254,5 +272,7 @@ impl BulletinExchange {
     }
 }
 
+#[cfg(test)]
+mod model;
 #[cfg(test)]
 mod tests;

@@ -77,6 +77,9 @@ impl BulletinExchange {
     }
 
     pub(super) fn spread_letters(&mut self, sent: SentLetter, now: Now) -> SentLetter {
+        if self.mail.waits(&sent.id) {
+            self.note_outgoing(sent.id, now);
+        }
         self.offers.add(&sent.events);
         self.offer_letters(now);
         self.effects.order.extend(sent.order);
@@ -147,22 +150,37 @@ impl BulletinExchange {
     }
 
     pub(super) fn hear_prekeys(&mut self, from: ReplicaId, prekeys: &[EntryBytes], now: Now) {
+        let Some(sender) = self.neighbours.get(&from).map(|member| member.key) else { return };
+        let known = self.mail.prekey_begins(&sender);
         let heard = prekeys.iter().take(MAX_PREKEYS);
         let heard: Vec<_> =
             heard.map(|prekey| self.mail.accept_prekey(&prekey.0, unix_seconds(now))).collect();
         if heard.contains(&Err(MailRefusal::BadPrekey)) {
             self.sent_bad(from, now);
         }
+        // The owner erases no secret until it sees that the successor has arrived.
+        if self.mail.prekey_begins(&sender) != known {
+            self.send_prekeys(Some(from));
+        }
     }
 
     pub(super) fn mail_arrives(&mut self, from: &VerifyingKey, letter: &[u8], now: Now) {
-        if let Arrival::Filed(id) = self.mail.arrive_from(from, letter, unix_seconds(now)) {
-            self.send_to_all(&BulletinMessage::Filed(id));
-            // A letter begins with its author.
-            if let Some(author) = letter.first_chunk() {
-                self.guests.confirm(author, id, now);
-            }
-        }
+        let arrival = self.mail.arrive_from(from, letter, unix_seconds(now));
+        self.acknowledge(letter, arrival, now);
+    }
+
+    /// Tells the author and the holders of a letter that it is delivered or lost. Returns false if it is neither.
+    pub(super) fn acknowledge(&mut self, letter: &[u8], arrival: Arrival, now: Now) -> bool {
+        let mark = match arrival {
+            Arrival::Filed(id) => Some(id),
+            Arrival::Refused => self.mail.loss_mark(&Digest::of(letter)),
+            Arrival::Spooled => None,
+        };
+        // A letter begins with its author.
+        let Some((mark, author)) = mark.zip(letter.first_chunk()) else { return false };
+        self.send_to_all(&BulletinMessage::Filed(mark));
+        self.guests.confirm(author, mark, now);
+        true
     }
 
     /// Handles a member's notice that it has filed or read a letter, or that it understands messages in parts.
@@ -172,7 +190,9 @@ impl BulletinExchange {
     }
 
     pub(super) fn wake_mail(&mut self, now: Now) {
+        self.note_contact(now);
         self.mail.wake(unix_seconds(now));
+        self.report_tips(now);
         if now.elapsed >= self.order_at {
             self.order_at = now.elapsed + ORDER_MILLIS;
             if self.me.is_some() {

@@ -18,7 +18,8 @@ use jurat_crypto::{Digest, VerifyingKey};
 use serde::{Deserialize, Serialize};
 
 use super::{FileId, MAX_FILE_BYTES, payment::PAYMENT_LIFE};
-use crate::ITEM_LIFE;
+use crate::{INBOX_LIFE, ITEM_LIFE};
+pub use sales::Addressee;
 
 /// Room for the files that a node sends, in files of the largest size. Its guests together have as much, and so do
 /// the files that its reader has saved.
@@ -28,7 +29,7 @@ const ACCOUNT_ROOM: u64 = 2 * SENDING_ROOM;
 /// Time without progress after which an upload counts as abandoned, in seconds.
 pub(super) const IDLE_LIFE: u32 = 24 * 3600;
 /// Maximum time for which a file is awaited, or kept for others, in seconds.
-pub(super) const LONGEST_LIFE: u32 = ITEM_LIFE + IDLE_LIFE;
+pub(super) const LONGEST_LIFE: u32 = INBOX_LIFE + IDLE_LIFE;
 /// Time for which the recipient of a letter waits for an offer of its file, in seconds.
 const OFFER_WAIT: u32 = 10;
 
@@ -52,7 +53,8 @@ pub struct Offer {
     pub id: FileId,
     /// The last second in which it is kept.
     pub until: u32,
-    /// The letter that it belongs to. The file is dropped once that is delivered.
+    /// The letter that it belongs to or, for a source's file, the address of the guest. The file is dropped once the
+    /// recipient has confirmed it.
     pub letter: Option<Digest>,
     /// True if it comes from a node outside the council, or goes from a source to one.
     pub for_guest: bool,
@@ -222,7 +224,7 @@ impl Shelf {
         record.repeated = (chunks < *have).then_some(chunks);
         *have = chunks.max(*have);
         if let Origin::Upload { paid, for_guest } = record.origin {
-            let life = if for_guest && chunks == id.chunks { ITEM_LIFE } else { IDLE_LIFE };
+            let life = if for_guest && chunks == id.chunks { INBOX_LIFE } else { IDLE_LIFE };
             record.until = now.saturating_add(life).min(paid.saturating_add(LONGEST_LIFE));
         }
     }
@@ -267,11 +269,11 @@ impl Shelf {
         is_admitted
     }
 
-    /// Offers a staged file for a week, or until its letter is delivered.
+    /// Offers a staged file for as long as its letter, post or answer waits.
     pub fn send(&mut self, id: &FileId, letter: Option<Digest>, now: u32) {
         if let Some((record, _)) = self.files.get_mut(id) {
-            *record =
-                FileRecord { origin: Origin::Sent, until: now.saturating_add(ITEM_LIFE), letter, ..*record };
+            let life = if letter.is_some() { INBOX_LIFE } else { ITEM_LIFE };
+            *record = FileRecord { origin: Origin::Sent, until: now.saturating_add(life), letter, ..*record };
         }
     }
 
@@ -285,11 +287,11 @@ impl Shelf {
     }
 
     /// Removes the files that nobody needs any more, and admits those that the reader waits for. `waits` tells whether
-    /// a letter is still on its way.
+    /// a file's [recipient](Offer::letter) has yet to confirm it.
     pub fn settle(
         &mut self,
         needs: &BTreeMap<FileId, Need>,
-        waits: impl Fn(&Digest) -> bool,
+        waits: impl Fn(&FileId, &Digest) -> bool,
         now: u32,
     ) -> Sweep {
         let mut over = Vec::new();
@@ -300,7 +302,9 @@ impl Shelf {
             let need = needs.get(&id).filter(|need| have == id.chunks || self.awaits(need, now));
             let author = need.map(|need| need.account);
             let has_arrived = author == Some(Account::Sources) && record.is_own_upload();
-            if has_arrived || record.until < now || record.letter.is_some_and(|letter| !waits(&letter)) {
+            // A guest's own file stays as long as its letter, which a wrong clock doesn't end.
+            let is_over = record.until < now && !(self.is_guest && record.letter.is_some());
+            if has_arrived || is_over || record.letter.is_some_and(|letter| !waits(&id, &letter)) {
                 record.end();
                 // Somebody has paid for the file of a node, which must not go on showing as an upload.
                 if let Some(author @ Account::Node(_)) = author.filter(|_| record.account == Account::Sources)
@@ -354,7 +358,8 @@ impl Shelf {
     /// Returns true if a missing file is worth fetching. A source sends its file before the letter, to one member.
     fn awaits(&self, need: &Need, now: u32) -> bool {
         let can_come = need.account != Account::Sources || self.is_guest;
-        can_come && !need.is_read && now <= need.since.saturating_add(LONGEST_LIFE)
+        let life = if need.is_secret { ITEM_LIFE + IDLE_LIFE } else { LONGEST_LIFE };
+        can_come && !need.is_read && now <= need.since.saturating_add(life)
     }
 
     /// Admits a file if it fits into a room of so many files of the largest size. Returns true if it is kept for others.

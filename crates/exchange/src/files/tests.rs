@@ -51,7 +51,13 @@ fn opened(attachment: &Attachment, chunks: &[Vec<u8>]) -> Option<Vec<u8>> {
 /// Pays for a file at the present price. Returns the work, in stamps of the least effort.
 fn buy(shelf: &mut Shelf, id: FileId, now: u32) -> Result<u32, NotPaid> {
     let price = shelf.price(&id, LEAST, EffortRule::Linear)?;
-    shelf.sell(&Payment::new(id, key(1), UnixSeconds(now), price), LEAST, EffortRule::Linear, false, now)?;
+    shelf.sell(
+        &Payment::new(id, key(1), UnixSeconds(now), price),
+        LEAST,
+        EffortRule::Linear,
+        Addressee::Host,
+        now,
+    )?;
     Ok(price.amount() * id.units())
 }
 
@@ -106,7 +112,9 @@ fn payments_that_were_made_in_parallel_meet_the_risen_price() {
     let mut shelf = Shelf::new(&key(1), MAX_FILE);
     let payments = (0..20).map(|number| Payment::new(id(number, MAX_FILE), key(1), UnixSeconds(NOW), LEAST));
     assert_eq!(
-        payments.filter(|payment| shelf.sell(payment, LEAST, EffortRule::Linear, false, NOW).is_ok()).count(),
+        payments
+            .filter(|payment| shelf.sell(payment, LEAST, EffortRule::Linear, Addressee::Host, NOW).is_ok())
+            .count(),
         11
     );
 }
@@ -122,13 +130,13 @@ fn an_abandoned_upload_goes_after_a_day_and_an_unsaved_file_stays() {
     }
     let need = Need { account: Account::Sources, since: NOW, is_read: false, is_secret: false };
     let mut needs = BTreeMap::from([(unsaved, need), (erased, need)]);
-    assert_eq!(shelf.settle(&needs, |_| false, NOW), Sweep::default());
+    assert_eq!(shelf.settle(&needs, |_, _| false, NOW), Sweep::default());
 
     needs.remove(&erased);
-    assert_eq!(shelf.settle(&needs, |_| false, NOW).chunks, [erased]);
+    assert_eq!(shelf.settle(&needs, |_, _| false, NOW).chunks, [erased]);
     assert_eq!(buy(&mut shelf, erased, NOW), Err(NotPaid::NotNow), "its payment is spent");
-    assert_eq!(shelf.settle(&needs, |_| false, NOW + IDLE_LIFE + 1).chunks, [abandoned]);
-    assert_eq!(shelf.settle(&needs, |_| false, NOW + 100 * LONGEST_LIFE), Sweep::default());
+    assert_eq!(shelf.settle(&needs, |_, _| false, NOW + IDLE_LIFE + 1).chunks, [abandoned]);
+    assert_eq!(shelf.settle(&needs, |_, _| false, NOW + 100 * LONGEST_LIFE), Sweep::default());
     assert_eq!(shelf.state(&unsaved, &need, NOW + 100 * LONGEST_LIFE), FileState::Whole);
 }
 
@@ -138,7 +146,7 @@ fn a_member_that_offers_too_much_takes_only_its_own_room_and_not_for_ever() {
     let offer = |number| Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
     assert_eq!((0..30).filter(|number| shelf.accept(&key(2), &offer(*number), NOW)).count(), 20);
     assert!(shelf.accept(&key(3), &offer(30), NOW));
-    assert_eq!(shelf.settle(&BTreeMap::new(), |_| true, NOW + LONGEST_LIFE + 1).chunks.len(), 21);
+    assert_eq!(shelf.settle(&BTreeMap::new(), |_, _| true, NOW + LONGEST_LIFE + 1).chunks.len(), 21);
 }
 
 #[test]
@@ -151,11 +159,11 @@ fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
     // No reader, a reader, and a reader that got tired of waiting for the offer.
     for needs in [BTreeMap::new(), [need(NOW)].into(), [need(NOW - 60)].into()] {
         let mut shelf = Shelf::new(&key(1), MAX_FILE);
-        shelf.settle(&needs, |_| false, NOW);
+        shelf.settle(&needs, |_, _| false, NOW);
         assert!(shelf.accept(&key(2), &offer, NOW));
         shelf.advance(&file, file.chunks, NOW);
         for (now, serves) in [(offer.until, true), (offer.until + 1, false)] {
-            shelf.settle(&needs, |_| false, now);
+            shelf.settle(&needs, |_, _| false, now);
             assert_eq!(shelf.serves(&file), serves);
         }
         assert_eq!(shelf.have(&file).is_some(), !needs.is_empty());
@@ -168,16 +176,16 @@ fn invented_files_keep_no_real_one_from_a_guest() {
     shelf.work_as_guest();
     let need = Need { account: Account::Sources, since: NOW, is_read: false, is_secret: false };
     let mut needs: BTreeMap<_, _> = (0..20).map(|number| (id(number, MAX_FILE), need)).collect();
-    shelf.settle(&needs, |_| false, NOW);
+    shelf.settle(&needs, |_, _| false, NOW);
     let real = id(20, MAX_FILE);
     needs.insert(real, need);
-    shelf.settle(&needs, |_| false, NOW);
+    shelf.settle(&needs, |_, _| false, NOW);
     assert!(shelf.missing().contains(&(real, 0)));
 
     for id in needs.keys() {
         shelf.advance(id, id.chunks - 1, NOW);
     }
-    shelf.settle(&needs, |_| false, NOW);
+    shelf.settle(&needs, |_, _| false, NOW);
     assert_eq!(shelf.missing(), [], "chunks that arrive do take room");
 }
 
@@ -202,7 +210,7 @@ fn nobody_shortens_the_life_of_a_guests_file() {
         shelf.advance(&offer.id, 1, NOW);
         assert!(shelf.host(&key(5), "fed:press", &offer, NOW));
         assert!(!shelf.host(&key(5), "fed:lab", &short, NOW));
-        shelf.settle(&BTreeMap::new(), |_| false, NOW + 999);
+        shelf.settle(&BTreeMap::new(), |_, _| false, NOW + 999);
         assert_eq!(shelf.offers(), [offer]);
     }
 }
@@ -221,20 +229,20 @@ fn a_file_that_comes_again_is_treated_alike_by_its_reader_and_by_any_other_membe
     for way in ways {
         let [other, reader] = [BTreeMap::new(), [(file, need)].into()].map(|needs| {
             let mut shelf = Shelf::new(&key(1), MAX_FILE);
-            shelf.settle(&needs, |_| false, NOW + 60);
+            shelf.settle(&needs, |_, _| false, NOW + 60);
             assert_eq!(shelf.missing(), [], "nobody asks without an offer");
             shelf.accept(&key(2), &Offer { until: NOW - 1, ..offer }, NOW - 1);
             shelf.advance(&file, file.chunks, NOW - 1);
-            shelf.settle(&needs, |_| false, NOW);
+            shelf.settle(&needs, |_, _| false, NOW);
 
             let answer = way(&mut shelf);
             let steps = [(0, NOW), (1, NOW), (file.chunks - 1, NOW), (0, NOW + 2 * IDLE_LIFE)];
             let seen = steps.map(|(chunks, now)| {
                 shelf.advance(&file, shelf.next_chunk(&file).unwrap() + chunks, NOW);
-                shelf.settle(&needs, |_| false, now);
+                shelf.settle(&needs, |_, _| false, now);
                 assert!(needs.is_empty() || shelf.state(&file, &need, now) == FileState::Whole);
                 let next = shelf.next_chunk(&file).filter(|_| !shelf.hides(&file));
-                (next, shelf.serves(&file), shelf.missing(), shelf.offers(), shelf.copies())
+                (next, shelf.serves(&file), shelf.missing(), shelf.offers(), shelf.copies(|_| true))
             });
             (answer, seen)
         });
@@ -258,9 +266,9 @@ fn a_dismissed_guest_gives_its_room_back_at_all_members() {
         );
 
         host.dismiss(&[*key(5).as_bytes()].into());
-        host.settle(&BTreeMap::new(), |_| true, NOW);
+        host.settle(&BTreeMap::new(), |_, _| true, NOW);
         other.withdraw(&key(1), |id| host.have(id).is_some());
-        other.settle(&BTreeMap::new(), |_| true, NOW);
+        other.settle(&BTreeMap::new(), |_, _| true, NOW);
         assert!(other.have(&offer(0).id).is_some());
     }
 }
@@ -272,9 +280,27 @@ fn nobody_shortens_the_life_of_a_file_that_a_source_has_paid_for_here() {
     shelf.accept(&key(2), &Offer { id: file, until: NOW + 1, letter: None, for_guest: true }, NOW);
     shelf.advance(&file, 1, NOW);
     let payment = Payment::new(file, key(5), UnixSeconds(NOW), LEAST);
-    shelf.sell(&payment, LEAST, EffortRule::Linear, true, NOW).unwrap();
-    shelf.settle(&BTreeMap::new(), |_| false, NOW + 6 * IDLE_LIFE);
+    shelf.sell(&payment, LEAST, EffortRule::Linear, Addressee::Guest(None), NOW).unwrap();
+    shelf.settle(&BTreeMap::new(), |_, _| false, NOW + 6 * IDLE_LIFE);
     assert!(shelf.serves(&file));
+}
+
+#[test]
+fn the_file_of_a_tip_waits_for_a_month_unless_its_only_addressee_confirms_it() {
+    let [ana, eve] = [b"ana", b"eve"].map(|guest| Digest::of(guest));
+    let file = id(1, 1);
+    for (paid_for, confirming, stays) in
+        [(&[ana][..], ana, false), (&[ana], eve, true), (&[ana, eve], eve, true), (&[eve, ana], eve, true)]
+    {
+        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        for guest in paid_for {
+            let payment = Payment::new(file, key(1), UnixSeconds(NOW), LEAST);
+            shelf.sell(&payment, LEAST, EffortRule::Linear, Addressee::Guest(Some(*guest)), NOW).unwrap();
+        }
+        shelf.advance(&file, 1, NOW);
+        shelf.settle(&BTreeMap::new(), |_, guest| *guest != confirming, NOW + crate::INBOX_LIFE);
+        assert_eq!(shelf.serves(&file), stays);
+    }
 }
 
 proptest! {

@@ -2,6 +2,7 @@
 //!
 //! The id of an answer has its number. When the last answer to a source expires, a notice with that number takes its
 //! place for some weeks. The notice is sealed in advance, so the source's key need not be kept.
+//! A [report](super::reports) is repeated in the same way.
 
 use jurat_bulletin::UnixSeconds;
 use jurat_codec as codec;
@@ -18,14 +19,19 @@ use crate::mail::Cargo;
 pub(super) const EXPIRED: &[u8] = b"jurat/v1/answers-expired";
 /// Number of weeks for which a notice stands in for expired answers.
 const NOTICE_WEEKS: u8 = 4;
+/// Maximum number of reports that are repeated.
+const MAX_REPORTS: usize = 1_024;
+/// Time after which a notice that found no room is tried again, in seconds.
+const RETRY: u32 = 3_600;
 /// The mark before the number in an id.
 const NUMBERED: [u8; 4] = *b"\0no.";
 /// The beginning of a stored count, which has the row of a note.
 const MARK: &[u8] = b"\0answered\0";
 
-/// The answers to one source.
+/// The answers to one source, or a report.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Answered {
+    /// Number of answers; 0 for a report.
     count: u32,
     /// The second in which the last answer or notice expires.
     until: u32,
@@ -89,6 +95,23 @@ impl GateExchange {
         self.answered.insert(name_of(to), answered);
     }
 
+    /// Has a sealed report spread at once, and again in each of the next weeks.
+    pub(super) fn schedule_report(&mut self, notice: Vec<u8>) {
+        let reports = self.answered.iter().filter(|(_, answered)| answered.count == 0);
+        if reports.clone().count() >= MAX_REPORTS
+            && let Some((&oldest, _)) = reports.min_by_key(|(_, report)| (report.notices_left, report.until))
+        {
+            self.answered.remove(&oldest);
+            self.changes.push(PlainRow::removed(GateRow::Note(oldest)));
+            self.counts.refuse("report");
+        }
+
+        let name = Digest::of(&notice);
+        let report = Answered { count: 0, until: 0, notices_left: 1 + NOTICE_WEEKS, notice };
+        self.changes.push(report.row(name));
+        self.answered.insert(name, report);
+    }
+
     /// Spreads the notices that are due, and forgets the sources whose last notice has expired.
     pub(super) fn spread_notices(&mut self, now: UnixSeconds) {
         let due: Vec<_> = self.answered.extract_if(.., |_, answered| answered.until < now.0).collect();
@@ -98,11 +121,17 @@ impl GateExchange {
                 continue;
             }
             // Like files, notices leave room for words.
-            if self.is_member && self.has_room(Purpose::Answer(Cargo::Attachment)) {
-                self.keep_own(spool::INVITATION, &answered.notice, now);
+            let purpose =
+                if answered.count == 0 { Purpose::Report } else { Purpose::Answer(Cargo::Attachment) };
+            if self.has_room(purpose) {
+                if self.is_member {
+                    self.keep_own(spool::INVITATION, &answered.notice, now);
+                }
+                answered.notices_left -= 1;
+                answered.until = now.0.saturating_add(ITEM_LIFE);
+            } else {
+                answered.until = now.0.saturating_add(RETRY);
             }
-            answered.notices_left -= 1;
-            answered.until = now.0.saturating_add(ITEM_LIFE);
             self.changes.push(answered.row(source));
             self.answered.insert(source, answered);
         }

@@ -175,11 +175,11 @@ impl GateExchange {
     }
 }
 
-fn context(network: NetworkId, topic: &[u8]) -> SealContext {
+pub(super) fn context(network: NetworkId, topic: &[u8]) -> SealContext {
     SealContext { network, topic: Digest::of(topic), epoch: 0 }
 }
 
-fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {
+pub(super) fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {
     let too_long = NotAnswered::TooLong(text.len());
     if text.len() > MAX_ANSWER_BYTES {
         return Err(too_long);

@@ -9,8 +9,8 @@ use jurat_log::PrivateCommitment;
 use rand::rngs::StdRng;
 
 use super::{
-    Answered, GateChange, GateExchange, GateRow, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone, PlainRow,
-    StorageKey, entry_of,
+    Answered, GateChange, GateExchange, GateRow, GateView, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone,
+    PlainRow, StorageKey, entry_of,
     held::{HeldGate, Unsent, decode_note},
     inviting::Logged,
     spool::{self, Kind},
@@ -67,6 +67,13 @@ impl GateExchange {
             Some((Kind::Message(_), _)) => self.unfed.extend(self.spool.until(&id).map(|until| (until, id))),
             None => {}
         }
+    }
+
+    /// Returns the gates that lack an ordered change, although they have taken all items that are here.
+    #[doc(hidden)]
+    pub fn stranded(&self) -> impl Iterator<Item = GateView> {
+        let is_stranded = |held: &HeldGate| held.awaits_commit() && !held.is_full() && !self.has_unfed();
+        self.gates.iter().filter(move |(_, held)| is_stranded(held)).map(|(id, held)| held.view(*id))
     }
 
     /// Returns true if there are messages that their gates have not received yet.
@@ -237,7 +244,10 @@ impl GateExchange {
         self.changes.extend(over.iter().map(|id| PlainRow::removed(GateRow::Item(*id))));
         self.gone.extend(over);
         self.expire_read(now);
-        self.spread_notices(now);
+        // A notice that nobody fetches from this node would use up one of its weeks.
+        if !mail.is_out_of_touch(now) {
+            self.spread_notices(now);
+        }
         self.refill(now, entropy);
         self.settle_invitations(mail, now, entropy);
         self.repeat_removals(now, entropy);

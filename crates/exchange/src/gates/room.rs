@@ -16,6 +16,8 @@ use crate::mail::Cargo;
 pub(super) enum Purpose {
     Post(Cargo),
     Answer(Cargo),
+    /// Strangers can cause any number of these.
+    Report,
     Change,
     Removal,
 }
@@ -30,6 +32,7 @@ impl Purpose {
             Self::Post(Cargo::Attachment) | Self::Answer(Cargo::Attachment) => (messages + sealed, 18),
             Self::Post(Cargo::Words) => (messages + sealed.max(reserve), 22),
             Self::Answer(Cargo::Words) => (messages.clamp(reserve, room / 16 * 20) + sealed, 22),
+            Self::Report => (messages.max(room / 16 * 10) + sealed, 18),
             Self::Change => (messages + sealed.max(reserve), 23),
             Self::Removal => (messages + sealed, SHARE),
         };

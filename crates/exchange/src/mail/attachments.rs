@@ -5,7 +5,7 @@
 
 use jurat_crypto::Digest;
 
-use super::{Arrival, MailExchange, Writer, inbox::Filed};
+use super::{Arrival, LossReason, MailExchange, Writer, inbox::Filed};
 use crate::files::{Account, Attachment, FileId, Need};
 
 impl MailExchange {
@@ -27,9 +27,23 @@ impl MailExchange {
         self.inbox.values().filter_map(attachment_of).map(|(file, need)| (file.id, need))
     }
 
-    /// Returns the letters of members whose files have become whole since the last call.
+    /// Returns the letters whose files have become whole since the last call.
     pub(crate) fn confirm_files(&mut self, is_whole: impl Fn(&FileId) -> bool) -> Vec<Digest> {
-        self.unconfirmed.extract_if(.., |_, file| is_whole(file)).map(|(letter, _)| letter).collect()
+        let whole = self.unconfirmed.extract_if(.., |_, file| is_whole(file));
+        let letters: Vec<Digest> = whole.map(|(letter, _)| letter).collect();
+        for id in &letters {
+            self.records.awaited.remove(id);
+            self.records.losses.remove(id);
+            self.report_tip(id, None);
+        }
+        letters
+    }
+
+    /// Records that the file of a letter in the inbox will never be whole.
+    pub(super) fn give_up_file(&mut self, id: &Digest) {
+        let Some(filed) = self.inbox.get(id) else { return };
+        self.lose(*id, filed.loss(LossReason::Incomplete));
+        self.report_tip(id, Some(LossReason::Incomplete));
     }
 
     /// Returns what the members are told of a letter that is filed here.

@@ -11,7 +11,7 @@ use super::INBOX_LIFE;
 /// old as those is accepted any more.
 pub(super) const MAX_REMEMBERED_OF_ONE: usize = 16_384;
 
-/// An accepted letter, whether it opened or not.
+/// A letter that was opened and stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Filing {
     pub(super) author: [u8; 32],
@@ -26,7 +26,7 @@ impl Filing {
         [&self.until.0.to_be_bytes()[..], &self.sequence.to_be_bytes(), &self.author].concat()
     }
 
-    /// Decodes a stored letter. A row without a sequence has the time of an hour's delivery, and is prolonged to a week's.
+    /// Decodes a stored letter. A row without a sequence has the time of an hour's delivery, and is prolonged to a month's.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (until, rest) = bytes.split_first_chunk()?;
         let (sequence, author) = rest.split_last_chunk()?;
@@ -52,6 +52,10 @@ pub(super) struct Filings {
 impl Filings {
     pub(super) fn contains(&self, id: &Digest) -> bool {
         self.letters.contains_key(id)
+    }
+
+    pub(super) fn author_of(&self, id: &Digest) -> Option<[u8; 32]> {
+        self.letters.get(id).map(|filing| filing.author)
     }
 
     /// Returns true if a letter may have come before and been forgotten.
@@ -132,7 +136,7 @@ mod tests {
         let filing = Filing { author: [7; 32], sequence: 9, until: UnixSeconds(5) };
         assert_eq!(Filing::decode(&filing.encode()), Some(filing));
         let former = [&5_u32.to_be_bytes()[..], &[7; 32]].concat();
-        let until = UnixSeconds(5 + 7 * 24 * 3600 - 3600);
+        let until = UnixSeconds(5 + 30 * 24 * 3600 - 3600);
         assert_eq!(Filing::decode(&former), Some(Filing { sequence: 0, until, ..filing }));
         assert_eq!(Filing::decode(&former[1..]), None);
     }

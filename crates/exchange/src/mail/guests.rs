@@ -5,21 +5,34 @@ use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
 use super::{
-    CLOCKS, Cargo, EARLY, INBOX_LIFE, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
+    Cargo, EARLY, INBOX_LIFE, Loss, LossReason, MailExchange, MailRefusal, MailRow, Writer, entry_of,
     inbox::Filed, understands_files, understands_parts,
 };
+use crate::files::{Attachment, FileId};
+
+/// The end of a source's message to this guest.
+#[derive(Debug)]
+pub(crate) struct TipOutcome {
+    pub(crate) id: Digest,
+    pub(crate) source: VerifyingKey,
+    /// The sealed file that the members need not keep any more.
+    pub(crate) file: Option<FileId>,
+    /// `None` if the message is delivered.
+    pub(crate) lost: Option<LossReason>,
+}
 
 impl MailExchange {
     /// Returns this node's prekey, and the number of sources' messages that it takes.
     pub(crate) fn own_terms(&self) -> Option<(&SignedPrekey, usize)> {
-        Some((self.prekeys.get(self.key.verifying_key().as_bytes())?, self.max_messages))
+        Some((self.own_prekey()?, self.max_messages))
     }
 
-    /// Returns a node's prekey for as long as the node keeps its secret.
-    pub(crate) fn lasting_prekey(&self, owner: &[u8; 32], now: UnixSeconds) -> Option<&SignedPrekey> {
-        self.prekeys
-            .get(owner)
-            .filter(|prekey| prekey.begins().saturating_add(PREKEY_LIFE + INBOX_LIFE - CLOCKS) > now.0)
+    /// Queues the report on a message in the inbox, if a source wrote it.
+    pub(super) fn report_tip(&mut self, id: &Digest, lost: Option<LossReason>) {
+        if let Some(filed) = self.inbox.get(id).filter(|filed| filed.writer == Writer::Anybody) {
+            let file = Attachment::of(&filed.content).map(|file| file.id);
+            self.tip_outcomes.push(TipOutcome { id: *id, source: filed.from, file, lost });
+        }
     }
 
     /// Takes the prekey from a node's card. It may have ended, since the node may be off.
@@ -79,26 +92,31 @@ impl MailExchange {
         efforts.into_iter().enumerate().all(|(used, effort)| effort < paid || effort >= asked(used))
     }
 
-    /// Opens a source's message that the members have held. Returns false if it has to wait for room.
+    /// Opens a source's message that the members have held since `accepted`. Returns false if it has to wait for room.
     pub(crate) fn receive_held(
         &mut self,
         id: Digest,
         message: &[u8],
         least: Effort,
+        accepted: UnixSeconds,
         now: UnixSeconds,
     ) -> bool {
-        if self.received.contains_key(&id) {
+        if self.received.contains_key(&id) || self.loss_mark(&id).is_some() {
             return true;
         }
         let opened =
-            Inbox::new(self.rules, &self.key.verifying_key(), 1).restore(now, message, self.ring.keys());
+            Inbox::new(self.rules, &self.key.verifying_key(), 1).restore(accepted, message, self.ring.keys());
         let Ok(received) = opened else {
             self.refuse(MailRefusal::Sealed);
+            self.lose(id, Loss::new(None, accepted.0, LossReason::Unopened));
+            let outcome = |source| TipOutcome { id, source, file: None, lost: Some(LossReason::Unopened) };
+            self.tip_outcomes.extend(Message::sender_of(message).map(outcome));
             return true;
         };
         let cargo = Cargo::of(&received.opened.letter.content);
         let paid = Message::id_and_effort(message).map_or(least, |(_, effort)| effort);
         if self.is_full(cargo) || !self.pays_for_place(cargo, paid, least) {
+            self.defer(id, None, accepted);
             return false;
         }
 
@@ -109,7 +127,11 @@ impl MailExchange {
         // It gets no sequence, so the time that the source has signed orders it, and not the member that hands it over.
         let mut filed = Filed::message(received, now);
         filed.paid = paid;
+        let first = *filed.first().unwrap_or(&id);
         self.keep(id, filed);
+        if self.letters_of(&first).is_some() && !self.unconfirmed.contains_key(&first) {
+            self.report_tip(&first, None);
+        }
         self.store_unless_sealed(MailRow::Message, id, message);
         self.bound_unfinished();
         true

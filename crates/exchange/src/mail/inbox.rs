@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{
-    INBOX_LIFE, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
+    INBOX_LIFE, Loss, LossReason, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
     parts::{Cargo, Head, Place},
 };
 use crate::{LedgerError, files::Attachment, sealed_rows::PlainRow};
@@ -161,6 +161,10 @@ impl Filed {
         PlainRow::open(MailRow::Kept(id), self.encode())
     }
 
+    pub(super) fn loss(&self, reason: LossReason) -> Loss {
+        Loss::new((self.writer == Writer::Member).then(|| *self.from.as_bytes()), self.time, reason)
+    }
+
     /// Returns the first event of the message that this letter continues, if it does.
     pub(super) const fn first(&self) -> Option<&Digest> {
         match &self.place {
@@ -172,15 +176,32 @@ impl Filed {
 
 impl MailExchange {
     /// Opens a letter and keeps it, if it opens and its author has sent it.
-    pub(super) fn file(&mut self, id: Digest, event: &PrivateEvent, now: UnixSeconds) {
-        let PrivatePayload::Mail { ciphertext, .. } = &event.payload else { return };
+    pub(super) fn file(
+        &mut self,
+        id: Digest,
+        event: &PrivateEvent,
+        now: UnixSeconds,
+    ) -> Result<(), MailRefusal> {
+        let PrivatePayload::Mail { ciphertext, .. } = &event.payload else { return Err(MailRefusal::Sealed) };
         let Ok(opened) = self.open(ciphertext, &event.author) else {
-            self.refuse(MailRefusal::Sealed);
-            return;
+            self.lose(id, Loss::new(Some(*event.author.as_bytes()), event.time.0, LossReason::Unopened));
+            return Err(MailRefusal::Sealed);
         };
+
+        if self.has_departed(event.author.as_bytes()) {
+            self.records.orphans.insert(id, ());
+        }
         let filed = Filed::new(Writer::Member, event.time, now, opened);
         self.counts.filed += 1;
         self.keep(id, Filed { sequence: event.sequence, order: entry_of(event), ..filed });
+        Ok(())
+    }
+
+    /// Returns true if a letter arrived after its author had left. The author's key may be in other hands by then.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_orphan(&self, id: &Digest) -> bool {
+        self.records.orphans.contains_key(id)
     }
 
     /// Returns true unless a letter to this node is a file or a part of one.
@@ -200,13 +221,26 @@ impl MailExchange {
 
     /// Keeps a letter for this node's reader.
     pub(super) fn keep(&mut self, id: Digest, filed: Filed) {
+        // A source hands a member the file before its letter.
+        if (filed.writer == Writer::Member || self.contact.is_guest)
+            && Attachment::of(&filed.content).is_some()
+        {
+            self.records.awaited.insert(id, filed.arrived);
+        }
+        self.records.deferred.remove(&id);
         self.changes.push(filed.row(id));
         self.insert(id, filed);
     }
 
     fn insert(&mut self, id: Digest, filed: Filed) {
+        // The letter has found room after all, or its storage key is back.
+        if self.records.losses.get(&id).is_some_and(|loss| loss.reason != LossReason::Incomplete) {
+            self.records.losses.remove(&id);
+        }
         if filed.writer == Writer::Member {
             self.unread_shares.add(*filed.from.as_bytes(), filed.content.len());
+        }
+        if filed.writer == Writer::Member || self.records.awaited.contains_key(&id) {
             self.unconfirmed.extend(Attachment::of(&filed.content).map(|file| (id, file.id)));
         }
         if let Place::Next { first, index } = filed.place {
@@ -384,6 +418,10 @@ impl MailExchange {
     }
 
     pub(super) fn drop_letter(&mut self, id: &Digest) {
+        if self.records.awaited.remove(id).is_some() {
+            self.give_up_file(id);
+        }
+        self.records.orphans.remove(id);
         let Some(filed) = self.inbox.remove(id) else { return };
         self.remove(MailRow::Kept(*id));
         self.remove_unsealed(id);
@@ -411,6 +449,8 @@ impl MailExchange {
         for id in read.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.drop_message(&id);
         }
+
+        let now = self.agreed_time(now);
         let is_old = |filed: &Filed| {
             let life = if filed.writer == Writer::Anybody { SOURCE_PARTS_LIFE } else { PARTS_LIFE };
             filed.arrived.saturating_add(life) < now.0
@@ -422,6 +462,13 @@ impl MailExchange {
         };
         let lost: Vec<Digest> = self.inbox.iter().filter(is_lost).map(|(id, _)| *id).collect();
         for id in &lost {
+            // A source that broke off was never told that its message is written.
+            if let Some(filed) = self.inbox.get(id).filter(|filed| filed.writer == Writer::Member)
+                && let first = *filed.first().unwrap_or(id)
+                && self.letters_of(&first).is_none()
+            {
+                self.lose(first, filed.loss(LossReason::Incomplete));
+            }
             self.drop_letter(id);
         }
     }

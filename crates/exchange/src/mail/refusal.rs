@@ -8,8 +8,8 @@ pub enum MailRefusal {
     /// The event that carries the letter failed a check.
     #[error(transparent)]
     Event(#[from] PrivateRefusal),
-    /// The letter is older than a week.
-    #[error("the letter is older than a week")]
+    /// The letter is older than thirty days.
+    #[error("the letter is older than thirty days")]
     Expired,
     /// The letter's time is too far ahead.
     #[error("the letter's time is too far ahead")]

@@ -1,12 +1,12 @@
 //! Stored rows of mail, and how they are restored.
 
-use std::mem;
+use std::{collections::BTreeSet, mem};
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
 use rand::rngs::StdRng;
 
-use super::{Filing, INBOX_LIFE, MailExchange};
+use super::{Filing, INBOX_LIFE, Loss, LossReason, MailExchange};
 use crate::sealed_rows::{PlainRow, RowName, StorageKey};
 
 /// The name of a row that a member's node stores for mail.
@@ -64,20 +64,27 @@ impl MailExchange {
         // Messages come before the memory of them, or they would be replays; letters come before their marks.
         rows.sort_by(|(row, _), (other, _)| row.cmp(other));
         let mut unreadable = 0;
+        let mut unread = BTreeSet::new();
+        let agreed = self.agreed_time(now);
         for (row, value) in rows {
             let Some(value) = self.rows.open(&row, &value) else {
+                match row {
+                    MailRow::Kept(id) => _ = unread.insert(id),
+                    MailRow::Read(id) => _ = unread.remove(&id),
+                    _ => {}
+                }
                 unreadable += 1;
                 continue;
             };
             let kept = match &row {
                 MailRow::Filed(id) => {
-                    let filing = Filing::decode(&value).filter(|filing| filing.until >= now);
+                    let filing = Filing::decode(&value).filter(|filing| filing.until >= agreed);
                     filing.map(|filing| self.filed.add(*id, filing)).is_some()
                 }
                 MailRow::Prekey(owner) => self.restore_prekey(owner, &value),
-                MailRow::Letter(id) => self.restore_letter(now, *id, &value),
+                MailRow::Letter(id) => self.restore_letter(agreed, *id, &value),
                 MailRow::Message(_) => self.restore_message(now, &value),
-                MailRow::Received(id) => self.restore_received(now, *id, &value),
+                MailRow::Received(id) => self.restore_received(agreed, *id, &value),
                 MailRow::Kept(id) => {
                     unreadable += usize::from(!self.restore_kept(*id, &value));
                     continue;
@@ -96,6 +103,10 @@ impl MailExchange {
                 self.remove(row);
             }
         }
+
+        for id in unread {
+            self.lose(id, Loss::new(self.filed.author_of(&id), now.0, LossReason::Unreadable));
+        }
         unreadable
     }
 
@@ -106,8 +117,8 @@ impl MailExchange {
             return false;
         }
         if own {
-            self.file_once(&event, event.time);
-            return self.keep_unless_sealed(MailRow::Letter, id);
+            return self.file_once(&event, event.time).is_ok()
+                && self.keep_unless_sealed(MailRow::Letter, id);
         }
         self.spool(&event, bytes).is_ok()
     }

@@ -1,12 +1,12 @@
 //! Letters that this node writes.
 
 use jurat_bulletin::{Message, UnixSeconds, mail_payload, sign_private};
-use jurat_crypto::{Digest, Letter, LetterId, SealingPublicKey, VerifyingKey, seal};
+use jurat_crypto::{Digest, Letter, LetterId, VerifyingKey, seal};
 use jurat_log::PrivateCommitment;
 use rand::{Rng as _, RngExt as _, rngs::StdRng};
 
 use super::{
-    CLOCKS, INBOX_LIFE, MailExchange, MailRow, NotSent, PREKEY_LIFE, entry_of,
+    MailExchange, MailRow, NotSent, entry_of,
     parts::{MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, Outgoing},
     sent::Sent,
     shares::RESERVE,
@@ -53,7 +53,7 @@ impl MailExchange {
         entropy: &mut StdRng,
     ) -> Result<SentLetter, NotSent> {
         let now = UnixSeconds(u32::try_from(now_millis / 1000).unwrap_or(u32::MAX));
-        if !self.members.contains(to.as_bytes()) {
+        if !self.members.contains(to.as_bytes()) || self.has_departed(self.key.verifying_key().as_bytes()) {
             return Err(NotSent::Nobody);
         }
         let length = message.content.len();
@@ -64,7 +64,8 @@ impl MailExchange {
             return Err(NotSent::FileName);
         }
         let message = if is_attachment { *message } else { self.understood_by(to, message)? };
-        let (prekey, until) = self.key_for_letters(to, now).ok_or(NotSent::NoPrekey)?;
+        let (prekey, until) = self.usable_prekey(to.as_bytes(), now).ok_or(NotSent::NoPrekey)?;
+        let prekey = prekey.key_at(prekey.begins()).ok_or(NotSent::NoPrekey)?.clone();
         let own = *to == self.key.verifying_key();
         let bytes = length / 3 * 4 + OVERHEAD * message.parts();
         let is_file = is_attachment || message.file.is_some() || message.parts() > 1;
@@ -101,7 +102,7 @@ impl MailExchange {
             first.get_or_insert_with(|| (checked.commitment, event.clone()));
             order = order.or_else(|| entry_of(&checked));
             if own {
-                self.file_once(&checked, now);
+                self.file_once(&checked, now).map_err(|_| NotSent::NoPrekey)?;
                 self.store_unless_sealed(MailRow::Letter, checked.commitment, &event);
             } else {
                 // This can't fail, since there is room.
@@ -127,18 +128,5 @@ impl MailExchange {
             },
         );
         Ok(SentLetter { id, event, events, until, order })
-    }
-
-    /// Returns the key for sealing a letter, and the last second in which its owner can open it: the current
-    /// prekey or, while the owner is away, the last one. Its secret is kept for a week after its time.
-    fn key_for_letters(
-        &self,
-        owner: &VerifyingKey,
-        now: UnixSeconds,
-    ) -> Option<(SealingPublicKey, UnixSeconds)> {
-        let prekey = self.prekeys.get(owner.as_bytes())?;
-        let end = prekey.begins().saturating_add(PREKEY_LIFE + INBOX_LIFE - CLOCKS);
-        let key = prekey.key_at(now.0).or_else(|| prekey.key_at(prekey.begins()))?;
-        (end > now.0).then(|| (key.clone(), UnixSeconds(end.min(now.0.saturating_add(INBOX_LIFE)))))
     }
 }

@@ -7,11 +7,11 @@ use jurat_codec as codec;
 use jurat_crypto::{Digest, VerifyingKey};
 use serde::{Deserialize, Serialize};
 
-use super::{INBOX_LIFE, MailExchange, MailRow};
+use super::{LossReason, MailExchange, MailRow, WEEK};
 use crate::sealed_rows::PlainRow;
 
 /// Time for which the state of a sent letter is remembered, in seconds.
-pub const SENT_LIFE: u32 = 30 * 24 * 3600;
+pub const SENT_LIFE: u32 = 90 * 24 * 3600;
 /// Maximum number of sent letters whose state is remembered.
 pub const MAX_SENT: usize = 8_192;
 
@@ -23,11 +23,11 @@ const READ_LABEL: &[u8] = b"jurat/v1/letter-read\n";
 pub enum SentState {
     /// The letter is waiting at the members until the recipient's node has it.
     Waiting,
-    /// The recipient's node has had the letter since this second.
+    /// The recipient's node has opened and stored the letter, as this node learned in this second.
     Delivered(UnixSeconds),
     /// The letter was read in this second, and the reader lets senders know.
     Read(UnixSeconds),
-    /// The recipient's node did not fetch it in time.
+    /// No confirmation came in time, or the recipient's node has reported the letter as lost.
     Expired,
 }
 
@@ -120,14 +120,29 @@ impl MailExchange {
     #[must_use]
     pub fn sent_message(&self, id: &Digest, now: UnixSeconds) -> Option<SentView> {
         let sent = self.sent.letters.get(id)?;
+        let returned = self.records.returned.get(id).map(|(_, time)| *time);
         Some(SentView {
             id: *id,
             to: VerifyingKey::from_bytes(sent.to).ok()?,
             time: UnixSeconds(sent.time),
-            until: UnixSeconds(sent.until),
+            until: UnixSeconds(returned.unwrap_or(sent.until)),
             length: usize::try_from(sent.length).unwrap_or(usize::MAX),
-            state: sent.state(now),
+            state: if returned.is_some() { SentState::Expired } else { sent.state(now) },
         })
+    }
+
+    /// Returns the reason for which the recipient has reported a message of this node as lost.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn why_lost(&self, id: &Digest) -> Option<LossReason> {
+        self.records.returned.get(id).map(|(reason, _)| *reason)
+    }
+
+    /// Records that one of this node's letters, or a part of one, is lost.
+    pub(super) fn was_lost(&mut self, event: &Digest, reason: LossReason, now: UnixSeconds) {
+        if let Some((id, _)) = self.sent.get_mut(event) {
+            self.records.returned.insert(id, (reason, now.0));
+        }
     }
 
     /// Remembers a letter, and forgets the oldest if there are too many.
@@ -144,15 +159,15 @@ impl MailExchange {
 
     fn forget_sent(&mut self, id: Digest) {
         self.sent.remove(&id);
+        self.records.returned.remove(&id);
         self.remove(MailRow::Sent(id));
     }
 
     /// Records that the recipient has one of this node's letters, or a part of one.
     pub(super) fn was_delivered(&mut self, event: &Digest, now: UnixSeconds) {
         let Some((id, sent)) = self.sent.get_mut(event) else { return };
-        // The secret that opens it may have been erased before it came. A node confirms letters whether or not
-        // it can open them.
-        let outlives_secret = sent.until < sent.time.saturating_add(INBOX_LIFE);
+        // A node whose prekeys last for a day erases secrets by the calendar, and confirms letters that it can't open.
+        let outlives_secret = sent.until < sent.time.saturating_add(WEEK);
         if outlives_secret && sent.until < now.0 {
             return;
         }

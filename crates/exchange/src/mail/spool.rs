@@ -9,7 +9,7 @@ use jurat_bulletin::{PrivateEvent, PrivatePayload, PrivateRefusal, UnixSeconds};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
-use super::{INBOX_LIFE, MailExchange, MailRefusal, MailRow, entry_of, shares::Shares};
+use super::{INBOX_LIFE, LossReason, MailExchange, MailRefusal, MailRow, entry_of, shares::Shares};
 
 /// Maximum number of remembered letters that one recipient has reported and that this node did not keep.
 const MAX_FILED_ELSEWHERE: usize = 64;
@@ -29,6 +29,8 @@ pub(super) struct Spooled {
 #[derive(Debug, Default)]
 pub(super) struct Spool {
     letters: BTreeMap<Digest, Spooled>,
+    /// The letter and the reason that each possible report of a loss stands for.
+    loss_marks: BTreeMap<Digest, (Digest, LossReason)>,
     shares: Shares,
     /// The highest sequence of each present or former member's letters since the start.
     newest: BTreeMap<[u8; 32], u64>,
@@ -49,12 +51,16 @@ impl Spool {
         let newest = self.newest.entry(letter.author).or_default();
         *newest = letter.sequence.max(*newest);
         self.shares.add(letter.author, letter.bytes.len());
+        self.loss_marks.extend(LossReason::TOLD.map(|reason| (reason.mark(&id), (id, reason))));
         self.letters.insert(id, letter);
     }
 
     fn remove(&mut self, id: &Digest) {
         if let Some(letter) = self.letters.remove(id) {
             self.shares.subtract(&letter.author, letter.bytes.len());
+            for reason in LossReason::TOLD {
+                self.loss_marks.remove(&reason.mark(id));
+            }
         }
     }
 
@@ -99,16 +105,22 @@ impl MailExchange {
         Ok(())
     }
 
-    /// Handles a member's notice, sent over its own link, that it has a letter, has read it, or understands
+    /// Handles a member's notice, sent over its own link, that it has a letter, has read or lost it, or understands
     /// messages in parts.
     pub fn take_notice(&mut self, recipient: &VerifyingKey, id: &Digest, now: UnixSeconds) {
         if self.has_said(recipient, id) || self.was_read_by(recipient, id, now) {
             return;
         }
-        if self.spooled.get(id).is_some_and(|letter| letter.recipient == *recipient.as_bytes()) {
-            self.spooled.remove(id);
-            self.remove(MailRow::Letter(*id));
-            self.was_delivered(id, now);
+        let lost = self.spooled.loss_marks.get(id).copied();
+        let event = lost.map_or(*id, |(event, _)| event);
+        if self.spooled.get(&event).is_some_and(|letter| letter.recipient == *recipient.as_bytes()) {
+            self.spooled.remove(&event);
+            self.remove(MailRow::Letter(event));
+            self.note_handed_over(&event);
+            match lost {
+                Some((_, reason)) => self.was_lost(&event, reason, now),
+                None => self.was_delivered(&event, now),
+            }
             return;
         }
         // The notice may overtake the letter itself, which comes from another member.

@@ -4,6 +4,7 @@ mod keeping;
 mod messages;
 mod reading;
 mod refusals;
+mod secrets;
 mod waiting;
 
 use jurat_bulletin::{Message, mail_payload, sign_private};
@@ -179,7 +180,7 @@ fn what_is_stored_is_there_after_a_restart_and_nothing_of_it_is_readable() {
     assert_eq!(ann.mail.waiting_for(&ben.key).count() + eve.mail.waiting_for(&ben.key).count(), 2);
     assert_eq!(ben.arrive(&event, UnixSeconds(NOW + 61)), Arrival::Filed(Digest::of(&event)));
     assert_eq!(read(&ben).len(), 1);
-    // A week later the letter waits nowhere, but its reader has all the time in the world.
+    // A month later the letter waits nowhere, but its reader has all the time in the world.
     for member in [&mut ann, &mut ben, &mut eve] {
         member.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
     }
@@ -201,7 +202,7 @@ fn letters_that_are_forged_stale_or_for_other_keys_are_not_filed() {
     }
     assert_eq!(ben.arrive(&event, UnixSeconds(NOW + INBOX_LIFE + 1)), Arrival::Refused);
     assert_eq!(ben.arrive(&event, UnixSeconds(NOW - 121)), Arrival::Refused);
-    // Eve signs Ann's ciphertext. The letter is filed unread, and Eve gets the same answer as anybody.
+    // Eve signs Ann's ciphertext. She gets the same answer as for any letter that does not open.
     let PrivatePayload::Mail { ciphertext, .. } = PrivatePayload::parse(&event[EVENT_HEADER..]).unwrap()
     else {
         panic!("mail")
@@ -209,7 +210,7 @@ fn letters_that_are_forged_stale_or_for_other_keys_are_not_filed() {
     let payload = mail_payload(&ben.key, &ciphertext, None);
     let network = eve.mail.rules.network;
     let stolen = sign_private(&eve.mail.key, network, 1, UnixSeconds(NOW), &payload).unwrap();
-    assert!(matches!(ben.arrive(&stolen, UnixSeconds(NOW)), Arrival::Filed(_)));
+    assert_eq!(ben.arrive(&stolen, UnixSeconds(NOW)), Arrival::Refused);
     assert!(inbox(&ben).is_empty());
     assert_eq!(ben.mail.counts().refused["sealed"], 1);
     // A stranger's letter is refused.

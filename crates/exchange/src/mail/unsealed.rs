@@ -1,6 +1,6 @@
 //! Mail while there is no storage key.
 //!
-//! A letter to this node is then stored as it came, sealed to a prekey. It is kept for a week, and the marks of
+//! A letter to this node is then stored as it came, sealed to a prekey. It is kept for thirty days, and the marks of
 //! read and sent messages are not stored. The first storage key takes such letters over.
 
 use std::{collections::BTreeMap, mem};

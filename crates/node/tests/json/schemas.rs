@@ -63,7 +63,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("Price", "api::PriceJson"),
     ("Upload", "api::UploadTermsJson"),
     ("MessageTerms", "api::SourceTermsJson"),
-    ("Received", "api::ReceivedJson"),
+    ("Received", "api::WrittenJson"),
     ("Following", "api::FollowingStatus"),
     ("RedactedEntry", "api::RedactedEntry"),
     ("Redactions", "api::RedactionList"),

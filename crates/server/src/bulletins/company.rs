@@ -9,9 +9,9 @@ use data_encoding::HEXLOWER;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::Known;
 use jurat_exchange::internal::GuestStanding;
-use jurat_member::BulletinExchange;
+use jurat_member::{BulletinExchange, CouncilHistory};
 use jurat_pbft::{Epoch, Now};
-use jurat_trust::{KeyStanding, Registry, Status};
+use jurat_trust::{FederationId, KeyStanding, Registry, Status};
 
 use super::{ExchangeThread, Standing};
 
@@ -21,7 +21,7 @@ const LOOK_MILLIS: u64 = 500;
 /// The company as the exchange last heard of it.
 #[derive(Default)]
 pub(super) struct Company {
-    /// A member's links, and a guest's epoch.
+    /// A member's links.
     links: Option<Arc<Known>>,
     epoch: Option<Epoch>,
     look_at: u64,
@@ -38,6 +38,13 @@ impl Company {
         exchange: &mut BulletinExchange,
         now: Now,
     ) {
+        let history = standing.history();
+        let is_new_epoch = self.epoch.replace(history.epoch()) != Some(history.epoch());
+        if is_new_epoch {
+            let former = history.seats().filter(|seat| seat.left.is_some());
+            exchange.set_former_members(former.map(|seat| *seat.member.link.key()));
+        }
+
         match standing {
             Standing::Member(member) => {
                 let all = member.peers.all();
@@ -48,8 +55,7 @@ impl Company {
                 }
             }
             Standing::Guest(guest) => {
-                let history = standing.history();
-                if self.epoch.replace(history.epoch()) != Some(history.epoch()) {
+                if is_new_epoch {
                     let members =
                         history.members_of(history.epoch()).map(|seat| (seat.id, *seat.member.link.key()));
                     exchange.set_hosts(&members.collect(), name, guest.has_log, now);
@@ -72,10 +78,11 @@ impl Company {
         self.look_at = now.elapsed + LOOK_MILLIS;
 
         if let Some(member) = standing.member() {
+            let history = standing.history();
             if exact {
-                exchange.judge_guests(|key| guest_standing(&member.registry.read().registry, key));
+                exchange.judge_guests(|key| guest_standing(&member.registry.read().registry, &history, key));
             } else if let Some(seen) = member.registry.glance() {
-                exchange.judge_guests(|key| guest_standing(&seen.registry, key));
+                exchange.judge_guests(|key| guest_standing(&seen.registry, &history, key));
             }
         }
         self.guests = exchange.guest_names();
@@ -84,14 +91,29 @@ impl Company {
 }
 
 /// Returns the standing of a key as a guest, if a federation has registered it.
-pub(crate) fn guest_standing(registry: &Registry, key: &VerifyingKey) -> Option<GuestStanding> {
+pub(crate) fn guest_standing(
+    registry: &Registry,
+    history: &CouncilHistory,
+    key: &VerifyingKey,
+) -> Option<GuestStanding> {
     let report = registry.key_report(&key.into());
     let federation = report.federation?;
     let works = matches!(report.standing, KeyStanding::InUse | KeyStanding::InGrace(_));
-    Some(if works && federation.admitted && federation.status == Status::Active {
+    let counts = federation.admitted || is_replacing_server(registry, history, &federation.id);
+    Some(if works && counts && federation.status == Status::Active {
         GuestStanding::Vouched(federation.id.to_string())
     } else {
         GuestStanding::Dismissed
+    })
+}
+
+/// Returns true if a federation's member was replaced under its name, and no other federation has taken the new key.
+/// Only the node that replaces a member can have its name.
+fn is_replacing_server(registry: &Registry, history: &CouncilHistory, federation: &FederationId) -> bool {
+    history.members_of(history.epoch()).any(|present| {
+        let namesakes = history.seats().filter(|seat| seat.member.name == present.member.name);
+        namesakes.filter_map(|seat| registry.seat_holder(&seat.member.link.key().into())).last()
+            == Some(federation)
     })
 }
 

@@ -4,13 +4,14 @@
 //! they see is durable.
 
 use std::{
+    collections::BTreeSet,
     io,
     sync::{Arc, PoisonError, atomic::Ordering::Relaxed},
 };
 
-use jurat_crypto::{Digest, VerifyingKey};
+use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments};
-use jurat_exchange::internal::FileMessage;
+use jurat_exchange::internal::{FileMessage, RecordChange};
 use jurat_log::PrivateCommitment;
 use jurat_member::{BulletinEffects, BulletinExchange, Frame, GateRow, MailRow};
 use jurat_pbft::{Now, Recipient};
@@ -42,8 +43,10 @@ pub(super) struct ExchangeThread {
     pub(super) name: String,
     pub(super) own: VerifyingKey,
     pub(super) prekeys: SecretFiles,
-    /// Time at which the next prekey's secret has to be erased, in seconds since the Unix epoch.
-    pub(super) prekey_due: u32,
+    /// The numbers of this node's secrets among those files.
+    pub(super) stored_secrets: BTreeSet<u32>,
+    /// Earliest elapsed time of the next attempt to erase one, in milliseconds.
+    pub(super) erase_at: u64,
     pub(super) storage_keys: StorageKeys,
     pub(super) store: BulletinStore,
     pub(super) clock: Clock,
@@ -97,7 +100,6 @@ impl ExchangeThread {
         let replies: Vec<Reply> =
             jobs.into_iter().filter_map(|job| self.work(job, &mut exchange, now)).collect();
 
-        self.erase_prekeys(now);
         let has_more = self.follow_log(&mut exchange, now);
         let renewed = self.storage_keys.renew(&mut exchange, now);
         exchange.wake(now);
@@ -107,7 +109,12 @@ impl ExchangeThread {
         }
 
         let mut effects = exchange.take_effects();
-        self.make_durable(&effects, &exchange.take_notice_changes())?;
+        let mut records = exchange.take_record_changes();
+        records.extend(
+            exchange.take_notice_changes().into_iter().map(|(name, row)| ((rows::NOTICE, name), row)),
+        );
+        self.make_durable(&effects, &records)?;
+        self.erase_prekeys(&exchange, now);
         self.transfers.tend(&bulletins.files, &exchange, &mut effects, now);
         drop(exchange);
 
@@ -143,8 +150,10 @@ impl ExchangeThread {
             Job::Message(message, asker) => {
                 return Some(reply(asker, exchange.receive_message(&message, now)));
             }
+            // The owner has been told that the request failed, and may repeat it.
+            Job::Owner(_, _, asker) if asker.is_closed() => {}
             Job::Reader(request, asker) => {
-                let answer = self.answer_reader(request, exchange);
+                let answer = self.answer_reader(request, exchange, now);
                 return Some(reply(asker, answer.unwrap_or_else(ReaderAnswer::Refused)));
             }
             Job::Owner(request, staged, asker) => {
@@ -186,10 +195,10 @@ impl ExchangeThread {
     fn make_durable(
         &self,
         effects: &BulletinEffects,
-        notices: &[(Digest, Option<Vec<u8>>)],
+        records: &[RecordChange],
     ) -> Result<(), BulletinStoreError> {
         let mut changes = changes(effects);
-        changes.mail.extend(notices.iter().map(|(notice, row)| (rows::notice_name(notice), row.as_deref())));
+        changes.mail.extend(records.iter().map(|(name, row)| (rows::record_name(name), row.as_deref())));
         if changes.stored.is_empty() && changes.removed.is_empty() && changes.mail.is_empty() {
             return Ok(());
         }

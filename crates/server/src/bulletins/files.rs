@@ -44,7 +44,7 @@ pub enum FileError {
     Forged,
     /// The owner has sent too much.
     #[error(
-        "too many of your files wait at the members; each stays until its letter is delivered, or for a week"
+        "too many of your files wait at the members; each stays until its letter is delivered, or its letter or post expires"
     )]
     NoRoom,
     /// The file is too long or was not paid for.
@@ -222,7 +222,12 @@ impl Files {
     }
 
     /// Removes the files that nobody needs any more: see [`Shelf::settle`].
-    pub(super) fn settle(&self, needs: &BTreeMap<FileId, Need>, waits: impl Fn(&Digest) -> bool, now: u32) {
+    pub(super) fn settle(
+        &self,
+        needs: &BTreeMap<FileId, Need>,
+        waits: impl Fn(&FileId, &Digest) -> bool,
+        now: u32,
+    ) {
         let mut shelf = self.shelf();
         let sweep = shelf.settle(needs, waits, now);
         for id in &sweep.chunks {

@@ -344,7 +344,11 @@ impl ExchangeThread {
         now: Now,
     ) -> Result<Digest, String> {
         let read = |from| self.commitments.stretch(from);
-        exchange.catch_up_gate(gate, self.commitments.log_size(), read, now).map_err(text)?;
+        exchange.catch_up_gate(gate, self.commitments.log_size(), read, now).map_err(|refusal| {
+            let stranded = exchange.gates().stranded().find(|view| view.id == *gate);
+            stranded
+                .map_or_else(|| text(refusal), |view| format!("nothing was sent: {}", self.way_back(&view)))
+        })?;
         let gates = exchange.gates();
         let departed = self.names(&gates.departed(gate)).join(", ");
         if !departed.is_empty() {

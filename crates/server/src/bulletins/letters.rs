@@ -47,10 +47,10 @@ pub struct SentJson {
     /// Leaf hash of the message's commitment in hexadecimal, if the council orders it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commitment: Option<String>,
-    /// `waiting`, `delivered`, `read`, `expired`, or `undeliverable` if the recipient has left.
+    /// `waiting`, `delivered`, `read`, `lost`, `expired` without a confirmation, or `undeliverable` if the recipient has left.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub state: String,
-    /// Time at which the message was delivered or read, or until which it is kept for delivery.
+    /// Time at which the message was delivered, read or reported as lost, or until which it is kept for delivery.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub state_time: String,
 }
@@ -154,7 +154,7 @@ impl ExchangeThread {
         let commitment = sent.order.as_ref().map(leaf_hash);
         let view = exchange.mail().sent_message(&sent.id, UnixSeconds(seconds(now)));
         let view = view.ok_or("the message was sent, and forgotten")?;
-        Ok(SentJson { commitment, ..self.sent_json(&view) })
+        Ok(SentJson { commitment, ..self.sent_json(exchange, &view) })
     }
 
     /// Returns the id of a message to which the owner replies, and the name of the other party.
@@ -176,16 +176,17 @@ impl ExchangeThread {
     /// Returns the messages that this node sent, oldest first.
     pub(super) fn sent_messages(&self, exchange: &BulletinExchange, now: Now) -> Vec<SentJson> {
         let sent = exchange.mail().sent(UnixSeconds(seconds(now)));
-        sent.iter().map(|sent| self.sent_json(sent)).collect()
+        sent.iter().map(|sent| self.sent_json(exchange, sent)).collect()
     }
 
-    fn sent_json(&self, sent: &SentView) -> SentJson {
+    pub(super) fn sent_json(&self, exchange: &BulletinExchange, sent: &SentView) -> SentJson {
         let time = |second: UnixSeconds| rfc3339_seconds(second.0.into());
         let (state, since) = match sent.state {
             SentState::Waiting if self.has_left(&sent.to) => ("undeliverable", sent.until),
             SentState::Waiting => ("waiting", sent.until),
             SentState::Delivered(since) => ("delivered", since),
             SentState::Read(since) => ("read", since),
+            SentState::Expired if exchange.mail().why_lost(&sent.id).is_some() => ("lost", sent.until),
             SentState::Expired => ("expired", sent.until),
         };
         SentJson {
@@ -280,8 +281,8 @@ impl ExchangeThread {
         LetterJson {
             id: letter.id.to_string(),
             from: match letter.writer {
-                Writer::Member => self.name_of_member(&letter.from),
-                Writer::Anybody => HEXLOWER.encode(letter.from.as_bytes()),
+                Writer::Member if !exchange.mail().is_orphan(&letter.id) => self.name_of_member(&letter.from),
+                _ => HEXLOWER.encode(letter.from.as_bytes()),
             },
             from_anybody: letter.writer == Writer::Anybody,
             time: time(letter.time),

@@ -71,8 +71,15 @@ pub(super) const TOO_MANY: &str =
     "too many commands and scripts are connected to this node: end some, or try again";
 /// The reason for refusing a request while the node stops.
 const STOPPING: &str = "the node stops";
+/// The reasons for giving up on a request.
+const DISK_FULL: &str = "the node's disk is full, so it neither sends nor receives mail: make room; \
+    a request that it has begun takes effect then";
+const STUCK: &str = "the node's mail is stuck, probably on its disk: see `jurat doctor`; \
+    a request that it has begun may still take effect";
+/// Number of intervals of [`STILL_BUSY`] for which a request waits.
+const MAX_WAITS: u32 = 15;
 /// Interval at which a command is told that its request is still under way.
-const STILL_BUSY: Duration = Duration::from_secs(2);
+pub(super) const STILL_BUSY: Duration = Duration::from_secs(2);
 /// Maximum time for reading a request, and for writing its answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Maximum size of a request in bytes: a message of the largest size in base64, and the JSON around it.
@@ -196,12 +203,16 @@ impl OwnerRequest {
 }
 
 impl OwnerAnswer {
-    /// Returns the reason if the node did not look at the request, so that it may succeed later.
+    /// Returns the reason if the node can't serve the request at present, so that it may succeed later.
     #[must_use]
     pub fn unavailable(&self) -> Option<&str> {
         let Self::Refused(reason) = self else { return None };
-        [TOO_MANY, STOPPING].into_iter().find(|known| known == reason)
+        is_temporary(reason).then_some(reason)
     }
+}
+
+pub(super) fn is_temporary(reason: &str) -> bool {
+    [TOO_MANY, STOPPING, DISK_FULL, STUCK].contains(&reason)
 }
 
 /// The answer to a request of the node's owner.
@@ -371,8 +382,24 @@ async fn answer_command(
     timeout(PATIENCE, write(stream, &answer)).await?
 }
 
-/// Waits for the result of a request, however long that takes, since a queued request can't be withdrawn. Meanwhile
-/// blanks, which JSON ignores, tell the command that the node is alive.
+/// Waits for an answer of the thread that keeps the mail, or returns the reason for giving up.
+pub(super) async fn unless_stuck<T>(
+    answer: impl Future<Output = T>,
+    interval: Duration,
+    is_disk_full: impl Fn() -> bool,
+) -> Result<T, &'static str> {
+    let mut answer = pin!(answer);
+    for _ in 0..MAX_WAITS {
+        match timeout(interval, &mut answer).await {
+            Ok(answer) => return Ok(answer),
+            Err(_) if is_disk_full() => return Err(DISK_FULL),
+            Err(_) => {}
+        }
+    }
+    Err(STUCK)
+}
+
+/// Waits for the result of a request. Meanwhile blanks, which JSON ignores, tell the command that the node is alive.
 async fn keep_alive<T>(
     stream: &mut BufReader<UnixStream>,
     interval: Duration,
@@ -407,6 +434,15 @@ pub(super) async fn metrics(bulletins: Arc<Bulletins>) -> OwnerAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_request_that_is_never_answered_ends_with_a_reason() {
+        for (is_full, reason) in [(true, DISK_FULL), (false, STUCK)] {
+            let ended =
+                unless_stuck(std::future::pending::<()>(), Duration::from_millis(1), || is_full).await;
+            assert!(ended == Err(reason) && is_temporary(reason));
+        }
+    }
 
     #[tokio::test]
     async fn a_command_hears_from_the_node_until_its_request_is_done() {

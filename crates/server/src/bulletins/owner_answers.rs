@@ -11,8 +11,8 @@ use super::{
     ExchangeThread, OwnerAnswer, OwnerRequest, drafts::Draft, files::Staged, letters::ToSend, seconds,
 };
 
-/// Delay before trying again to erase a secret, in seconds.
-const ERASE_AGAIN: u32 = 60;
+/// Delay before trying again to erase a secret, in milliseconds.
+const ERASE_AGAIN: u64 = 60_000;
 
 impl ExchangeThread {
     pub(super) fn answer_owner(
@@ -68,7 +68,7 @@ impl ExchangeThread {
 
     /// Publishes a new prekey if it is time. Its secret is stored first, so that letters sealed to it can be
     /// opened even after a crash.
-    pub(super) fn publish_prekey(&self, exchange: &mut BulletinExchange, now: Now) {
+    pub(super) fn publish_prekey(&mut self, exchange: &mut BulletinExchange, now: Now) {
         let Some(until) = exchange.wants_prekey(now) else { return };
         let mut bytes = Zeroizing::new([0; 32]);
         if let Err(error) = key_file::fill(&mut *bytes) {
@@ -77,28 +77,33 @@ impl ExchangeThread {
         }
         let secret = SealingKey::from_bytes(&bytes);
         match self.prekeys.keep(until, &bytes) {
-            Ok(()) => exchange.publish_prekey(secret, now),
+            Ok(()) => {
+                self.stored_secrets.insert(until);
+                exchange.publish_prekey(secret, now);
+            }
             // Members continue to use the last prekey. The next wake-up tries again.
             Err(error) => warn!(%error, "a prekey can't be stored"),
         }
     }
 
-    /// Erases the secrets of prekeys to which nothing can arrive any more, as soon as they are due.
-    pub(super) fn erase_prekeys(&mut self, now: Now) {
-        let now = seconds(now);
-        if now < self.prekey_due {
+    /// Erases the secrets that the mail has given up. All letters that they opened must be durable.
+    pub(super) fn erase_prekeys(&mut self, exchange: &BulletinExchange, now: Now) {
+        let needed = exchange.mail().needed_secrets();
+        if needed == self.stored_secrets || now.elapsed < self.erase_at {
             return;
         }
-        // Members may hand in letters for this long after they sealed them, even in the prekey's last moment.
-        let end = |until: u32| until.saturating_add(INBOX_LIFE);
-        self.prekey_due = match self.prekeys.erase_unneeded(|until| end(until) >= now) {
-            // A prekey that is published later is due later.
-            Ok(first) => first.map_or(now, end).saturating_add(1),
+
+        // A file that did not open may be another node's, and stays while it could be of use there.
+        let is_foreign = |number: u32| {
+            !self.stored_secrets.contains(&number) && number.saturating_add(INBOX_LIFE) >= seconds(now)
+        };
+        match self.prekeys.erase_unneeded(|number| needed.contains(&number) || is_foreign(number)) {
+            Ok(()) => self.stored_secrets = needed,
             Err(error) => {
                 warn!(%error, "the secret of a former prekey can't be erased; this is tried again");
-                now.saturating_add(ERASE_AGAIN)
+                self.erase_at = now.elapsed + ERASE_AGAIN;
             }
-        };
+        }
     }
 }
 

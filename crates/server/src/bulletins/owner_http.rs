@@ -26,7 +26,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{
     Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest,
-    owner::TOO_MANY,
+    owner::{TOO_MANY, is_temporary},
     owner_events::events,
     owner_streams::{Inflow, body_of},
     reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
@@ -58,6 +58,8 @@ pub(super) fn router(bulletins: Arc<Bulletins>) -> Router {
         .route("/v1/messages/{id}/read", post(read))
         .route("/v1/messages/{id}/answers", post(answer))
         .route("/v1/sent", get(sent))
+        .route("/v1/health", get(health))
+        .route("/v1/losses/{id}/read", post(see_loss))
         .route("/v1/gates", get(gates))
         .route("/v1/gates/{gate}/posts", get(posts).post(say))
         .route("/v1/gates/{gate}/posts/{number}/content", get(post_content))
@@ -98,6 +100,14 @@ fn stopping() -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "the node stops", "try again once it runs")
 }
 
+/// Returns the problem for a refusal, which has this status and title unless the node is at fault.
+fn refusal(status: StatusCode, title: &'static str, reason: String) -> Problem {
+    if is_temporary(&reason) {
+        return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not now", reason).retry_after(5);
+    }
+    Problem::new(status, title, reason)
+}
+
 type Owner = State<Arc<Bulletins>>;
 
 /// Makes a request to the node. A refusal becomes an error.
@@ -123,7 +133,7 @@ async fn ask_with(
 fn accepted(answer: Option<OwnerAnswer>) -> Result<OwnerAnswer, Problem> {
     match answer.ok_or_else(stopping)? {
         OwnerAnswer::Refused(reason) => {
-            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
+            Err(refusal(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
         }
         answer => Ok(answer),
     }
@@ -162,7 +172,7 @@ pub(super) async fn letters(bulletins: &Arc<Bulletins>) -> Result<Vec<LetterJson
 }
 
 async fn find(bulletins: &Arc<Bulletins>, id: String) -> Result<LetterJson, Problem> {
-    let not_found = |reason| Problem::new(StatusCode::NOT_FOUND, "no such message", reason);
+    let not_found = |reason| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     match bulletins.owner_asks(OwnerRequest::Letter { id }).await.ok_or_else(stopping)? {
         OwnerAnswer::Letter(letter) => Ok(letter),
         OwnerAnswer::Refused(reason) => Err(not_found(reason)),
@@ -189,7 +199,7 @@ async fn post_content(
 }
 
 async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
-    let not_found = |reason: String| Problem::new(StatusCode::NOT_FOUND, "no such message", reason);
+    let not_found = |reason: String| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     let found = match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
         ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.content, file)),
         ReaderAnswer::Notes(mut notes) => {
@@ -276,8 +286,26 @@ fn created(answer: OwnerAnswer) -> Response {
 
 /// `GET /v1/sent`: the messages that this node sent, with their states.
 async fn sent(State(bulletins): Owner) -> Result<Response, Problem> {
-    match ask(&bulletins, OwnerRequest::Sent).await? {
-        OwnerAnswer::SentMessages(sent) => Ok(Json(sent).into_response()),
+    report(&bulletins, ReaderRequest::Sent).await
+}
+
+/// `GET /v1/health`: alarms, losses, the last contact with the council, and what is still to be sent.
+async fn health(State(bulletins): Owner) -> Result<Response, Problem> {
+    report(&bulletins, ReaderRequest::Health).await
+}
+
+/// `POST /v1/losses/{id}/read`: marks a loss as seen.
+async fn see_loss(State(bulletins): Owner, Path(id): Path<String>) -> Result<Response, Problem> {
+    report(&bulletins, ReaderRequest::SeenLosses(vec![id])).await
+}
+
+async fn report(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
+    match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
+        ReaderAnswer::Sent(sent) => Ok(Json(sent).into_response()),
+        ReaderAnswer::Health(health) => Ok(Json(health).into_response()),
+        ReaderAnswer::Refused(reason) => {
+            Err(refusal(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
+        }
         _ => Ok(StatusCode::NO_CONTENT.into_response()),
     }
 }

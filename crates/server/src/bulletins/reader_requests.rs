@@ -3,11 +3,13 @@
 use jurat_exchange::internal::{Attachment, FileState, Need};
 use jurat_gates::GateId;
 use jurat_member::{BulletinExchange, GateNote, LetterHead};
+use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
 use super::{
     ExchangeThread, LetterJson, NoteJson, OwnerRequest,
     gate_requests::{READ_BYTES, text},
+    health::{Health, SentReport},
 };
 
 /// A request of a command. Gates and letters are named as in an [`OwnerRequest`].
@@ -28,6 +30,12 @@ pub enum ReaderRequest {
     Aside(String),
     /// Set whether a note of a gate stays unread when later ones are marked as read.
     SetAside(String, u64, bool),
+    /// Show whether mail flows.
+    Health,
+    /// List the messages that this node sent.
+    Sent,
+    /// Mark losses as seen, by their whole ids.
+    SeenLosses(Vec<String>),
 }
 
 /// Some notes of a gate.
@@ -53,6 +61,12 @@ pub enum ReaderAnswer {
     Notes(Vec<HeldNote>),
     /// The numbers of the notes that stay unread.
     Aside(Vec<u64>),
+    /// Whether mail flows.
+    Health(Health),
+    /// The messages that this node sent, oldest first.
+    Sent(Vec<SentReport>),
+    /// The request succeeded.
+    Done,
     /// The request was refused, for this reason.
     Refused(String),
 }
@@ -64,6 +78,9 @@ pub struct Outlook {
     pub max_file: u64,
     /// True if the node has no link to any other member.
     pub is_cut_off: bool,
+    /// True if a guest has reached a member, and its copy of the log has yet to follow.
+    #[serde(default)]
+    pub awaits_log: bool,
     /// The members of the gate that have left the network and are being removed.
     pub departed: Vec<String>,
 }
@@ -107,6 +124,7 @@ impl ExchangeThread {
         &self,
         request: ReaderRequest,
         exchange: &mut BulletinExchange,
+        now: Now,
     ) -> Result<ReaderAnswer, String> {
         let find = |gate: &str| exchange.gates().find(gate).map_err(text);
         let shown = |letter: &LetterHead| (self.head(exchange, letter), self.file_of(exchange, letter));
@@ -117,12 +135,22 @@ impl ExchangeThread {
                     gate.as_deref().map(find).transpose()?.map(|gate| exchange.gates().departed(&gate));
                 ReaderAnswer::Outlook(Outlook {
                     max_file: self.bulletins.files.shelf().max_file(),
-                    is_cut_off: self
-                        .standing
-                        .guest()
-                        .map_or_else(|| exchange.is_cut_off(), |guest| !guest.following.contacts.has_host()),
+                    is_cut_off: self.is_cut_off(exchange),
+                    awaits_log: !self.is_cut_off(exchange)
+                        && self
+                            .standing
+                            .guest()
+                            .is_some_and(|guest| guest.has_log && guest.check_log().is_err()),
                     departed: self.names(&departed.unwrap_or_default()),
                 })
+            }
+            ReaderRequest::Health => ReaderAnswer::Health(self.health(exchange, now)),
+            ReaderRequest::Sent => ReaderAnswer::Sent(self.sent_reports(exchange, now)),
+            ReaderRequest::SeenLosses(ids) => {
+                for id in ids {
+                    exchange.has_seen_loss(&id.parse().map_err(text)?, now);
+                }
+                ReaderAnswer::Done
             }
             ReaderRequest::Arriving => {
                 let letters = self.heads(exchange)?;

@@ -2,6 +2,7 @@
 
 use jurat_bulletin::BulletinKey;
 use jurat_crypto::Digest;
+use jurat_exchange::internal::RecordName;
 use jurat_gates::GateId;
 use jurat_member::{BulletinEffects, GateRow, MailRow};
 use jurat_store::{BulletinChanges, MailName, PostingName};
@@ -90,9 +91,9 @@ pub(super) fn name_of(key: &BulletinKey) -> PostingName {
 /// The kind of the rows with notices of guests and for them.
 pub(super) const NOTICE: u8 = 32;
 
-/// Returns the name of a notice's row.
-pub(super) fn notice_name(notice: &Digest) -> MailName {
-    let mut name = [NOTICE; 33];
-    name[1..].copy_from_slice(notice.as_bytes());
+/// Returns the name of the row of a notice or a record.
+pub(super) fn record_name((kind, subject): &RecordName) -> MailName {
+    let mut name = [*kind; 33];
+    name[1..].copy_from_slice(subject.as_bytes());
     name
 }

@@ -58,9 +58,9 @@ impl SecretFiles {
         Ok(secrets)
     }
 
-    /// Erases the secrets that are no longer needed. Returns the lowest number of those left.
-    pub(super) fn erase_unneeded(&self, is_needed: impl Fn(u32) -> bool) -> io::Result<Option<u32>> {
-        Ok(self.read(is_needed)?.first().map(|(number, _)| *number))
+    /// Erases the secrets that are no longer needed.
+    pub(super) fn erase_unneeded(&self, is_needed: impl Fn(u32) -> bool) -> io::Result<()> {
+        self.read(is_needed).map(drop)
     }
 
     /// Stores a secret durably.

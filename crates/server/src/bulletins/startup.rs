@@ -1,14 +1,14 @@
 //! Restores bulletins, mail and gates from the disk, and starts their thread.
 
 use std::{
-    sync::{Arc, RwLock, atomic::AtomicU64},
+    sync::{Arc, OnceLock, RwLock, atomic::AtomicU64},
     thread::JoinHandle,
 };
 
 use jurat_bulletin::{BoardLimits, BulletinKey, Effort, Header, Posting, Refusal, Rules};
-use jurat_crypto::{SealingKey, SigningKey};
+use jurat_crypto::{Digest, SealingKey, SigningKey};
 use jurat_engine::Clock;
-use jurat_member::{BulletinExchange, INBOX_LIFE, PersistedPosting, StorageKey};
+use jurat_member::{BulletinExchange, PersistedPosting, StorageKey};
 use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
 use tokio::sync::watch;
 use tracing::{error, info, warn};
@@ -64,7 +64,10 @@ impl Bulletins {
         let mut company = Company::default();
         company.update_council(&standing, &name, &mut exchange, clock.now());
         let mut notices = Vec::new();
-        store.read_mail(|name, row| notices.extend((name[0] == rows::NOTICE).then(|| row.to_vec())))?;
+        store.read_mail(|name, row| match *name {
+            [rows::NOTICE, ..] => notices.push(row.to_vec()),
+            [kind, subject @ ..] => exchange.restore_record((kind, Digest::from_bytes(subject)), row),
+        })?;
         exchange.restore_notices(&notices);
         company.update_guests(&standing, true, &mut exchange, clock.now());
 
@@ -75,8 +78,8 @@ impl Bulletins {
         }
         let restored = restored.len();
         let now = seconds(clock.now());
-        // Late mail may be sealed to an older prekey.
-        let secrets = prekeys.read(|until| until.saturating_add(INBOX_LIFE) >= now).map_err(unusable)?;
+        let secrets = prekeys.read(|_| true).map_err(unusable)?;
+        let stored_secrets = secrets.iter().map(|(number, _)| *number).collect();
         for (until, secret) in secrets {
             exchange.restore_secret(SealingKey::from_bytes(&secret), until);
         }
@@ -96,6 +99,8 @@ impl Bulletins {
             answers: AnswerCache::default(),
             clock,
             queue: Queue::default(),
+            patience: dir.patience(),
+            services: OnceLock::new(),
             streams: AtomicU64::default(),
             missed: AtomicU64::default(),
             syncs: AtomicU64::default(),
@@ -108,7 +113,8 @@ impl Bulletins {
             name,
             own,
             prekeys,
-            prekey_due: 0,
+            stored_secrets,
+            erase_at: 0,
             storage_keys,
             store,
             clock,

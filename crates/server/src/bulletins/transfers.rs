@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_exchange::internal::{Courier, FileId, FileMessage};
+use jurat_exchange::internal::{Courier, FileId, FileMessage, Offer};
 use jurat_member::{BulletinEffects, BulletinExchange};
 use jurat_pbft::{Now, ReplicaId};
 
@@ -64,7 +64,11 @@ impl Transfers {
         {
             self.settle(files, exchange, second);
             let shelf = files.shelf();
-            self.courier.offer(shelf.offers(), shelf.copies(), now.elapsed);
+            self.courier.offer(
+                shelf.offers(),
+                shelf.copies(|letter| exchange.mail().is_under_way(letter)),
+                now.elapsed,
+            );
         }
 
         let messages = self.courier.poll(&files.missing(), now.elapsed);
@@ -72,16 +76,16 @@ impl Transfers {
     }
 
     fn settle(&self, files: &Files, exchange: &BulletinExchange, now: u32) {
-        let mail = exchange.mail();
+        let is_wanted = |offer: &Offer| {
+            offer.until >= now && offer.letter.is_none_or(|letter| exchange.keeps_file(&offer.id, &letter))
+        };
         files.shelf().dismiss(&exchange.dismissed_guests());
-        files.settle(&exchange.needed_files(), |letter| mail.is_under_way(letter), now);
+        files.settle(&exchange.needed_files(), |file, letter| exchange.keeps_file(file, letter), now);
 
         let mut shelf = files.shelf();
         let mut full = BTreeSet::new();
-        for (member, offer) in self.courier.offered().filter(|(_, offer)| offer.until >= now) {
-            if offer.letter.is_none_or(|letter| mail.is_under_way(&letter))
-                && !shelf.accept(member, offer, now)
-            {
+        for (member, offer) in self.courier.offered().filter(|(_, offer)| is_wanted(offer)) {
+            if !shelf.accept(member, offer, now) {
                 full.insert(member);
             }
         }
@@ -90,7 +94,7 @@ impl Transfers {
         }
 
         let mut all_fit = full.is_empty();
-        for (member, copy) in self.courier.copied().filter(|(_, copy)| copy.until >= now) {
+        for (member, copy) in self.courier.copied().filter(|(_, copy)| is_wanted(copy)) {
             all_fit &= shelf.accept_copy(member, copy, now);
         }
         if !all_fit {

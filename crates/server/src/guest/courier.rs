@@ -145,6 +145,10 @@ impl Courier {
         self.session = ended.await;
         self.backoff.succeeded();
         self.guest.following.contacts.note(&self.url, Ok(()));
+        // The log comes over the same line, and must not wait for a back-off of its own.
+        if polls {
+            self.guest.following.mirrors.has_reached(&self.url);
+        }
         Ok(true)
     }
 

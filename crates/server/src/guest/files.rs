@@ -143,6 +143,9 @@ impl Courier {
         let have: Option<u32> = self.send(member, &errand).await?;
 
         self.transfers.handed.extend(have.map(|have| (offer.id, have)));
+        if have == Some(offer.id.chunks()) {
+            self.bulletins.call(move |exchange, _| exchange.has_uploaded(&offer.id)).await;
+        }
         Ok(have > known)
     }
 

@@ -84,7 +84,8 @@ fn open(shared: &Shared, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey,
 }
 
 fn voucher(shared: &Shared, guest: &VerifyingKey) -> Result<String, Problem> {
-    let detail = match guest_standing(&shared.member.registry.read().registry, guest) {
+    let history = shared.member.history.borrow().clone();
+    let detail = match guest_standing(&shared.member.registry.read().registry, &history, guest) {
         Some(GuestStanding::Vouched(federation)) => return Ok(federation),
         Some(GuestStanding::Dismissed) => {
             "the node's key is revoked, or its federation is not active and seated or admitted"

@@ -1,6 +1,6 @@
 //! Messages from strangers to this node.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use axum::{
     Json,
@@ -9,16 +9,24 @@ use axum::{
     http::{Request, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::SourceTermsJson;
-use jurat_bulletin::MessageRefusal;
+use jurat_api::internal::{SourceTermsJson, WrittenJson};
+use jurat_bulletin::{Message, MessageRefusal};
 use jurat_client::{message_json::ReceivedJson, time::rfc3339_seconds};
+use jurat_crypto::Digest;
+use jurat_exchange::internal::Custody;
 use jurat_http::{
     Problem,
     internal::{Lane, Reads},
 };
 use jurat_member::NotReceived;
+use tokio::time::{sleep, timeout};
 
 use super::{bulletins::not_taken, state::Shared};
+
+/// Maximum time for which a source waits until the other members have its message.
+const COPYING: Duration = Duration::from_secs(5);
+/// Interval at which the copies are counted meanwhile.
+const COUNT_EVERY: Duration = Duration::from_millis(100);
 
 /// `GET /api/v1/messages?to=`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(
@@ -50,11 +58,41 @@ pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<
     }
 }
 
-async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, Problem> {
+async fn take(shared: &Shared, request: Request<Body>) -> Result<WrittenJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = shared.council.bodies().read(&parts, body).await?;
+    let (body, room) = shared.council.bodies().read(&parts, body).await?;
+    let guest = Message::receiver_of(&body).filter(|to| to != shared.link_key.verifying_key().as_bytes());
     let id = shared.bulletins.receive(body.into()).await.map_err(|error| not_taken(&error, refused))?;
-    Ok(ReceivedJson { id: id.to_string() })
+    drop(room);
+
+    let custody = match guest {
+        Some(guest) => await_copies(shared, guest, id).await,
+        None => None,
+    };
+    Ok(WrittenJson {
+        received: ReceivedJson { id: id.to_string() },
+        copies: custody.map_or(1, |custody| custody.copies),
+        delivered: guest.is_none(),
+        members: custody.map(|custody| custody.members),
+        until: custody.map(|custody| rfc3339_seconds(custody.until.0.into())),
+    })
+}
+
+/// Waits a little for all linked members to store a message for a guest. Returns the highest count.
+async fn await_copies(shared: &Shared, guest: [u8; 32], id: Digest) -> Option<Custody> {
+    let mut best: Option<Custody> = None;
+    let count = async {
+        let look = || shared.bulletins.call(move |exchange, now| exchange.custody(&guest, id, now));
+        while let Some(custody) = look().await.flatten() {
+            best = best.filter(|best| best.copies > custody.copies).or(Some(custody));
+            if custody.copies >= custody.linked {
+                break;
+            }
+            sleep(COUNT_EVERY).await;
+        }
+    };
+    let _ = timeout(COPYING, count).await;
+    best
 }
 
 fn refused(refusal: &NotReceived) -> Problem {

@@ -74,7 +74,7 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
 }
 
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
-fn alarms(shared: &Shared) -> Vec<String> {
+pub(crate) fn alarms(shared: &Shared) -> Vec<String> {
     let mut alarms = shared.member.detail().status.alarms.clone();
     let against = shared.member.evidence_stats.files.load(Ordering::Relaxed);
     if against > 0 {

@@ -40,6 +40,8 @@ pub(super) enum Event {
     /// A verified history of the council that is longer than the known one.
     Council(Box<CouncilHistory>),
     Answer(RequestId, Result<Option<Vec<u8>>, GetFailure>),
+    /// Another part of the node has reached the source with this URL.
+    Reached(String),
     Stop,
 }
 
@@ -153,6 +155,12 @@ impl Worker<'_> {
                         writer.put_council(history.to_json().as_bytes())?;
                         council.take(*history);
                         info!(log = %self.log.origin(), epoch = epoch.0, "the council of a mirrored log has changed");
+                        continue;
+                    }
+                    Ok(Event::Reached(url)) => {
+                        if let Some(source) = self.log.sources().iter().position(|source| *source == url) {
+                            follower.end_rest(source);
+                        }
                         continue;
                     }
                     Ok(Event::Stop) | Err(mpsc::RecvTimeoutError::Disconnected) => return Ok(()),
@@ -282,8 +290,11 @@ impl Worker<'_> {
     fn remember(&self, known: &PeerStore, follower: &mut Follower) {
         for (place, source) in self.log.sources().iter().enumerate() {
             let key = Peers::address_of(source).map(|address| PeerKey { bucket: Bucket::Sync, address });
-            if let Some(peer) = key.and_then(|key| known.peer(&key)) {
-                follower.remember(place, peer, UnixMillis(unix_millis()));
+            if let Some(mut peer) = key.and_then(|key| known.peer(&key)).cloned() {
+                let now = UnixMillis(unix_millis());
+                // A success that a wrong clock has dated ahead would hide all real ones.
+                peer.last_sync_ok.take_if(|time| *time > now);
+                follower.remember(place, &peer, now);
             }
         }
     }

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::{
-    BulletinEffects, BulletinExchange, BulletinMessage, GateRow, INBOX_LIFE, MailRow, StorageKey,
-};
+use jurat::core::{BulletinEffects, BulletinExchange, BulletinMessage, GateRow, MailRow, StorageKey};
 use jurat_bulletin::{BoardLimits, Rules};
-use jurat_crypto::{SealingKey, SigningKey, VerifyingKey};
+use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 
 use crate::{Plant, dice::Dice, process::EPOCH};
@@ -16,6 +14,7 @@ use crate::{Plant, dice::Dice, process::EPOCH};
 struct Disk {
     mail: BTreeMap<MailRow, Vec<u8>>,
     gates: BTreeMap<GateRow, Vec<u8>>,
+    records: BTreeMap<(u8, Digest), Vec<u8>>,
     /// Secrets of prekeys by the second until which they are used.
     prekeys: BTreeMap<u32, [u8; 32]>,
     storage_keys: BTreeMap<u32, StorageKey>,
@@ -70,7 +69,9 @@ impl Node {
         let mut exchange =
             BulletinExchange::new(rules, BoardLimits::default(), self.key.clone(), dice.fork());
         exchange.set_council(Some(self.id), others, clock);
-        self.disk.prekeys.retain(|until, _| until.saturating_add(INBOX_LIFE) >= seconds);
+        for (name, row) in &self.disk.records {
+            exchange.restore_record(*name, row);
+        }
         for (until, secret) in &self.disk.prekeys {
             exchange.restore_secret(SealingKey::from_bytes(secret), *until);
         }
@@ -113,7 +114,6 @@ impl Node {
         act: impl FnOnce(&mut BulletinExchange, Now) -> T,
     ) -> (Option<T>, Messages) {
         let clock = self.clock(now);
-        let seconds = seconds(clock);
         let Some((exchange, _)) = &mut self.running else { return (None, Messages::new()) };
         let done = act(exchange, clock);
         if let Some(until) = exchange.wants_prekey(clock) {
@@ -121,7 +121,6 @@ impl Node {
             self.disk.prekeys.insert(until, secret);
             exchange.publish_prekey(SealingKey::from_bytes(&secret), clock);
         }
-        self.disk.prekeys.retain(|until, _| until.saturating_add(INBOX_LIFE) >= seconds);
         let new_key = exchange.wants_storage_key(clock);
         if let Some(number) = new_key {
             let key = storage_key(number, dice);
@@ -141,6 +140,9 @@ impl Node {
             *left -= 1;
         }
         self.disk.store(&mut effects);
+        apply(&mut self.disk.records, exchange.take_record_changes().into_iter());
+        let needed = exchange.mail().needed_secrets();
+        self.disk.prekeys.retain(|until, _| needed.contains(until));
         if let Some(number) = new_key {
             self.disk.storage_keys.retain(|key, _| *key >= number);
         }

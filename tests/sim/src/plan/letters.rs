@@ -75,8 +75,8 @@ impl Plan {
     /// Keeps a member down for longer than a letter waits, which is rare in drawn plans.
     #[must_use]
     pub fn with_long_absence(mut self) -> Self {
-        let trouble = Trouble::Crash { member: 0, crash: Crash::Kill, down_for: 10 * DAY };
-        self.calm_from = 12 * DAY;
+        let trouble = Trouble::Crash { member: 0, crash: Crash::Kill, down_for: 33 * DAY };
+        self.calm_from = 34 * DAY;
         self.troubles.insert(0, Planned { at: SECOND, trouble });
         self
     }

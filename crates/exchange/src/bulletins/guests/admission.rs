@@ -53,6 +53,12 @@ impl Guests {
 
 #[doc(hidden)]
 impl BulletinExchange {
+    /// Sets the members that have left. The mail that they wrote or accepted still arrives.
+    pub fn set_former_members(&mut self, keys: impl Iterator<Item = VerifyingKey>) {
+        self.guests.former_members = keys.map(|key| *key.as_bytes()).collect();
+        self.admit_guests();
+    }
+
     /// Updates a member's guests from its registry.
     pub fn judge_guests(&mut self, standing_of: impl Fn(&VerifyingKey) -> Option<GuestStanding>) {
         let applicants = self.guests.applicants.iter().copied();
@@ -108,7 +114,7 @@ impl BulletinExchange {
         if silent.len() > self.faulty_hosts() { silent } else { Vec::new() }
     }
 
-    fn faulty_hosts(&self) -> usize {
+    pub(super) fn faulty_hosts(&self) -> usize {
         self.neighbours.len().saturating_sub(1) / 3
     }
 
@@ -159,6 +165,10 @@ impl BulletinExchange {
             self.guests.feed.outdate();
             self.guests.admitted = admitted;
         }
+
+        self.mail.contact.is_guest = self.guests.is_visitor();
+        self.mail.contact.holders = self.neighbours.values().map(|member| *member.key.as_bytes()).collect();
+        self.mail.contact.departed = &self.dismissed_guests() | &self.guests.former_members;
 
         let others = || self.neighbours.values().map(|member| &member.key).chain(&self.guests.admitted);
         self.mail.set_members(self.me.is_some(), others());

@@ -33,6 +33,10 @@ impl Backlog {
         self.turns.entry(name).or_insert(Turn { due: 0, number: self.added, pause: FIRST_PAUSE });
     }
 
+    pub(super) fn contains(&self, name: &Digest) -> bool {
+        self.turns.contains_key(name)
+    }
+
     pub(super) fn names(&self) -> impl Iterator<Item = &Digest> {
         self.turns.keys()
     }

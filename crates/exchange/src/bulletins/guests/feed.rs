@@ -42,6 +42,7 @@ enum Place {
 enum Audience {
     Nobody,
     One(Key),
+    Two([Key; 2]),
     /// Each guest with the log gets the items of all gates, so that members don't learn which gates it is in.
     WithLog,
     All,
@@ -60,6 +61,7 @@ impl Entry {
         match self.audience {
             Audience::Nobody => false,
             Audience::One(guest) => guest == key,
+            Audience::Two(guests) => guests.contains(&key),
             Audience::WithLog => has_log,
             Audience::All => true,
         }
@@ -88,6 +90,11 @@ impl Feed {
 
     pub(super) fn is_item(&self, name: &Digest) -> bool {
         self.entries.get(name).is_some_and(|entry| matches!(entry.place, Place::Item))
+    }
+
+    /// Returns true if a name has a number up to this one.
+    pub(super) fn is_among(&self, name: &Digest, through: u64) -> bool {
+        self.contains(name) && self.names.range(through.saturating_add(1)..).all(|(_, later)| later != name)
     }
 
     /// Returns the next names for a peer, and the number after which to go on.
@@ -141,10 +148,10 @@ impl BulletinExchange {
     /// Drops the letters that their confirmations have overtaken.
     fn drop_confirmed_letters(&mut self, now: Now) {
         for (id, _, recipient) in self.mail.envelopes() {
-            if self.guests.notices.is_confirmed(&recipient, id)
+            if let Some(mark) = self.guests.notices.acknowledgement(&recipient, id)
                 && let Ok(recipient) = VerifyingKey::from_bytes(recipient)
             {
-                self.mail.take_notice(&recipient, &id, unix_seconds(now));
+                self.mail.take_notice(&recipient, &mark, unix_seconds(now));
             }
         }
     }
@@ -160,11 +167,12 @@ impl BulletinExchange {
         current.map(move |(name, notice)| {
             let audience = match notice.content {
                 Content::List(_) | Content::Card(_) => Audience::All,
-                Content::Confirmation { to, .. } | Content::Message { to, .. } => Audience::One(to),
+                // A guest that was restored from a backup learns from its own confirmations what it has lost.
+                Content::Confirmation { to, .. } => Audience::Two([to, notice.author]),
+                Content::Message { to, .. } => Audience::One(to),
                 Content::Claim(_) | Content::FormerPrice(_) | Content::Price(_) => Audience::Nobody,
             };
-            let is_for_members =
-                notice.author == guests.own || !guests.is_visitor() && takes_part(&notice.author);
+            let is_for_members = notice.author == guests.own || !guests.is_visitor();
             (*name, Entry { place: Place::Notice(notice.slot()), audience, is_for_members })
         })
     }

@@ -6,7 +6,7 @@ use jurat_pbft::Now;
 use super::{
     BulletinExchange, Content, Kind, Notice, Part, Slot, admission::MAX_GUESTS, feed::Parcel, unix_seconds,
 };
-use crate::{Arrival, BulletinMessage, ItemRefusal, bulletins::item::Item};
+use crate::{Arrival, ItemRefusal, bulletins::item::Item};
 
 /// The reason for not taking a parcel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ impl BulletinExchange {
     pub(super) fn take_parcel(&mut self, from: &VerifyingKey, parcel: Parcel, now: Now) -> bool {
         let taken = match parcel {
             Parcel::Notice(notice) => self.take_notice(from, notice, now),
-            Parcel::Letter(letter) => self.take_letter(&letter.0, now),
+            Parcel::Letter(letter) => self.take_letter(from, &letter.0, now),
             Parcel::Item(item) => self.take_item(from, &item.0, now),
         };
         let Err(refused) = taken else { return true };
@@ -45,7 +45,7 @@ impl BulletinExchange {
             return Err(Refused::Early);
         }
         let author = notice.verify(self.guests.rules.network).ok_or(Refused::Bad)?;
-        if author != *from && !self.has_seat(from.as_bytes()) {
+        if (author != *from || slot.kind == Kind::Message) && !self.has_seat(from.as_bytes()) {
             return Err(Refused::Bad);
         }
         if slot.kind == Kind::Message {
@@ -53,6 +53,7 @@ impl BulletinExchange {
         }
         self.check_author(&notice)?;
 
+        self.check_memory(&notice);
         self.guests.notices.keep(notice);
         match slot.kind {
             Kind::List => self.count_lists(),
@@ -95,15 +96,19 @@ impl BulletinExchange {
         if is_allowed { Ok(()) } else { Err(Refused::Early) }
     }
 
-    fn take_letter(&mut self, letter: &[u8], now: Now) -> Result<(), Refused> {
+    fn take_letter(&mut self, from: &VerifyingKey, letter: &[u8], now: Now) -> Result<(), Refused> {
         let (author, recipient, order) = self.mail.envelope_of(letter).ok_or(Refused::Early)?;
         let is_own = recipient == self.guests.own;
+        // Only a member can have kept a letter from the time before its author left.
+        if self.mail.has_departed(author.as_bytes()) && !(is_own && self.has_seat(from.as_bytes())) {
+            return Err(Refused::Early);
+        }
         // Members' letters to each other have no confirmations that would keep old ones out.
         if !is_own && (self.guests.is_visitor() || !self.guests.is_guest(author.as_bytes())) {
             return Err(Refused::Bad);
         }
         let id = Digest::of(letter);
-        if self.guests.notices.is_confirmed(&recipient, id) {
+        if self.guests.notices.acknowledgement(&recipient, id).is_some() {
             return Ok(());
         }
 
@@ -111,14 +116,12 @@ impl BulletinExchange {
         if matches!(self.guests.part, Part::Guest { has_log: false, .. }) {
             self.mail.show_unordered(&id);
         }
+        let is_settled = self.acknowledge(letter, arrival, now);
         match arrival {
+            Arrival::Refused if is_settled => return Ok(()),
             Arrival::Refused => return Err(Refused::Full),
             Arrival::Spooled if is_own => return Err(Refused::Early),
-            Arrival::Spooled => {}
-            Arrival::Filed(id) => {
-                self.guests.confirm(author.as_bytes(), id, now);
-                self.send_to_all(&BulletinMessage::Filed(id));
-            }
+            Arrival::Spooled | Arrival::Filed(_) => {}
         }
         self.effects.order.extend(order);
         Ok(())

@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, Domain, NetworkId, Signature, SigningKey, VerifyingKe
 use serde::{Deserialize, Serialize};
 
 use super::Key;
-use crate::{EntryBytes, INBOX_LIFE, PREKEY_LIFE};
+use crate::{EntryBytes, INBOX_LIFE, ITEM_LIFE, PREKEY_LIFE};
 
 const NOTICE: Domain = Domain::new("jurat/v1/guest-notice");
 
@@ -30,7 +30,7 @@ pub(super) enum Content {
     /// The guests that a member knows, each with the federation that vouches for it, or none if that has ended.
     List(Vec<(Key, Option<EntryBytes>)>),
     Card(Card),
-    /// The author has a letter or message, or has read it. `to` is the node that waits for this news.
+    /// The author has a letter, message or file, or has read or lost it. `to` is the node that waits for this news.
     Confirmation {
         to: Key,
         of: Digest,
@@ -146,7 +146,8 @@ impl Notice {
     pub(super) fn until(&self) -> u64 {
         let life = match self.slot().kind {
             Kind::List | Kind::Card | Kind::Price => CARD_LIFE,
-            Kind::Claim | Kind::Message => INBOX_LIFE,
+            Kind::Claim => ITEM_LIFE,
+            Kind::Message => INBOX_LIFE,
             // A confirmation outlives its letter, which could otherwise be handed in again.
             Kind::Confirmation | Kind::FormerPrice => INBOX_LIFE + PREKEY_LIFE,
         };

@@ -9,6 +9,7 @@ use super::{
     Key,
     notice::{Kind, Notice, Slot},
 };
+use crate::mail::LossReason;
 
 /// Maximum number of confirmations, and of claims, of one author. The oldest makes room.
 const MAX_OF_ONE: usize = 8_192;
@@ -26,6 +27,10 @@ pub(super) struct Notices {
 impl Notices {
     pub(super) fn get(&self, slot: &Slot) -> Option<&Notice> {
         self.kept.get(slot).map(|(_, notice)| notice)
+    }
+
+    pub(super) fn name_at(&self, slot: &Slot) -> Option<&Digest> {
+        self.kept.get(slot).map(|(name, _)| name)
     }
 
     pub(super) fn named(&self) -> impl Iterator<Item = &(Digest, Notice)> {
@@ -49,6 +54,12 @@ impl Notices {
 
     pub(super) fn is_confirmed(&self, recipient: &Key, subject: Digest) -> bool {
         self.kept.contains_key(&Slot { kind: Kind::Confirmation, author: *recipient, subject })
+    }
+
+    /// Returns the digest with which a recipient has confirmed a letter or its loss.
+    pub(super) fn acknowledgement(&self, recipient: &Key, letter: Digest) -> Option<Digest> {
+        let losses = LossReason::TOLD.into_iter().map(|reason| reason.mark(&letter));
+        [letter].into_iter().chain(losses).find(|mark| self.is_confirmed(recipient, *mark))
     }
 
     /// Keeps a notice in place of an earlier one.

@@ -4,10 +4,35 @@ use jurat_bulletin::{Effort, Inbox, Load, Message, MessageRefusal, UnixSeconds, 
 use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
 use jurat_pbft::Now;
 
-use super::{BulletinExchange, Content, Guests, Key, Kind, Notice, Slot, intake::Refused, unix_seconds};
-use crate::{EntryBytes, MAX_UNREAD_MESSAGES, NotReceived};
+use super::{
+    BulletinExchange, Content, Guests, Key, Kind, NOBODY, Notice, Slot, intake::Refused, unix_seconds,
+};
+use crate::{EntryBytes, MAX_UNREAD_MESSAGES, NotReceived, files::FileId};
+
+/// The members that hold a source's message for a guest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Custody {
+    /// Number of members that have stored the message, including this one.
+    pub copies: usize,
+    /// Number of members that are linked, including this one.
+    pub linked: usize,
+    /// Number of all members.
+    pub members: usize,
+    /// The last second in which the message is sure to wait.
+    pub until: UnixSeconds,
+}
 
 impl Guests {
+    /// Tells the members that this guest needs a source's file no more.
+    pub(in crate::bulletins) fn confirm_file(&mut self, file: &FileId, now: Now) {
+        self.confirm(&NOBODY, file.mark(), now);
+    }
+
+    /// Returns true if a node has a card, and has not confirmed a source's file.
+    pub(in crate::bulletins) fn awaits_file(&self, guest: &Key, file: &FileId) -> bool {
+        self.card_of(guest).is_some() && !self.notices.is_confirmed(guest, file.mark())
+    }
+
     /// Returns the lowest price that a guest has asked within the life of a message.
     fn lowest_price(&self, guest: &Key) -> Option<u32> {
         let present = self.card_of(guest)?.effort;
@@ -68,7 +93,7 @@ impl BulletinExchange {
     pub fn guest_terms(&self, guest: &[u8; 32], now: Now) -> Option<(&SignedPrekey, Effort, Effort)> {
         let card =
             self.guests.card_of(guest).filter(|card| card.from_anybody > 0 && self.guests.is_guest(guest))?;
-        let prekey = self.me.and(self.mail.lasting_prekey(guest, unix_seconds(now)))?;
+        let (prekey, _) = self.me.and(self.mail.usable_prekey(guest, unix_seconds(now)))?;
         let least = Effort::new(card.effort);
         let load = self.guests.load(self.guests.own, guest);
         let of_inbox = match self.guests.notices.get(&Slot::only(Kind::Price, *guest)) {
@@ -76,6 +101,22 @@ impl BulletinExchange {
             _ => least,
         };
         Some((prekey, price(least, self.guests.rules.work.rule, &[load], 0).max(of_inbox), least))
+    }
+
+    /// Returns the holders of a message that this member has just accepted for a guest. Returns `None` if `to` is no guest.
+    #[must_use]
+    pub fn custody(&self, to: &[u8; 32], id: Digest, now: Now) -> Option<Custody> {
+        let guests = &self.guests;
+        let (_, until) = self.mail.usable_prekey(to, unix_seconds(now)).filter(|_| guests.is_guest(to))?;
+        let members = 1 + self.neighbours.len();
+        let slot = Slot { kind: Kind::Message, author: guests.own, subject: id };
+        // The guest may have collected it already, and then no further copy is made.
+        let Some(name) = guests.notices.name_at(&slot) else {
+            return Some(Custody { copies: 1, linked: 1, members, until });
+        };
+
+        let holders = guests.sessions.values().filter(|(session, _)| session.has_given(name, &guests.feed));
+        Some(Custody { copies: 1 + holders.count(), linked: 1 + guests.sessions.len(), members, until })
     }
 
     /// Accepts or refuses a source's message, if it is for a guest.
@@ -126,24 +167,21 @@ impl BulletinExchange {
         }
 
         if self.guests.is_visitor() && *to == self.guests.own {
-            return self.open_message(*id, &message.0, least, now);
+            if !self.mail.receive_held(*id, &message.0, least, accepted, unix_seconds(now)) {
+                return Err(Refused::Full);
+            }
+            // This only frees the members. The source learns from a sealed report whether the message opened.
+            self.guests.confirm(to, *id, now);
+            return Ok(());
         }
-        if self.guests.is_visitor() || !self.has_seat(&notice.author) || !self.guests.is_guest(to) {
+        let had_seat = self.has_seat(&notice.author) || self.guests.former_members.contains(&notice.author);
+        if self.guests.is_visitor() || !had_seat || !self.guests.is_guest(to) {
             return Err(Refused::Early);
         }
         if self.guests.load(notice.author, to).used >= MAX_UNREAD_MESSAGES {
             return Err(Refused::Full);
         }
         self.guests.notices.keep(notice);
-        Ok(())
-    }
-
-    fn open_message(&mut self, id: Digest, message: &[u8], least: Effort, now: Now) -> Result<(), Refused> {
-        if !self.mail.receive_held(id, message, least, unix_seconds(now)) {
-            return Err(Refused::Full);
-        }
-        let own = self.guests.own;
-        self.guests.confirm(&own, id, now);
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! A council of four with two guests, in virtual time. The last member may cheat its visitors.
 
-use jurat_bulletin::{BoardLimits, Effort, Message, MessageRefusal};
-use jurat_crypto::{Letter, LetterId, NetworkId, SealingKey, seal};
+use jurat_bulletin::{BoardLimits, Effort, Message, MessageRefusal, UnixSeconds};
+use jurat_crypto::{Letter, LetterId, NetworkId, SealingKey, SignedPrekey, seal};
 use jurat_log::PrivateCommitment;
 use jurat_pbft::BatchTime;
 use proptest::prelude::{ProptestConfig, any, proptest};
@@ -15,24 +15,46 @@ const CHEAT: usize = 3;
 const ANA: usize = 4;
 const BEN: usize = 5;
 
-fn rules() -> Rules {
+pub(super) fn rules() -> Rules {
     Rules::new(NetworkId(Digest::of(b"network")))
 }
 
-fn key(node: usize) -> SigningKey {
+pub(super) fn key(node: usize) -> SigningKey {
     SigningKey::from_seed(&[u8::try_from(node).unwrap(); 32])
 }
 
-fn address(node: usize) -> VerifyingKey {
+pub(super) fn address(node: usize) -> VerifyingKey {
     key(node).verifying_key()
 }
 
-fn seat(node: usize) -> ReplicaId {
+pub(super) fn seat(node: usize) -> ReplicaId {
     ReplicaId(node.try_into().unwrap())
 }
 
 fn seats() -> BTreeMap<ReplicaId, VerifyingKey> {
     (0..MEMBERS).map(|member| (seat(member), address(member))).collect()
+}
+
+/// Returns the message of the source with the key 9.
+pub(super) fn tip(
+    content: &[u8],
+    prekey: &SignedPrekey,
+    effort: Effort,
+    time: UnixSeconds,
+    dice: &mut StdRng,
+) -> Vec<u8> {
+    let to = *prekey.owner().as_bytes();
+    let letter = Letter {
+        id: LetterId([0; 16]),
+        created: time.0,
+        expires: time.0 + crate::ITEM_LIFE,
+        content: content.to_vec().into(),
+    };
+    let prekey = prekey.key_at(prekey.begins()).unwrap().clone();
+    let body = seal(&letter, &key(9), &[prekey], &Message::context(&rules(), &to), dice).unwrap();
+    let message = Message::sign(&key(9), to, time, body, &rules());
+    let stamp = message.subject(effort, &rules()).search(&rules().work).unwrap().try_attempts(0..1 << 20);
+    message.stamped(&stamp.unwrap()).encode(effort)
 }
 
 struct Network {
@@ -187,18 +209,7 @@ impl Network {
         let to = *address(ANA).as_bytes();
         let (prekey, effort, _) = self.nodes[member].guest_terms(&to, self.now).unwrap();
         let effort = paid.unwrap_or(effort);
-        let letter = Letter {
-            id: LetterId([0; 16]),
-            created: time.0,
-            expires: u32::MAX,
-            content: text.as_bytes().to_vec().into(),
-        };
-        let prekey = prekey.key_at(prekey.begins()).unwrap().clone();
-        let body =
-            seal(&letter, &key(9), &[prekey], &Message::context(&rules(), &to), &mut self.dice).unwrap();
-        let message = Message::sign(&key(9), to, time, body, &rules());
-        let stamp = message.subject(effort, &rules()).search(&rules().work).unwrap().try_attempts(0..1 << 20);
-        message.stamped(&stamp.unwrap()).encode(effort)
+        tip(text.as_bytes(), prekey, effort, time, &mut self.dice)
     }
 
     fn write(&mut self, member: usize, text: &str) -> Result<Digest, NotReceived> {
@@ -388,7 +399,7 @@ fn a_member_can_plant_no_message_below_a_price_that_the_guest_has_asked() {
     let mut network = Network::new(7, &[(ANA, 0)]);
     network.nodes[ANA].price_messages(Effort::new(2));
     let to = *address(ANA).as_bytes();
-    for (days, effort, is_taken) in [(0, 0, false), (0, 1, true), (9, 1, false), (0, 2, true)] {
+    for (days, effort, is_taken) in [(0, 0, false), (0, 1, true), (32, 1, false), (0, 2, true)] {
         network.now.wall.0 += days * 86_400_000;
         network.run();
         let message = network.message_at(0, "tip", Some(Effort::new(effort)));
@@ -466,4 +477,45 @@ fn a_link_from_before_a_member_joined_carries_letters() {
     network.send(0, 3, "welcome");
     network.run();
     assert_eq!(network.inbox(3), ["welcome"]);
+}
+
+#[test]
+fn copies_and_unsent_mail_are_counted_by_what_members_have_said() {
+    let mut network = Network::new(9, &[(ANA, 0)]);
+    network.connect(&[]);
+    network.nodes[0].down(seat(3), network.now);
+    let id = network.write(0, "tip").unwrap();
+    network.send(ANA, 1, "letter");
+    network.nodes[ANA].answer(&address(9), b"answer", network.now).unwrap();
+    let copies = |network: &Network| {
+        network.nodes[0].custody(address(ANA).as_bytes(), id, network.now).unwrap().copies
+    };
+    let unsent = |network: &Network| [network.nodes[ANA].unsent_letters(), network.nodes[ANA].unsent_items()];
+    assert_eq!(copies(&network), 1);
+
+    network.run();
+    assert_eq!((copies(&network), unsent(&network)), (3, [1, 1]));
+    network.connect(&[(ANA, 0)]);
+    assert_eq!(unsent(&network), [0, 0]);
+}
+
+#[test]
+fn a_guest_that_has_missed_a_change_knows_it_and_can_be_invited_again() {
+    let mut network = Network::new(10, &[(ANA, 0)]);
+    let gate = network.nodes[0].create_gate("desk", 0).unwrap();
+    network.nodes[0].invite(&gate, &[address(ANA)], network.now).unwrap();
+    network.run();
+    network.nodes[0].rotate(&gate, network.now).unwrap();
+    network.connect(&[]);
+    network.now.wall.0 += 10 * 86_400_000;
+    network.connect(&[(ANA, 0)]);
+    assert_eq!(network.nodes[ANA].gates().stranded().count(), 1);
+
+    network.nodes[ANA].forget_gate(&gate).unwrap();
+    network.nodes[0].remove(&gate, &[address(ANA)], network.now).unwrap();
+    network.run();
+    network.nodes[0].invite(&gate, &[address(ANA)], network.now).unwrap();
+    network.run();
+    assert_eq!(network.nodes[ANA].gates().stranded().count(), 0);
+    network.nodes[ANA].post_to_gate(&gate, b"back", network.now).unwrap();
 }

@@ -12,7 +12,7 @@ use super::{
     BulletinExchange, GuestStanding,
     admission::{MAX_GUESTS, MAX_GUESTS_OF_ONE},
     backlog::Backlog,
-    feed::{MAX_NAMES, Parcel, Peer},
+    feed::{Feed, MAX_NAMES, Parcel, Peer},
 };
 use crate::{BulletinMessage, MAX_GATES, internal::Extension};
 
@@ -107,6 +107,8 @@ struct Pending {
     offered: u64,
     ordered: u64,
     wanted: Vec<Digest>,
+    /// The names that the visit offered.
+    named: Vec<Digest>,
     given: Vec<Digest>,
 }
 
@@ -125,6 +127,11 @@ impl Session {
             visits: 0,
             pending: None,
         }
+    }
+
+    /// Returns true if the member has said that it has a parcel.
+    pub(super) fn has_given(&self, name: &Digest, feed: &Feed) -> bool {
+        feed.is_among(name, self.offered) && !self.owed.contains(name)
     }
 }
 
@@ -165,8 +172,14 @@ impl BulletinExchange {
         }
 
         session.visits += 1;
-        session.pending =
-            Some(Pending { since: now.elapsed, offered: through, ordered, wanted: wanted.clone(), given });
+        session.pending = Some(Pending {
+            since: now.elapsed,
+            offered: through,
+            ordered,
+            wanted: wanted.clone(),
+            named: offered.clone(),
+            given,
+        });
         Some(Visit { number: session.visits, seen: session.seen, wanted, offered, parcels, orders })
     }
 
@@ -183,8 +196,12 @@ impl BulletinExchange {
         // A member that has restarted may have lost its data.
         let has_restarted = session.seen.0 != 0 && session.seen.0 != reply.seen.0;
         session.offered = if has_restarted { 0 } else { pending.offered };
+        self.guests.drop_postdated(now);
         if !self.guests.is_visitor() {
             return;
+        }
+        for name in pending.named.iter().chain(&pending.given).filter(|name| !session.owed.contains(name)) {
+            self.note_taken(name, now);
         }
 
         session.has_more = session.wanted.has_room() && reply.listed.len() >= MAX_NAMES;
@@ -200,8 +217,15 @@ impl BulletinExchange {
             let is_done = parcel.is_none_or(|parcel| self.take_parcel(&session.member, parcel, now));
             session.wanted.settle(name, is_done, now.elapsed);
         }
-        if !pending.wanted.is_empty() && !session.wanted.due(0).is_empty() {
+
+        session.wanted.retain(|name| self.lacks(name));
+        let has_tried_all = session.wanted.due(0).is_empty();
+        if !pending.wanted.is_empty() && !has_tried_all {
             self.guests.fetching_until = now.elapsed + FETCHING_MILLIS;
+        }
+        // A member lists nothing until it has this guest's card.
+        if has_tried_all && !session.has_more && session.seen.1 > 0 {
+            self.note_caught_up(*session.member.as_bytes(), session.wanted.names().next().is_none(), now);
         }
     }
 

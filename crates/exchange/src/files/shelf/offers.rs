@@ -1,6 +1,6 @@
 //! The files that members offer each other.
 
-use jurat_crypto::VerifyingKey;
+use jurat_crypto::{Digest, VerifyingKey};
 
 use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, Offer, Origin, Shelf, offered};
 
@@ -28,11 +28,13 @@ impl Shelf {
         self.served(|record| !matches!(record.origin, Origin::Staged | Origin::Fetched))
     }
 
-    /// Returns the files of others' posts and answers. A member that has missed the author's offer fetches them all, so
-    /// its requests don't show which it reads.
+    /// Returns the files of others' posts and answers, and those of sources for guests. A member that has missed the first
+    /// offer fetches them all, so its requests don't show which it reads.
     #[must_use]
-    pub fn copies(&self) -> Vec<Offer> {
-        self.served(|record| record.origin == Origin::Fetched && record.letter.is_none())
+    pub fn copies(&self, is_letter: impl Fn(&Digest) -> bool) -> Vec<Offer> {
+        self.served(|record| {
+            record.origin == Origin::Fetched && !record.letter.as_ref().is_some_and(&is_letter)
+        })
     }
 
     fn served(&self, is_listed: impl Fn(&FileRecord) -> bool) -> Vec<Offer> {
@@ -55,7 +57,7 @@ impl Shelf {
 
     /// Like [`accept`](Self::accept), for one of a member's [copies](Self::copies).
     pub fn accept_copy(&mut self, member: &VerifyingKey, offer: &Offer, now: u32) -> bool {
-        self.fetch(Account::Copies(*member.as_bytes()), &Offer { letter: None, ..*offer }, now)
+        self.fetch(Account::Copies(*member.as_bytes()), offer, now)
     }
 
     fn fetch(&mut self, account: Account, offer: &Offer, now: u32) -> bool {

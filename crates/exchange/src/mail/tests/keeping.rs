@@ -109,8 +109,10 @@ fn letters_go_from_memory_and_disk_right_after_their_last_second() {
     eve.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
     assert_eq!((eve.mail.spooled(), of_eve.store(&mut eve)), (0, 0));
     // The secret of its prekey is gone, but the reader does not need it any more.
+    ben.mail.publish(SealingKey::from_bytes(&[200; 32]), UnixSeconds(NOW + PREKEY_LIFE));
+    ben.mail.note_published(UnixSeconds(NOW + PREKEY_LIFE));
     ben.mail.wake(UnixSeconds(NOW + PREKEY_LIFE + INBOX_LIFE + 1));
-    assert_eq!(ben.mail.ring.keys().count(), 0, "the secret outlives what may come by nothing");
+    assert_eq!(ben.mail.ring.keys().count(), 1, "only the successor is left");
     assert_eq!((ben.mail.unread(), of_ben.store(&mut ben)), (1, 1));
     assert_eq!(read(&ben), ["hello"]);
 }
@@ -146,7 +148,7 @@ fn a_restart_keeps_what_is_not_over_and_removes_what_is() {
 fn prekeys_are_used_and_kept_in_their_time_only() {
     let [mut ann, ben, eve] = members();
     let own: Vec<u8> = ben.mail.prekeys().find(|prekey| prekey[..32] == *ben.key.as_bytes()).unwrap();
-    let late = NOW + PREKEY_LIFE + 1;
+    let late = NOW + PREKEY_LIFE + INBOX_LIFE + 1;
     // While its owner is away, letters are sealed to its last prekey, for as long as they could be opened.
     let end = NOW - EARLY + PREKEY_LIFE + INBOX_LIFE - CLOCKS;
     assert!(matches!(send(&mut ann, &ben.key, "late", end), Err(NotSent::NoPrekey)));
@@ -194,6 +196,6 @@ fn a_secret_without_its_prekey_is_replaced_at_once() {
     let prekeys = std::mem::take(&mut ben.mail.prekeys);
     assert!(ben.mail.wants_prekey(now).is_some());
     ben.mail.prekeys = prekeys;
-    ben.mail.ring_until = 0;
+    ben.mail.ring = Ring::default();
     assert!(ben.mail.wants_prekey(now).is_some());
 }

@@ -126,7 +126,7 @@ fn nothing_readable_is_stored_and_former_versions_messages_are_stored_anew() {
     assert_eq!(ben.mail.unread(), 1);
     // A message does not come back if it was stored too long ago, or if its secret is erased.
     assert!(restarted(&mut ben, NOW + INBOX_LIFE + 1, stored(id)).0.is_empty());
-    ben.mail.ring = PrekeyRing::default();
+    ben.mail.ring = Ring::default();
     assert!(restarted(&mut ben, NOW, stored(id)).0.is_empty());
 }
 

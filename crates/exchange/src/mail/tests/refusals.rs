@@ -50,16 +50,12 @@ fn refused(member: &mut Member, now: u32, letter: &[u8], reason: &str) {
     assert_eq!(kept(member), before, "{reason}");
 }
 
-/// Checks that a letter to a member is filed unread: nobody is told why, and only the memory that it came
-/// stays.
+/// Checks that a letter to a member is lost, with one reason whatever its defect.
 #[track_caller]
-fn filed_away(member: &mut Member, letter: &[u8]) {
-    member.take_changes();
-    let (id, counted) = (Digest::of(letter), count(member, "sealed"));
-    assert_eq!(member.arrive(letter, UnixSeconds(NOW)), Arrival::Filed(id));
-    assert_eq!((count(member, "sealed"), member.mail.unread()), (counted + 1, 0));
-    let changes = member.take_changes();
-    assert!(matches!(changes.as_slice(), [(MailRow::Filed(filed), Some(_))] if *filed == id), "{changes:?}");
+fn lost(member: &mut Member, letter: &[u8]) {
+    refused(member, NOW, letter, "sealed");
+    let id = Digest::of(letter);
+    assert_eq!(member.mail.loss_mark(&id), Some(LossReason::Unopened.mark(&id)));
 }
 
 #[test]
@@ -133,7 +129,7 @@ fn each_defect_of_a_letter_has_its_reason_at_its_recipient_and_at_who_would_spoo
 }
 
 #[test]
-fn what_does_not_open_is_filed_away_alike() {
+fn what_does_not_open_is_lost_alike() {
     let [mut ann, mut ben, eve, mut dan] = members();
     let good = send(&mut ann, &ben.key, "good", NOW).unwrap();
     let PrivatePayload::Mail { ciphertext, .. } = PrivatePayload::parse(&good[EVENT_HEADER..]).unwrap()
@@ -160,7 +156,7 @@ fn what_does_not_open_is_filed_away_alike() {
     ];
     for (sequence, (author, ciphertext)) in (1..).zip(cases) {
         let payload = mail_payload(&ben.key, &ciphertext, None);
-        filed_away(&mut ben, &signed(&key(author), sequence, &payload));
+        lost(&mut ben, &signed(&key(author), sequence, &payload));
     }
     // The same ciphertext is accepted if its real author has signed the letter.
     let own = mail_payload(&ben.key, &sealed(&key(2), [101; 32], &home), None);
@@ -169,7 +165,7 @@ fn what_does_not_open_is_filed_away_alike() {
     // Ann's letter to Ben, signed by Ann and by Eve as one to Dan.
     let payload = mail_payload(&dan.key, &ciphertext, None);
     for author in [0, 2] {
-        filed_away(&mut dan, &signed(&key(author), u64::MAX, &payload));
+        lost(&mut dan, &signed(&key(author), u64::MAX, &payload));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Letters that wait for absent members for up to a week, and the states that their senders see.
+//! Letters that wait for absent members for up to a month, and the states that their senders see.
 
 use proptest::prelude::*;
 
@@ -93,12 +93,36 @@ fn a_letter_that_came_when_its_secret_was_erased_is_not_called_delivered() {
     let [mut ann, mut ben] = members();
     let (written, back) = (NOW + 4 * DAY, NOW + 9 * DAY);
     let letter = send_as(&mut ann, &ben.key, "too late", written, false).unwrap();
-    ben.mail.wake(UnixSeconds(back));
-    // The letter is filed unread, and its sender gets the usual confirmation.
-    assert_eq!(ben.arrive(&letter.event, UnixSeconds(back)), Arrival::Filed(letter.id));
+    ben.mail.ring = Ring::default();
+    assert_eq!(ben.arrive(&letter.event, UnixSeconds(back)), Arrival::Refused);
     assert!(inbox(&ben).is_empty());
-    ann.mail.take_notice(&ben.key, &letter.id, UnixSeconds(back));
-    assert_eq!(states(&ann, back), [SentState::Expired]);
+    assert_eq!(
+        ben.mail.losses(),
+        [(letter.id, Loss::new(Some(*ann.key.as_bytes()), written, LossReason::Unopened))]
+    );
+
+    // Only the recipient can report the loss.
+    let mark = ben.mail.loss_mark(&letter.id).unwrap();
+    for (reporter, state) in [(ann.key, SentState::Waiting), (ben.key, SentState::Expired)] {
+        ann.mail.take_notice(&reporter, &mark, UnixSeconds(back));
+        assert_eq!(states(&ann, back), [state]);
+    }
+    assert_eq!((ann.mail.why_lost(&letter.id), ann.mail.spooled()), (Some(LossReason::Unopened), 0));
+}
+
+#[test]
+fn a_letter_that_never_finds_room_is_a_loss_that_no_flood_displaces() {
+    let [mut ann, mut ben] = members();
+    ben.mail.unread_shares.add(*ann.key.as_bytes(), MAX_INBOX_BYTES_OF_ONE);
+    ben.arrive(&send(&mut ann, &ben.key, "one more", NOW).unwrap(), UnixSeconds(NOW));
+    assert_eq!((ben.mail.deferred(), ben.mail.losses().len()), (1, 0));
+
+    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
+    for number in 1..1_000_u32 {
+        ben.mail.lose(Digest::of(&number.to_be_bytes()), Loss::new(None, NOW + number, LossReason::Unopened));
+    }
+    let all = ben.mail.losses();
+    assert_eq!((all[0].1.reason, all.len()), (LossReason::NoRoom, 1 + losses::MAX_LOSSES_ALIKE));
 }
 
 #[test]
@@ -240,6 +264,7 @@ fn parts_without_the_rest_go_when_nothing_can_come_any_more() {
     assert_eq!(ben.mail.inbox.len(), 1);
     ben.mail.wake(UnixSeconds(end + 1));
     assert!(ben.mail.inbox.is_empty() && ben.mail.parts.is_empty());
+    assert_eq!(ben.mail.loss_mark(&sent.id), Some(LossReason::Incomplete.mark(&sent.id)));
 }
 
 /// A member of an earlier version: it keeps one letter of a pair for an hour, requires a higher sequence for

@@ -89,7 +89,7 @@ pub(crate) struct Staged {
 }
 
 impl Staged {
-    /// Offers the file to the members, for a week or until its letter is delivered.
+    /// Offers the file to the members, for as long as its letter, post or answer waits.
     pub(crate) fn offer(&self, letter: Option<Digest>, now: u32) {
         let mut shelf = self.files.shelf();
         shelf.send(&self.attachment.id, letter, now);

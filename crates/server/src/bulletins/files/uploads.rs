@@ -23,8 +23,9 @@ impl Bulletins {
     /// Returns the next step of an upload. A file that would find no room is refused here, before any work is done.
     pub(crate) fn upload_terms(&self, to: &VerifyingKey, id: &FileId) -> Result<UploadTermsJson, FileError> {
         let least = self.upload_price(to).ok_or(FileError::Unknown)?;
+        let addressee = self.read().addressee(to, id);
         let shelf = self.files.shelf();
-        if let Some(have) = shelf.next_chunk(id).filter(|_| shelf.is_paid(id, *to != self.files.own)) {
+        if let Some(have) = shelf.next_chunk(id).filter(|_| shelf.is_paid(id, addressee)) {
             return Ok(UploadTermsJson::Have(have));
         }
         let price = shelf.price(id, least, self.rules.work.rule)?;
@@ -51,9 +52,10 @@ impl Bulletins {
         // A payment that named a guest would buy the room of every member.
         let payment = Payment::check(payment, *id, self.files.own, price, &self.rules, UnixSeconds(now))?;
         let least = self.upload_price(to).ok_or(FileError::Unknown)?;
+        let addressee = self.read().addressee(to, id);
 
         let mut shelf = self.files.shelf();
-        shelf.sell(&payment, least, self.rules.work.rule, *to != self.files.own, now)?;
+        shelf.sell(&payment, least, self.rules.work.rule, addressee, now)?;
         // A record without any file would count as a payment that is spent.
         if shelf.have(id) == Some(0) {
             write_chunks(&self.files.path(id, "part"), 0, &[])?;

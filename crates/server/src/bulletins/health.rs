@@ -1,0 +1,149 @@
+//! Everything that tells the owner whether mail flows. It would expose sources in `/status`, so only the owner gets it.
+
+use std::sync::Weak;
+
+use jurat_bulletin::UnixSeconds;
+use jurat_client::time::rfc3339_seconds;
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_exchange::internal::{Loss, LossReason};
+use jurat_member::{BulletinExchange, GateView, SentView};
+use jurat_pbft::Now;
+use serde::{Deserialize, Serialize};
+
+use super::{ExchangeThread, SentJson, Standing, seconds};
+
+/// The state of a node's mail.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Health {
+    /// The alarms of the node, of its inbox and of its gates.
+    pub alarms: Vec<String>,
+    /// True if the node is in touch with the council, and has looked at all mail that waited for it.
+    pub up_to_date: bool,
+    /// The last time at which that was so.
+    pub last_reached: Option<String>,
+    /// Number of messages that no other member has yet.
+    pub unsent_messages: usize,
+    /// Number of such posts, changes of gates, answers and reports.
+    pub unsent_items: usize,
+    /// Number of such sealed files.
+    pub unsent_files: usize,
+    /// The lost messages to this node, oldest first.
+    pub losses: Vec<LossJson>,
+}
+
+/// A lost message to this node, or an absence in which messages may have expired.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LossJson {
+    /// The id, in hexadecimal.
+    pub id: String,
+    /// The earliest known time of the message, or the beginning of the absence.
+    pub time: String,
+    /// The author's name, if it is a member or a guest and known.
+    pub from: Option<String>,
+    /// The cause, in words.
+    pub reason: String,
+    /// True if the reader has seen the loss.
+    pub seen: bool,
+}
+
+/// A message that this node sent, with the details of its state.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SentReport {
+    /// The message.
+    #[serde(flatten)]
+    pub sent: SentJson,
+    /// Only if the message is `lost`: the cause, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// True while the message has not left this node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unsent: bool,
+}
+
+impl ExchangeThread {
+    pub(super) fn health(&self, exchange: &BulletinExchange, now: Now) -> Health {
+        let mail = exchange.mail();
+        let reached = mail.last_reached();
+        // The last visit of a laptop that has slept was a success, but says nothing about the present.
+        let is_recent = self.standing.guest().is_none_or(|guest| {
+            reached.is_some_and(|reached| {
+                u64::from(reached.abs_diff(seconds(now))) <= guest.freshness().as_secs()
+            })
+        });
+        let files = self.bulletins.files.offers();
+
+        Health {
+            alarms: self.alarms(exchange),
+            up_to_date: is_recent && !self.is_cut_off(exchange),
+            last_reached: reached.map(|reached| rfc3339_seconds(reached.into())),
+            unsent_messages: exchange.unsent_letters(),
+            unsent_items: exchange.unsent_items(),
+            unsent_files: files.iter().filter(|offer| mail.is_unsent(&offer.id.mark())).count(),
+            losses: mail.losses().iter().map(|(id, loss)| self.loss_json(id, loss)).collect(),
+        }
+    }
+
+    /// Returns true if this node reaches no other member.
+    pub(super) fn is_cut_off(&self, exchange: &BulletinExchange) -> bool {
+        self.standing
+            .guest()
+            .map_or_else(|| exchange.is_cut_off(), |guest| !guest.following.contacts.has_host())
+    }
+
+    pub(super) fn sent_reports(&self, exchange: &BulletinExchange, now: Now) -> Vec<SentReport> {
+        let mail = exchange.mail();
+        let report = |sent: &SentView| SentReport {
+            sent: self.sent_json(exchange, sent),
+            reason: mail.why_lost(&sent.id).map(|reason| reason.to_string()),
+            unsent: mail.is_unsent(&sent.id),
+        };
+        mail.sent(UnixSeconds(seconds(now))).iter().map(report).collect()
+    }
+
+    fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
+        let mut alarms = match &self.standing {
+            Standing::Guest(guest) => guest.following.alarms(),
+            Standing::Member(member) => {
+                let services = self.bulletins.services.get().and_then(Weak::upgrade);
+                let mut alarms = services.map(|services| crate::http::alarms(&services)).unwrap_or_default();
+                alarms.extend(member.detail().status.clock.clone());
+                alarms
+            }
+        };
+
+        if let waiting @ 1.. = exchange.mail().deferred() {
+            alarms.push(format!(
+                "the inbox is full, and the members hold {waiting} more: read or erase messages"
+            ));
+        }
+        alarms.extend(exchange.gates().stranded().map(|gate| self.way_back(&gate)));
+        alarms
+    }
+
+    /// Returns the advice for a gate that lacks a change.
+    pub(super) fn way_back(&self, gate: &GateView) -> String {
+        format!(
+            "the gate '{}' lacks a change, which members keep for only a week. If this lasts while the node is online, \
+             read its posts, run `jurat gate forget`, and ask somebody in the gate to remove {} and to invite it again",
+            gate.name.as_str(),
+            self.name_of_member(&self.own)
+        )
+    }
+
+    fn loss_json(&self, id: &Digest, loss: &Loss) -> LossJson {
+        let author = loss.author.and_then(|author| VerifyingKey::from_bytes(author).ok());
+        let reason = match loss.reason {
+            LossReason::Away(until) => {
+                format!("{}, so any written until {} has expired", loss.reason, rfc3339_seconds(until.into()))
+            }
+            reason => reason.to_string(),
+        };
+        LossJson {
+            id: id.to_string(),
+            time: rfc3339_seconds(loss.time.into()),
+            from: author.map(|author| self.name_of_member(&author)),
+            reason,
+            seen: loss.seen.is_some(),
+        }
+    }
+}
