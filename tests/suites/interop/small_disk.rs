@@ -4,7 +4,7 @@ use std::{fs, process::Command, thread, time::Duration};
 
 use jurat_crypto::{KeyName, KeyUse};
 use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE};
-use jurat_tests::{Attestor, Council, Place, path, until_true};
+use jurat_tests::{Attestor, Council, Place, jurat, path, until_true};
 
 use super::skipped;
 
@@ -99,6 +99,13 @@ fn a_filling_disk_stops_strangers_then_ordering_and_the_node_resumes_by_itself()
     for path in ["/checkpoint", "/records?start=0&count=1", "/api/v1/attestations", "/api/v1/registry"] {
         assert_eq!(council.http(0).get(path).unwrap().status, 200);
     }
+    // The database of the mail may have some free pages left.
+    let send =
+        ["dm", "send", path(&council.members()[0].dir), "--to", "node-1", "--text", &"x".repeat(50_000)];
+    until_true("the owner to be told", || {
+        let sent = jurat(send);
+        sent.code == Some(3) && sent.stderr.contains("disk is full")
+    });
     let size = post(1, known("meanwhile")).json()["log_size"].as_u64().unwrap();
     fs::remove_file(&ballast).unwrap();
     council.until_same_log(size);

@@ -39,11 +39,14 @@ impl MailExchange {
         letters
     }
 
-    /// Records that the file of a letter in the inbox will never be whole.
-    pub(super) fn give_up_file(&mut self, id: &Digest) {
+    /// Records that the file or the message of a letter in the inbox will never be whole.
+    pub(super) fn give_up(&mut self, id: &Digest) {
         let Some(filed) = self.inbox.get(id) else { return };
-        self.lose(*id, filed.loss(LossReason::Incomplete));
-        self.report_tip(id, Some(LossReason::Incomplete));
+        let message = *filed.first().unwrap_or(id);
+        if self.loss_mark(&message).is_none() {
+            self.lose(message, filed.loss(LossReason::Incomplete));
+            self.report_tip(id, Some(LossReason::Incomplete));
+        }
     }
 
     /// Returns what the members are told of a letter that is filed here.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_bulletin::{MAIL_LIFE, UnixSeconds};
 use jurat_crypto::Digest;
 
-use super::INBOX_LIFE;
+use super::{EARLY, INBOX_LIFE, WEEK};
 
 /// Maximum number of remembered letters of one author. Beyond that the oldest are forgotten, and no letter as
 /// old as those is accepted any more.
@@ -24,6 +24,13 @@ pub(super) struct Filing {
 impl Filing {
     pub(super) fn encode(&self) -> Vec<u8> {
         [&self.until.0.to_be_bytes()[..], &self.sequence.to_be_bytes(), &self.author].concat()
+    }
+
+    /// Prolongs a row that was written for a week's delivery. The sequence follows the author's clock, and so tells.
+    pub(super) fn for_a_month(self) -> Self {
+        let is_short = u64::from(self.until.0) <= self.sequence / 1_000 + u64::from(WEEK + EARLY);
+        let longer = if is_short { INBOX_LIFE - WEEK } else { 0 };
+        Self { until: UnixSeconds(self.until.0.saturating_add(longer)), ..self }
     }
 
     /// Decodes a stored letter. A row without a sequence has the time of an hour's delivery, and is prolonged to a month's.
@@ -139,5 +146,8 @@ mod tests {
         let until = UnixSeconds(5 + 30 * 24 * 3600 - 3600);
         assert_eq!(Filing::decode(&former), Some(Filing { sequence: 0, until, ..filing }));
         assert_eq!(Filing::decode(&former[1..]), None);
+
+        let kept_for = |life| Filing { sequence: 5_999, until: UnixSeconds(5 + life + EARLY), ..filing };
+        assert_eq!([WEEK, INBOX_LIFE].map(|life| kept_for(life).for_a_month()), [kept_for(INBOX_LIFE); 2]);
     }
 }

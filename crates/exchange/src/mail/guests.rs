@@ -31,7 +31,12 @@ impl MailExchange {
     pub(super) fn report_tip(&mut self, id: &Digest, lost: Option<LossReason>) {
         if let Some(filed) = self.inbox.get(id).filter(|filed| filed.writer == Writer::Anybody) {
             let file = Attachment::of(&filed.content).map(|file| file.id);
-            self.tip_outcomes.push(TipOutcome { id: *id, source: filed.from, file, lost });
+            self.tip_outcomes.push(TipOutcome {
+                id: *filed.first().unwrap_or(id),
+                source: filed.from,
+                file,
+                lost,
+            });
         }
     }
 

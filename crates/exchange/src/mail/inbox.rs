@@ -419,7 +419,7 @@ impl MailExchange {
 
     pub(super) fn drop_letter(&mut self, id: &Digest) {
         if self.records.awaited.remove(id).is_some() {
-            self.give_up_file(id);
+            self.give_up(id);
         }
         self.records.orphans.remove(id);
         let Some(filed) = self.inbox.remove(id) else { return };
@@ -462,15 +462,20 @@ impl MailExchange {
         };
         let lost: Vec<Digest> = self.inbox.iter().filter(is_lost).map(|(id, _)| *id).collect();
         for id in &lost {
-            // A source that broke off was never told that its message is written.
-            if let Some(filed) = self.inbox.get(id).filter(|filed| filed.writer == Writer::Member)
-                && let first = *filed.first().unwrap_or(id)
-                && self.letters_of(&first).is_none()
-            {
-                self.lose(first, filed.loss(LossReason::Incomplete));
-            }
-            self.drop_letter(id);
+            self.drop_part(id);
         }
+    }
+
+    /// Drops a letter that is of no use without others. Its message is lost, unless that is whole without it.
+    pub(super) fn drop_part(&mut self, id: &Digest) {
+        // A source that writes to a member and breaks off is never told that its message is written.
+        if let Some(filed) =
+            self.inbox.get(id).filter(|filed| filed.writer == Writer::Member || self.contact.is_guest)
+            && self.letters_of(filed.first().unwrap_or(id)).is_none()
+        {
+            self.give_up(id);
+        }
+        self.drop_letter(id);
     }
 
     /// Removes read messages to make room for others, beginning with the one that was read first.

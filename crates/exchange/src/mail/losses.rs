@@ -150,7 +150,7 @@ impl MailExchange {
             self.lose(id, loss);
         }
         for (id, _) in self.records.awaited.expire(|arrived| is_over(*arrived, INBOX_LIFE)) {
-            self.give_up_file(&id);
+            self.give_up(&id);
         }
         // An unreadable row stays on the disk, and would be reported again.
         self.records.losses.expire(|loss| {

@@ -148,7 +148,7 @@ impl MailExchange {
             }
             count -= letters.len();
             for letter in &letters {
-                self.drop_letter(letter);
+                self.drop_part(letter);
             }
         }
     }

@@ -14,6 +14,8 @@ use super::{CLOCKS, INBOX_LIFE, MailExchange, PREKEY_LIFE, WEEK};
 const MAX_SECRETS: usize = 64;
 /// Time in which members offer every waiting letter several times, in seconds.
 const COLLECTION: u32 = 3_600;
+/// Running time that a returning guest gets to collect the mail of a secret whose week is over, in seconds.
+const LAST_CALL: u32 = 600;
 
 #[derive(Debug)]
 struct Secret {
@@ -24,6 +26,8 @@ struct Secret {
     number: u32,
     /// The second since which no further mail is expected for it.
     quiet_since: Option<u32>,
+    /// Number of seconds in which this node has run since the week ended.
+    overdue: u32,
 }
 
 /// The secrets, the oldest first.
@@ -53,7 +57,7 @@ impl MailExchange {
         // The prekey that the others still use is among the old ones.
         self.ring.0.truncate(MAX_SECRETS - 1);
         let name = Digest::of(secret.public().as_bytes());
-        self.ring.0.push(Secret { key: secret, name, number: until, quiet_since: None });
+        self.ring.0.push(Secret { key: secret, name, number: until, quiet_since: None, overdue: 0 });
         has_room
     }
 
@@ -91,9 +95,15 @@ impl MailExchange {
             // A source asks for the prekey before an upload, which may take a day.
             let is_collected = age > PREKEY_LIFE
                 && secret.quiet_since.is_some_and(|since| now.0.saturating_sub(since) >= COLLECTION);
-            !is_collected && age < WEEK
+            // A laptop that was off has kept the secret anyway, and must not erase it just before its first visits.
+            secret.overdue += u32::from(age >= WEEK);
+            let is_collecting =
+                self.contact.is_guest && !self.contact.is_complete && secret.overdue <= LAST_CALL;
+            !is_collected && (age < WEEK || is_collecting)
         });
         // The record outlasts its secret, which a crash may leave on the disk.
-        self.records.replaced.expire(|replaced| replaced.saturating_add(INBOX_LIFE) < now.0);
+        if self.ring.0.iter().all(|secret| secret.overdue == 0) {
+            self.records.replaced.expire(|replaced| replaced.saturating_add(INBOX_LIFE) < now.0);
+        }
     }
 }

@@ -78,7 +78,9 @@ impl MailExchange {
             };
             let kept = match &row {
                 MailRow::Filed(id) => {
-                    let filing = Filing::decode(&value).filter(|filing| filing.until >= agreed);
+                    let filing = Filing::decode(&value)
+                        .map(Filing::for_a_month)
+                        .filter(|filing| filing.until >= agreed);
                     filing.map(|filing| self.filed.add(*id, filing)).is_some()
                 }
                 MailRow::Prekey(owner) => self.restore_prekey(owner, &value),

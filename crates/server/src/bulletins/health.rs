@@ -113,7 +113,7 @@ impl ExchangeThread {
 
         if let waiting @ 1.. = exchange.mail().deferred() {
             alarms.push(format!(
-                "the inbox is full, and the members hold {waiting} more: read or erase messages"
+                "the inbox is full, and the members hold {waiting} more: read or erase messages within a week, or those are lost"
             ));
         }
         alarms.extend(exchange.gates().stranded().map(|gate| self.way_back(&gate)));

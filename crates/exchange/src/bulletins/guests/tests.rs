@@ -519,3 +519,19 @@ fn a_guest_that_has_missed_a_change_knows_it_and_can_be_invited_again() {
     assert_eq!(network.nodes[ANA].gates().stranded().count(), 0);
     network.nodes[ANA].post_to_gate(&gate, b"back", network.now).unwrap();
 }
+
+#[test]
+fn both_ends_learn_of_a_tip_that_stays_incomplete() {
+    let mut network = Network::new(11, &[(ANA, 0)]);
+    let part = crate::Outgoing { content: &vec![0; 60_000], ..Default::default() }.part(0, None);
+    let (prekey, effort, _) = network.nodes[0].guest_terms(address(ANA).as_bytes(), network.now).unwrap();
+    let message = tip(&part, prekey, effort, unix_seconds(network.now), &mut network.dice);
+    let id = network.nodes[0].receive_message(&message, network.now).unwrap();
+    network.run();
+    network.now.wall.0 += 2 * 86_400_000;
+    network.run();
+
+    let reports = crate::gates::open_reports(&network.nodes[1].gates().answers(), &key(9)).unwrap();
+    assert!(matches!(reports[..], [report] if report.id == id && report.lost.is_some()));
+    assert_eq!(network.nodes[ANA].mail().losses()[0].0, id);
+}

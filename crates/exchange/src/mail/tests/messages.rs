@@ -180,7 +180,10 @@ fn a_node_that_wants_none_or_is_no_member_takes_none() {
     assert_eq!(take(&mut ben, &message, NOW), Err(NotReceived::Closed));
     assert_eq!(ben.mail.messages_refused().collect::<Vec<_>>(), [("closed", 1)]);
     ben.mail.limit_messages(1);
-    assert!(ben.mail.message_terms(UnixSeconds(NOW + PREKEY_LIFE + 1)).is_none(), "its prekey is over");
+    assert!(
+        ben.mail.message_terms(UnixSeconds(NOW + PREKEY_LIFE + INBOX_LIFE + 1)).is_none(),
+        "its prekey is over"
+    );
     ben.mail.set_members(false, std::iter::empty());
     assert_eq!(take(&mut ben, &message, NOW), Err(NotReceived::Closed));
 }

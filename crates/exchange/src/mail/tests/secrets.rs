@@ -73,3 +73,15 @@ fn a_node_that_returns_reaches_the_council_before_it_writes_or_renews_its_prekey
     ann.mail.note_reached(back);
     assert!(send(&mut ann, &ben.key, "back", back.0).is_ok() && ann.mail.wants_prekey(back).is_some());
 }
+
+#[test]
+fn a_returning_guest_gets_ten_minutes_to_collect_the_mail_of_an_overdue_secret() {
+    for (is_complete, seconds) in [(false, 600), (true, 0)] {
+        let [mut ann, _] = members();
+        renew(&mut ann, NOW + DAY);
+        ann.mail.note_published(UnixSeconds(NOW + DAY));
+        ann.mail.contact.is_guest = true;
+        ann.mail.contact.is_complete = is_complete;
+        assert_eq!((0..700).find(|later| secrets_at(&mut ann, NOW + 40 * DAY + later) == 1), Some(seconds));
+    }
+}
