@@ -141,6 +141,14 @@ groups:
           summary: 'The allowance of {{ or $labels.federation "strangers" }} is almost used up for today'
           description: "'jurat log tail' shows who writes. The council can raise an allowance by a proposal."
 
+      - alert: JuratVoteWaits
+        expr: jurat_waiting_votes > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A proposal waits for the vote of {{ $labels.instance }}"
+          description: "'jurat status' names it. Read it with 'jurat proposal show', then approve or reject it."
+
       - alert: JuratVersionsDiffer
         # Most organisations scrape only their own node, which reports the versions of the others.
         expr: count(count by (version) (jurat_build_info{job="jurat"} or jurat_member_build{job="jurat"})) > 1

@@ -12,4 +12,4 @@ pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
-pub use summary::{Allowance, MemberSummary};
+pub use summary::{Allowance, MemberSummary, WaitingVote};

@@ -16,6 +16,7 @@ const ASKING: &[&str] = &[
     "council submit",
     "dm erase",
     "federation dissolve",
+    "federation retire-key",
     "federation revoke-key",
     "federation rotate-key",
     "gate erase",

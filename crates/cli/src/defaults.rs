@@ -6,13 +6,10 @@ mod editing;
 mod typed;
 
 use std::{
-    collections::BTreeMap,
     env,
     path::{Path, PathBuf},
 };
 
-use data_encoding::HEXLOWER;
-use jurat_crypto::KeyName;
 use jurat_trust::FederationId;
 use serde::Deserialize;
 
@@ -44,26 +41,7 @@ pub(super) struct Defaults {
     /// The keys that sign the federation's operations.
     pub(super) federation_keys: Vec<PathBuf>,
     /// Public keys with their owners' names, as vkeys or in files.
-    known_keys: Vec<PathBuf>,
-}
-
-/// Names shown beside keys, by the keys in hex.
-#[derive(Debug, Default)]
-pub(super) struct KeyNames(BTreeMap<String, KeyName>);
-
-impl KeyNames {
-    /// Reads the names known to the user. A key that can't be read has no name.
-    pub(super) fn read() -> Self {
-        let Defaults { known_keys, federation_keys, attestor_key, .. } = Defaults::read().unwrap_or_default();
-        let keys = known_keys.iter().chain(&federation_keys).chain(&attestor_key);
-        let keys = keys.filter_map(|path| PublicKey::read(path).ok());
-        Self(keys.filter_map(|key| Some((HEXLOWER.encode(key.key.as_bytes()), key.name?))).collect())
-    }
-
-    /// Returns a key in hex, with its owner's name if that is known.
-    pub(super) fn beside(&self, key: &str) -> String {
-        self.0.get(key).map_or_else(|| key.to_owned(), |name| format!("{key}  {name}"))
-    }
+    pub(super) known_keys: Vec<PathBuf>,
 }
 
 impl Defaults {

@@ -1,12 +1,17 @@
 //! `jurat federation`
 
+mod enrolment;
 mod keys;
 mod list;
 mod register;
+mod request_file;
 mod show;
 mod teams;
 
 use clap::Subcommand;
+
+pub(super) use enrolment::show_request;
+pub(super) use request_file::{RequestFile, RequestLine};
 
 use super::{Failure, output::Output};
 
@@ -21,8 +26,10 @@ pub(super) enum Command {
     EnableTeam(teams::EnableArguments),
     DisableTeam(teams::DisableArguments),
     AddKeys(keys::AddArguments),
-    AddAttestors(keys::AttestorArguments),
+    Enrol(enrolment::RequestArguments),
+    AddAttestors(enrolment::AddArguments),
     RotateKey(Box<keys::RotateArguments>),
+    RetireKey(keys::RetireArguments),
     RevokeKey(keys::RevokeArguments),
     Dissolve(register::DissolveArguments),
 }
@@ -37,8 +44,10 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::EnableTeam(arguments) => teams::enable(arguments, output),
         Command::DisableTeam(arguments) => teams::disable(arguments, output),
         Command::AddKeys(arguments) => keys::add(arguments, output),
-        Command::AddAttestors(arguments) => keys::add_attestors(arguments, output),
+        Command::Enrol(arguments) => enrolment::request(arguments, output),
+        Command::AddAttestors(arguments) => enrolment::add(arguments, output),
         Command::RotateKey(arguments) => keys::rotate(arguments, output),
+        Command::RetireKey(arguments) => keys::retire(arguments, output),
         Command::RevokeKey(arguments) => keys::revoke(arguments, output),
         Command::Dissolve(arguments) => register::dissolve(arguments, output),
     }

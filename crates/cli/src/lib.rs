@@ -24,6 +24,7 @@ mod history;
 mod init;
 #[doc(hidden)]
 pub mod internal;
+mod key_names;
 mod keygen;
 mod log;
 mod log_source;

@@ -13,7 +13,9 @@ use std::path::Path;
 use clap::Subcommand;
 use jurat_crypto::Digest;
 
-pub(super) use asking::{AskArguments, ask, ask_for_id, signing_key};
+pub(super) use asking::{
+    AskArguments, ask, ask_with_requests, client_of, history_of, named_key, signing_key,
+};
 pub(super) use words::{action_in_words, resolution_in_words};
 
 use super::{Failure, output::Output};

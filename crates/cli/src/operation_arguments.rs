@@ -1,12 +1,14 @@
 //! Arguments that state who submits an operation, with which keys and until when.
 
+use std::path::Path;
+
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
 use jurat_crypto::VerifyingKey;
 use jurat_server::unix_millis;
 use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError};
 
-use crate::public_key::PublicKey;
+use crate::{operation::signing_key, passphrase::PassphraseArguments, public_key::PublicKey};
 
 /// Default time for which a replaced key still works, in milliseconds. The signatures must be collected before
 /// it is over.
@@ -72,8 +74,14 @@ pub(crate) fn past_time(text: &str) -> Result<OrderedTime, String> {
     if time > now() { Err(format!("{time} is in the future")) } else { Ok(time.max(OrderedTime(1))) }
 }
 
-/// Parses a public key: a vkey, 64 hex digits, another program's format, or a file with one of them.
+/// Parses a public key: a vkey, 64 hex digits, another program's format, or a file with one of them. A node's directory
+/// stands for its link key.
 pub(crate) fn public_key(text: &str) -> Result<VerifyingKey, String> {
+    if Path::new(text).is_dir() {
+        let link = signing_key(Path::new(text), &PassphraseArguments::default());
+        return link.map(|link| link.verifying_key()).map_err(|failure| failure.message().to_owned());
+    }
+
     let PublicKey { key, is_cosigner, .. } =
         PublicKey::read(text).map_err(|failure| failure.message().to_owned())?;
     if is_cosigner {

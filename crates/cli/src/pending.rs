@@ -55,6 +55,8 @@ struct Waiting {
     expires_at: String,
     /// The parties whose decisions are missing, in words.
     waits_for: String,
+    /// True for a vote of the council.
+    is_vote: bool,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -63,10 +65,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut pending = pending(&registry, own)?;
     let status = registry.ask::<FederationShown>(&Query::Federation(own.clone()))?.answer.status;
     if status != Status::Active {
-        output.complain(&format!("{own} is {status}, so it can't decide or witness"));
+        output.complain(&format!("{own} is {status}, so it can't decide or witness a deal"));
     }
     if status == Status::Dissolved {
-        pending.decide.clear();
+        pending.decide.retain(|waiting| waiting.is_vote);
     }
     output.result(&pending, || describe(&pending));
     Ok(())
@@ -131,8 +133,8 @@ fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, Waiti
     let proposal = brief.id.parse::<ProposalId>().map_err(Failure::unreachable)?;
     let checked = Checked::read(registry, proposal)?;
     let ProposalBrief { id: proposal, proposer, action, description, expires_at, .. } = brief;
-    let waits_for = checked.waits_for();
-    Ok((checked, Waiting { proposal, proposer, action, description, expires_at, waits_for }))
+    let (waits_for, is_vote) = (checked.waits_for(), checked.vote().is_some());
+    Ok((checked, Waiting { proposal, proposer, action, description, expires_at, waits_for, is_vote }))
 }
 
 fn describe(pending: &Pending) -> String {
@@ -153,7 +155,7 @@ fn describe(pending: &Pending) -> String {
 }
 
 fn row(waiting: &Waiting) -> String {
-    let Waiting { proposal, proposer, action, description, expires_at, waits_for } = waiting;
+    let Waiting { proposal, proposer, action, description, expires_at, waits_for, .. } = waiting;
     let first = description.as_str().lines().next().unwrap_or_default();
     format!(
         "\n  {}  {proposer}: {action}, until {expires_at}\n    {first}\n    waits for {waits_for}",

@@ -1,5 +1,6 @@
 //! `jurat proposal`
 
+mod adoption;
 mod check;
 mod create;
 mod decide;

@@ -17,7 +17,7 @@ pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_nod
 pub(super) use typed_key::TypedKey;
 use typed_proposal::LEAST_DIGITS;
 pub(super) use typed_proposal::{TypedProposal, short};
-pub(super) use upkeep::{rules_at, upkeep};
+pub(super) use upkeep::{rules_at, seats_without_vote, upkeep};
 
 /// Show the registry, or rebuild it from a log
 #[derive(Debug, Subcommand)]

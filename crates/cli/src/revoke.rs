@@ -6,11 +6,11 @@ use jurat_crypto::{SignatureType, VerifyingKey, Vkey};
 use jurat_trust::{Operation, OrderedTime};
 
 use crate::{
-    Failure, defaults::KeyNames, operation::AskArguments, operation_arguments::past_time, output::Output,
+    Failure, key_names::KeyNames, operation::AskArguments, operation_arguments::past_time, output::Output,
     registry::OpenRegistry,
 };
 
-/// Revoke your own key for good, or prepare its revocation
+/// Revoke your own key if it is lost or stolen, or prepare its revocation
 #[derive(Debug, Args)]
 #[command(
     mut_arg("keys", |key| key.required(true).help("The key file that revokes itself")),
@@ -18,7 +18,9 @@ use crate::{
     mut_arg("sequence", |sequence| sequence.hide(true).conflicts_with("keys")),
     after_help = "Example: jurat revoke --key ana.key --sign-only ana.revocation --node http://127.0.0.1:8100\n\
     Keep the file apart from the key. Anyone who has it can run 'jurat operation submit ana.revocation'.\n\
-    The key need not belong to a federation. Its receipts stay valid, and the log accepts nothing new from it."
+    The key need not belong to a federation. Its receipts stay valid, and the log accepts nothing new from it.\n\
+    Without --stolen-since, readers are warned of all that it signed. If you merely stop using a key, ask an admin\n\
+    for 'jurat federation retire-key' instead."
 )]
 pub(super) struct Arguments {
     /// Tell readers that somebody else has had the key since this time, such as 2026-11-20T08:00:00Z
@@ -52,7 +54,7 @@ fn check_consequences(registry: &OpenRegistry, key: &VerifyingKey, output: Outpu
     if let Some(successor) = &shown.successor {
         output.complain(&format!(
             "this key was replaced by {}, which stays in use: if you don't have that key, ask the admins of {id} to revoke it",
-            KeyNames::read().beside(successor)
+            KeyNames::read().describe(successor)
         ));
     }
 

@@ -18,6 +18,7 @@ pub(super) fn of_denial(denial: &Denial) -> Problem {
             problem(StatusCode::FORBIDDEN, "not a known writer")
         }
         Denial::FreeText => problem(StatusCode::FORBIDDEN, "no free text"),
+        Denial::EarlyRequest => problem(StatusCode::FORBIDDEN, "needs later rules"),
         Denial::TooLongToKeep(_) => problem(StatusCode::FORBIDDEN, "too long to keep"),
         Denial::AboveAllowance => problem(StatusCode::FORBIDDEN, "above the allowance"),
         Denial::Spent { wait, .. } => problem(StatusCode::TOO_MANY_REQUESTS, "allowance used up")

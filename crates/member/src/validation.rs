@@ -191,9 +191,14 @@ struct Signatures {
 /// to the arithmetic in vector lanes.
 fn verify_operation(operation: &SignedOperation, network: NetworkId) -> Result<(), EntryRefusal> {
     let message = operation.checks(network).message;
-    let forged =
-        operation.signatures().iter().find(|signed| signed.key.verify(&message, &signed.signature).is_err());
-    forged.map_or(Ok(()), |signed| Err(EntryRefusal::OperationSignature(KeyBytes::from(&signed.key))))
+    let signatures = operation
+        .signatures()
+        .iter()
+        .filter(|signed| signed.key.verify(&message, &signed.signature).is_err());
+    let federation = &operation.operation().federation;
+    let requests = operation.requests().iter().filter(|request| request.verify(network, federation).is_err());
+    let forged = signatures.map(|signed| &signed.key).chain(requests.map(|request| &request.key)).next();
+    forged.map_or(Ok(()), |key| Err(EntryRefusal::OperationSignature(key.into())))
 }
 
 /// Checks an entry, and adds its attestor's signature to `signatures`. Without these, all signatures are trusted. A
@@ -234,7 +239,7 @@ fn read(
             if signatures.is_some() {
                 verify_operation(&operation, network)?;
             }
-            Content::Operation(Arc::new(operation.assume_checked(network).logged_as(leaf)))
+            Content::Operation(Arc::new(operation.assume_verified(network).logged_as(leaf)))
         }
         Entry::PrivateCommitment(private) => return Ok(CheckedEntry::commitment(private)),
         Entry::CouncilChange(change) => {

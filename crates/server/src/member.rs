@@ -131,6 +131,7 @@ pub async fn run_with(
         publishing: publisher.as_ref().map(Publisher::progress),
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
+        waiting_votes: 0.into(),
         http_stats: stats,
         requests,
     });

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeSet, vec::Vec};
 
 use crate::{
-    ActionError, ActionType, DecodeError, Draft, FederationId, Outcome, Registry, Rejection,
+    ActionError, ActionType, DecodeError, FederationId, Registry, Rejection,
     federation::Federation,
     membership::Roster,
     table::Index,
@@ -56,44 +56,15 @@ impl Admission {
 }
 
 impl Registry {
-    /// Returns the admission that a draft proposes. Earlier rules only record this type.
-    pub(crate) fn admission_in(&self, draft: &Draft) -> Result<Option<Admission>, ActionError> {
-        if self.rules.are_fourth() { Admission::read(&draft.action, draft.payload()) } else { Ok(None) }
-    }
-
-    /// Returns true if the network executes the draft's action.
-    pub(crate) fn executes(&self, draft: &Draft) -> bool {
-        matches!(draft.obeyed(), Ok(Some(_)))
-            || matches!(self.admission_in(draft), Ok(Some(_)))
-            || matches!(self.writer_settings_in(draft), Ok(Some(_)))
-            || self.erases(draft)
-    }
-
-    /// Finds the subject of an admission, if these federations may decide it.
-    pub(crate) fn check_admission(
-        &self,
-        admission: &Admission,
-        affected: &[Index<Federation>],
-    ) -> Result<Index<Federation>, Rejection> {
+    pub(crate) fn carry_out_admission(&mut self, admission: &Admission) -> Result<(), Rejection> {
         let subject = self.find(&admission.federation)?;
-        self.votes().require_quorum(Admission::TYPE, affected, Some(subject))?;
-        Ok(subject)
-    }
-
-    pub(crate) fn carry_out_admission(
-        &mut self,
-        admission: &Admission,
-        approvers: &[Index<Federation>],
-    ) -> Outcome {
-        let Ok(subject) = self.check_admission(admission, approvers) else { return Outcome::Void };
-
         self.federations.at_mut(subject).admitted = admission.admitted;
         if admission.admitted {
             self.indexes.admitted.insert(subject);
         } else {
             self.indexes.admitted.remove(&subject);
         }
-        Outcome::Done
+        Ok(())
     }
 
     /// Returns the federations that have a seat or were admitted. All others are strangers.

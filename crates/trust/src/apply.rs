@@ -15,6 +15,7 @@ use crate::{
     revocation::Notice,
     table::Index,
     trust::{Pace, Trust},
+    vote::Ballot,
 };
 
 /// A planned change, with all records already looked up.
@@ -64,8 +65,12 @@ pub(crate) enum Step<'a> {
         trust: Index<Trust>,
         score: Score,
     },
+    Ballot {
+        proposal: Index<Proposal>,
+        ballot: Ballot,
+    },
     Propose {
-        team: u8,
+        teams: u64,
         draft: &'a Draft,
         affected: Box<[Index<Federation>]>,
         suspect: Vec<Index<Federation>>,
@@ -91,7 +96,7 @@ pub(crate) enum Step<'a> {
     },
 }
 
-/// A planned change with its author. Registrations and self-revocations have none.
+/// A planned change with its author. Registrations, self-revocations and ballots by link keys have none.
 pub(crate) struct Plan<'a> {
     pub(crate) author: Option<Index<Federation>>,
     in_grace: Vec<KeyBytes>,
@@ -130,6 +135,7 @@ impl Registry {
         if checked.network != self.network() {
             return Err(Rejection::OtherNetwork);
         }
+        self.refuse_early_requests(checked)?;
         if !self.rules.are_fourth() {
             return self.plan_act(checked, at);
         }
@@ -137,6 +143,13 @@ impl Registry {
         if let Some((key, terms)) = checked.operation.as_self_revocation() {
             let step = self.plan_self_revocation(checked, key.into(), terms, at)?;
             return Ok(Plan { author: None, in_grace: Vec::new(), step });
+        }
+        if let Some(ballot) = checked.operation.as_ballot().filter(|_| self.rules.are_fifth()) {
+            return Ok(Plan {
+                author: None,
+                in_grace: Vec::new(),
+                step: self.plan_ballot(checked, ballot, at)?,
+            });
         }
         let plan = self.plan_act(checked, at)?;
         if let Some(author) = plan.author {
@@ -152,7 +165,8 @@ impl Registry {
             let step = self.plan_registration(checked, registration)?;
             return Ok(Plan { author: None, in_grace: Vec::new(), step });
         }
-        let author = self.find_author(id, act)?;
+        let is_vote = self.is_voting(act);
+        let author = self.find_author(id, act, is_vote)?;
         let last = self.activity.at(Index::new(author.value())).sequences[act.domain() as usize];
         require_sequence(self.rules, id, last, act.domain(), *sequence)?;
         let authorise = |needs: &Needs<'_>| self.authorise(author, checked, at, needs);
@@ -201,29 +215,26 @@ impl Registry {
                 (authorise_admins()?, self.plan_score(author, target, *score, at)?)
             }
             Act::Propose(draft) => {
-                self.require_operational(author)?;
-                let team = self.find_active_team(author, &draft.team)?;
+                let teams = self.signing_teams(author, core::slice::from_ref(&draft.team), is_vote)?;
                 let action = draft.obeyed();
                 // New keys have to prove themselves now: nobody signs for them later.
                 let newcomers = match &action {
                     Ok(Some(Action::Recover(recovery))) => recovery.admin.keys(),
                     _ => &[],
                 };
-                let in_grace = authorise(&Needs { teams: &[team], newcomers })?;
-                (in_grace, self.plan_proposal(author, team, draft, action, at)?)
+                let in_grace = authorise(&Needs { teams: &teams, newcomers })?;
+                (in_grace, self.plan_proposal(author, team_bits(&teams), draft, at)?)
             }
             Act::Withdraw { proposal } => (authorise_admins()?, self.plan_withdrawal(author, proposal, at)?),
             Act::Approve { proposal, teams } => {
-                self.require_operational(author)?;
-                let teams = self.active_teams(author, teams)?;
+                let teams = self.signing_teams(author, teams, is_vote)?;
                 let in_grace = authorise_teams(&teams)?;
-                let proposal = self.find_undecided(author, proposal, at)?;
-                let teams = teams.iter().fold(0, |bits, place| bits | 1 << place);
-                (in_grace, Step::Approve { proposal, teams })
+                let proposal = self.find_undecided(author, proposal, true, at)?;
+                (in_grace, Step::Approve { proposal, teams: team_bits(&teams) })
             }
             Act::Reject { proposal } => {
                 let in_grace = authorise_admins()?;
-                (in_grace, Step::Reject { proposal: self.find_undecided(author, proposal, at)? })
+                (in_grace, Step::Reject { proposal: self.find_undecided(author, proposal, false, at)? })
             }
             Act::Witness { proposal, team } => {
                 self.require_operational(author)?;
@@ -239,13 +250,20 @@ impl Registry {
         Ok(Plan { author: Some(author), in_grace, step })
     }
 
-    /// Finds the author. A suspended or quarantined federation can still change its keys, and dissolve.
-    fn find_author(&self, id: &FederationId, act: &Act) -> Result<Index<Federation>, Rejection> {
+    /// Finds the author. A suspended or quarantined federation can still change its keys, and dissolve. A seat
+    /// keeps its vote for as long as it counts for the quorum.
+    fn find_author(
+        &self,
+        id: &FederationId,
+        act: &Act,
+        is_vote: bool,
+    ) -> Result<Index<Federation>, Rejection> {
         let author = self.find(id)?;
         let stays_possible = matches!(act, Act::Dissolve) || act.domain() == SequenceDomain::Keys;
         match self.federations.at(author).status {
             Status::Active => Ok(author),
             Status::Suspended | Status::Quarantined if stays_possible => Ok(author),
+            _ if is_vote && self.is_on_council(author) => Ok(author),
             status => Err(Rejection::NotActive { federation: id.clone(), status }),
         }
     }
@@ -262,6 +280,7 @@ impl Registry {
             match step {
                 Step::Register(registration) => self.register(checked, registration, at, events),
                 Step::RevokeItself(notice) => self.revoke_itself(notice, events),
+                Step::Ballot { proposal, ballot } => self.cast(proposal, &[ballot], events),
                 _ => {}
             }
             return;
@@ -270,7 +289,7 @@ impl Registry {
         let signed = |key| Event::SignedInGrace { federation: id.clone(), key };
         events.extend(in_grace.into_iter().map(signed));
         match step {
-            Step::Register(_) | Step::RevokeItself(_) => {}
+            Step::Register(_) | Step::RevokeItself(_) | Step::Ballot { .. } => {}
             Step::RevokeChain { first, last, stolen_since } => {
                 self.revoke_chain(first, last, stolen_since, events);
             }
@@ -297,6 +316,7 @@ impl Registry {
             }
             Step::ChangeKeys { role, add, threshold } => {
                 self.change_keys(author, role, add, threshold, events);
+                self.name_keys(checked);
             }
             Step::RotateKey { old, new, grace_until } => {
                 self.rotate_key(author, old, new, Revocation { revoked_at: at, grace_until }, events);
@@ -323,7 +343,7 @@ impl Registry {
                 self.interact(trust, (successful, moves_score), at, events);
             }
             Step::SetScore { trust, score } => self.set_score(trust, score, events),
-            Step::Propose { team, draft, affected, suspect } => {
+            Step::Propose { teams, draft, affected, suspect } => {
                 let index = self.propose(author, checked, draft, affected, at);
                 let proposal = ProposalId(checked.id);
                 events.push(Event::Proposed(proposal));
@@ -333,17 +353,19 @@ impl Registry {
                 }));
                 if self.rules.are_second() {
                     // The signers of the proposal would sign its approval as well.
-                    self.approve(author, index, 1 << team, at, events);
+                    self.approve(author, index, teams, at, events);
                 }
             }
             Step::Approve { proposal, teams } => self.approve(author, proposal, teams, at, events),
             Step::End { proposal, status } => self.end(proposal, status, events),
-            Step::Reject { proposal } => {
-                self.proposals.at_mut(proposal).rejection = Some((author, at));
-                self.end(proposal, ProposalStatus::Rejected, events);
-            }
+            Step::Reject { proposal } => self.reject(author, proposal, at, events),
             Step::Witness { proposal, team } => self.witness(author, team, proposal, at, events),
             Step::Quarantine { federation, evidence } => self.stop(federation, evidence, events),
         }
     }
+}
+
+/// Returns a set of teams, in which bit n stands for the team at place n.
+fn team_bits(places: &[u8]) -> u64 {
+    places.iter().fold(0, |bits, place| bits | 1 << place)
 }

@@ -4,7 +4,7 @@
 //! a window is a binary search. None of this is part of the state: it is derived from the recorded proposals.
 
 use alloc::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     vec::Vec,
 };
 
@@ -56,22 +56,41 @@ struct Towards {
     approvals: Times,
 }
 
+/// A proposal that counts: its proposer, one other federation that it affects, its time, and its index.
+type Dealing = (Index<Federation>, Index<Federation>, OrderedTime, Index<Proposal>);
+
+fn dealings(index: Index<Proposal>, proposal: &Proposal) -> impl Iterator<Item = Dealing> {
+    let partners = proposal.affected.iter().filter(|partner| **partner != proposal.proposer);
+    partners.map(move |partner| (proposal.proposer, *partner, proposal.created_at, index))
+}
+
+/// The terms by which activity is counted at one moment.
+pub(crate) struct Window {
+    rules: RulesVersion,
+    from: OrderedTime,
+    /// From the fifth rules on, the only third parties that count. A stranger may be a puppet of the pair.
+    known: Option<BTreeSet<Index<Federation>>>,
+}
+
 /// Recent activity of all federations.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Windows {
     made: BTreeMap<Index<Federation>, Times>,
     pairs: BTreeMap<(Index<Federation>, Index<Federation>), Towards>,
+    dealings: BTreeSet<Dealing>,
 }
 
 impl Windows {
     pub(crate) fn proposed(
         &mut self,
-        proposer: Index<Federation>,
-        affected: &[Index<Federation>],
-        at: OrderedTime,
+        index: Index<Proposal>,
+        proposal: &Proposal,
+        served: &[Index<Federation>],
     ) {
+        let (proposer, at) = (proposal.proposer, proposal.created_at);
         self.made.entry(proposer).or_default().push(at);
-        for other in affected.iter().filter(|other| **other != proposer) {
+        self.dealings.extend(dealings(index, proposal));
+        for other in served.iter().filter(|other| **other != proposer) {
             self.towards(proposer, *other).proposals.push(at);
         }
     }
@@ -83,7 +102,10 @@ impl Windows {
     }
 
     /// Removes a proposal and its approvals.
-    fn forget(&mut self, proposal: &Proposal, served: &[Index<Federation>]) {
+    fn forget(&mut self, index: Index<Proposal>, proposal: &Proposal, served: &[Index<Federation>]) {
+        for dealing in dealings(index, proposal) {
+            self.dealings.remove(&dealing);
+        }
         let Proposal { proposer, created_at, approvals, .. } = proposal;
         self.made.entry(*proposer).or_default().forget(*created_at);
         for other in served {
@@ -101,34 +123,36 @@ impl Windows {
         self.pairs.entry((one, other)).or_default()
     }
 
-    fn figures(
-        &self,
-        one: Index<Federation>,
-        other: Index<Federation>,
-        (rules, from): (RulesVersion, OrderedTime),
-    ) -> Figures {
+    fn figures(&self, one: Index<Federation>, other: Index<Federation>, window: &Window) -> Figures {
         let (there, back) = (self.pairs.get(&(one, other)), self.pairs.get(&(other, one)));
-        let all = self.made_since(one, from) + self.made_since(other, from);
-        Figures::of(there, back, all, (rules, from))
+        let all = self.made_by(one, other, window) + self.made_by(other, one, window);
+        Figures::of(there, back, all, (window.rules, window.from))
     }
 
-    fn made_since(&self, proposer: Index<Federation>, from: OrderedTime) -> u64 {
-        self.made.get(&proposer).map_or(0, |times| times.since(from))
+    /// Returns the number of a federation's proposals among which those to one partner are a share.
+    fn made_by(&self, proposer: Index<Federation>, partner: Index<Federation>, window: &Window) -> u64 {
+        let Some(known) = &window.known else {
+            return self.made.get(&proposer).map_or(0, |times| times.since(window.from));
+        };
+
+        let with = |third: &Index<Federation>| {
+            let last = (proposer, *third, OrderedTime(u64::MAX), Index::new(u32::MAX));
+            self.dealings.range((proposer, *third, window.from, Index::new(0))..=last)
+        };
+        let thirds = known.iter().filter(|third| **third != partner);
+        let to_others: BTreeSet<_> = thirds.flat_map(with).map(|(.., proposal)| proposal).collect();
+        let to_partner =
+            self.pairs.get(&(proposer, partner)).map_or(0, |towards| towards.proposals.since(window.from));
+        to_partner + to_others.len() as u64
     }
 
     /// Returns the figures of all pairs, each once, the lower index first.
     fn all(
         &self,
-        (rules, from): (RulesVersion, OrderedTime),
+        window: Window,
     ) -> impl Iterator<Item = (Index<Federation>, Index<Federation>, Figures)> + '_ {
-        let made: BTreeMap<_, _> =
-            self.made.iter().map(|(index, times)| (*index, times.since(from))).collect();
-        let pairs = self.pairs.iter().filter(|((one, other), _)| one < other);
-        pairs.map(move |((one, other), there)| {
-            let made = |index| made.get(index).copied().unwrap_or(0);
-            let back = self.pairs.get(&(*other, *one));
-            (*one, *other, Figures::of(Some(there), back, made(one) + made(other), (rules, from)))
-        })
+        let pairs = self.pairs.keys().filter(|(one, other)| one < other);
+        pairs.map(move |(one, other)| (*one, *other, self.figures(*one, *other, &window)))
     }
 
     /// Returns true if either federation did anything since `from` that concerned the other.
@@ -153,7 +177,8 @@ pub struct Figures {
     /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
     /// Number of proposals of both federations. The second rules leave out proposals for actions that the
-    /// network executes, and those that were withdrawn, rejected or expired.
+    /// network executes, and those that were withdrawn, rejected or expired. The fifth count only those between the
+    /// two alone, and those with a third federation that has a seat or was admitted.
     pub all_proposals: u64,
     /// Number of approvals given to the other's proposals.
     pub approvals_given: u64,
@@ -302,8 +327,12 @@ pub enum Risk {
 }
 
 impl Registry {
-    fn window(&self, at: OrderedTime) -> (RulesVersion, OrderedTime) {
-        (self.rules, at.minus_days(self.policy.value(Parameter::WINDOW_DAYS).into()))
+    pub(crate) fn window(&self, at: OrderedTime) -> Window {
+        Window {
+            rules: self.rules,
+            from: at.minus_days(self.policy.value(Parameter::WINDOW_DAYS).into()),
+            known: self.rules.are_fifth().then(|| self.known_federations()),
+        }
     }
 
     const fn judged_by(&self) -> (RulesVersion, &Policy) {
@@ -342,7 +371,7 @@ impl Registry {
             return;
         }
 
-        self.indexes.windows.proposed(proposal.proposer, &served, proposal.created_at);
+        self.indexes.windows.proposed(index, proposal, &served);
         for approval in proposal.approvals.iter().filter(|approval| served.contains(&approval.federation)) {
             self.indexes.windows.approved(approval.federation, proposal.proposer, approval.at);
         }
@@ -352,7 +381,7 @@ impl Registry {
     pub(crate) fn forget_service(&mut self, index: Index<Proposal>) {
         let proposal = self.proposals.at(index);
         if let Some(served) = self.served_by(proposal) {
-            self.indexes.windows.forget(proposal, &served);
+            self.indexes.windows.forget(index, proposal, &served);
         }
     }
 
@@ -367,7 +396,7 @@ impl Registry {
         let window = self.window(at);
         let mut suspect = Vec::new();
         for other in affected.iter().filter(|other| **other != author) {
-            let figures = self.indexes.windows.figures(author, *other, window);
+            let figures = self.indexes.windows.figures(author, *other, &window);
             if !figures.proposals_flag(self.judged_by()) {
                 continue;
             }
@@ -384,8 +413,8 @@ impl Registry {
         Ok(suspect)
     }
 
-    fn reciprocity(&self, one: Index<Federation>, other: Index<Federation>) -> Reciprocity {
-        let figures = self.indexes.windows.figures(one, other, self.window(self.now()));
+    fn reciprocity(&self, one: Index<Federation>, other: Index<Federation>, window: &Window) -> Reciprocity {
+        let figures = self.indexes.windows.figures(one, other, window);
         Reciprocity {
             partner: self.federations.at(other).id.clone(),
             figures,
@@ -396,16 +425,16 @@ impl Registry {
         }
     }
 
-    pub(crate) fn flags(&self, one: Index<Federation>, other: Index<Federation>) -> bool {
-        self.indexes.windows.figures(one, other, self.window(self.now())).flag(self.judged_by())
+    pub(crate) fn flags(&self, one: Index<Federation>, other: Index<Federation>, window: &Window) -> bool {
+        self.indexes.windows.figures(one, other, window).flag(self.judged_by())
     }
 
     /// Returns a federation's reports on each partner that it interacted with in the window, by id.
     pub fn reciprocity_of(&self, federation: &FederationId) -> Result<Vec<Reciprocity>, Rejection> {
         let one = self.find(federation)?;
-        let (windows, (_, from)) = (&self.indexes.windows, self.window(self.now()));
-        let partners = windows.partners(one).filter(|other| windows.met(one, *other, from));
-        let mut report: Vec<_> = partners.map(|other| self.reciprocity(one, other)).collect();
+        let (windows, window) = (&self.indexes.windows, self.window(self.now()));
+        let partners = windows.partners(one).filter(|other| windows.met(one, *other, window.from));
+        let mut report: Vec<_> = partners.map(|other| self.reciprocity(one, other, &window)).collect();
         report.sort_unstable_by(|a, b| a.partner.cmp(&b.partner));
         Ok(report)
     }
@@ -440,7 +469,7 @@ impl Registry {
         if approver == proposer {
             return Ok(Risk::None);
         }
-        let now = self.indexes.windows.figures(approver, proposer, self.window(self.now()));
+        let now = self.indexes.windows.figures(approver, proposer, &self.window(self.now()));
         let value = |parameter| u64::from(self.policy.value(parameter));
         if now.approvals_given + now.approvals_received < value(Parameter::APPROVALS_LEAST) {
             return Ok(Risk::LowNotEnoughHistory);

@@ -1,8 +1,4 @@
 //! The council, and the effects of approved proposals on it, on federations and on the policy.
-//!
-//! An action that concerns the whole network needs more than the approval of the federations that its
-//! proposer names: the affected federations must include a quorum of the council, without counting the
-//! action's subject. So every approved action has the same majority behind it that orders the log.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -69,28 +65,6 @@ impl Registry {
     pub fn council(&self) -> impl Iterator<Item = &FederationId> {
         let holders = self.seated().into_iter().flatten();
         holders.map(|index| &self.federations.at(index).id).collect::<BTreeSet<_>>().into_iter()
-    }
-
-    pub(crate) fn require_council_quorum(
-        &self,
-        action: &Action,
-        affected: &[Index<Federation>],
-    ) -> Result<(), Rejection> {
-        let subject = action.subject().map(|subject| self.find(subject)).transpose()?;
-        self.votes().require_quorum(action.name(), affected, subject)
-    }
-
-    /// Checks that the approvers of an action are still a quorum. A proposal can stay pending for years, and former
-    /// members must not govern through one that they made while they were on the council.
-    pub(crate) fn check_approvers(
-        &self,
-        action: &Action,
-        approvers: &[Index<Federation>],
-    ) -> Result<(), ActionError> {
-        if !self.rules.are_third() {
-            return Ok(());
-        }
-        self.require_council_quorum(action, approvers).map_err(|_| ActionError::QuorumLost(action.name()))
     }
 
     /// Checks that an action can be carried out now.

@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 
 use crate::{
-    Action, ActionError, Event, OrderedTime, Outcome, ProposalId, ProposalStatus, Registry, Rejection,
-    TeamId, WitnessRule,
+    Event, OrderedTime, Outcome, ProposalId, ProposalStatus, Registry, Rejection, TeamId, WitnessRule,
     apply::Step,
     federation::Federation,
+    motion::Motion,
     operation::{CheckedOperation, Draft, MAX_AFFECTED},
     proposal::{Approval, Proposal, collapse},
     table::Index,
@@ -16,19 +16,21 @@ impl Registry {
     pub(crate) fn plan_proposal<'a>(
         &self,
         author: Index<Federation>,
-        team: u8,
+        teams: u64,
         draft: &'a Draft,
-        obeyed: Result<Option<Action>, ActionError>,
         at: OrderedTime,
     ) -> Result<Step<'a>, Rejection> {
         if draft.expires_at <= at {
             return Err(Rejection::ExpiresTooEarly { expires_at: draft.expires_at, now: at });
         }
+        let is_vote = self.opens_vote(draft);
         let mut affected = alloc::vec![author];
         for id in draft.affected() {
-            let index = self.find_active(id)?;
-            self.require_operational(index)?;
-            affected.push(index);
+            // A vote doesn't wait for the federations that it names.
+            if !is_vote {
+                self.require_operational(self.find_active(id)?)?;
+            }
+            affected.push(self.find(id)?);
         }
         let affected = collapse(affected);
         if affected.len() > MAX_AFFECTED {
@@ -40,31 +42,27 @@ impl Registry {
         } else {
             Vec::new()
         };
-        let obeyed = obeyed?;
+        let motion = Motion::read(draft, self.rules)?;
         let asks =
             |index: &&Index<Federation>| self.federations.at(**index).settings.requires_external_witness;
         if draft.witness() == WitnessRule::Waived
+            && !is_vote
             && let Some(asking) = affected.iter().find(asks)
         {
             return Err(Rejection::WitnessNeeded(self.federations.at(*asking).id.clone()));
         }
-        if let Some(action) = &obeyed {
-            self.check_action(action)?;
-            self.require_council_quorum(action, &affected)?;
-        }
-        if let Some(admission) = self.admission_in(draft)? {
-            self.check_admission(&admission, &affected)?;
-        }
-        if let Some(settings) = self.writer_settings_in(draft)? {
-            self.writers_with(&settings, &affected)?;
-        }
-        if self.erases(draft) {
-            self.check_erasure(author, &affected)?;
+        if let Some(motion) = &motion {
+            self.check_motion(motion, author)?;
+            if is_vote {
+                self.require_voters(motion)?;
+            } else {
+                self.require_named_quorum(&self.votes(), motion, &affected)?;
+            }
         }
         if !self.proposals.has_room(1) {
             return Err(Rejection::Full("proposals"));
         }
-        Ok(Step::Propose { team, draft, affected, suspect })
+        Ok(Step::Propose { teams, draft, affected, suspect })
     }
 
     pub(crate) fn propose(
@@ -76,8 +74,9 @@ impl Registry {
         at: OrderedTime,
     ) -> Index<Proposal> {
         let asks = |index: &Index<Federation>| self.federations.at(*index).settings.requires_external_witness;
+        let is_vote = self.opens_vote(draft);
         let witness_required = draft.witness() == WitnessRule::Required
-            || (affected.iter().any(asks) && self.has_possible_witness(author, draft, &affected));
+            || (!is_vote && affected.iter().any(asks) && self.has_possible_witness(author, draft, &affected));
         self.activity.at_mut(Index::new(author.value())).proposals += 1;
         let index = self.proposals.next_index();
         self.insert_proposal(Proposal {
@@ -93,6 +92,7 @@ impl Registry {
             approvals: Vec::new(),
             rejection: None,
             witnesses: Vec::new(),
+            ballots: is_vote.then(Vec::new),
         });
         index
     }
@@ -110,6 +110,26 @@ impl Registry {
         }
     }
 
+    /// Finds a proposal that can still be answered. Nobody knows whose approval will complete a vote, so support for one
+    /// that has passed is recorded too. It changes nothing else.
+    pub(crate) fn find_open(
+        &self,
+        id: &ProposalId,
+        supports: bool,
+        at: OrderedTime,
+    ) -> Result<Index<Proposal>, Rejection> {
+        let has_passed = |index: &Index<Proposal>| {
+            let proposal = self.proposals.at(*index);
+            supports && proposal.is_vote() && proposal.status == ProposalStatus::Approved
+        };
+        self.indexes
+            .proposals
+            .get(id)
+            .copied()
+            .filter(has_passed)
+            .map_or_else(|| self.find_pending(id, at), Ok)
+    }
+
     pub(crate) fn plan_withdrawal<'a>(
         &self,
         author: Index<Federation>,
@@ -124,15 +144,19 @@ impl Registry {
         Ok(Step::End { proposal: index, status: ProposalStatus::Withdrawn })
     }
 
-    /// Finds a pending proposal on which this federation may still decide.
+    /// Finds a proposal that this federation may still approve, or reject.
     pub(crate) fn find_undecided(
         &self,
         author: Index<Federation>,
         id: &ProposalId,
+        approves: bool,
         at: OrderedTime,
     ) -> Result<Index<Proposal>, Rejection> {
-        let index = self.find_pending(id, at)?;
+        let index = self.find_open(id, approves, at)?;
         let (proposal, federation) = (self.proposals.at(index), &self.federations.at(author).id);
+        if let Some(tally) = self.tally_of(proposal) {
+            return self.check_voter(author, proposal, &tally, approves).map(|()| index);
+        }
         if proposal.affected.binary_search(&author).is_err() {
             return Err(Rejection::NotAffected { proposal: *id, federation: federation.clone() });
         }
@@ -144,13 +168,19 @@ impl Registry {
         Ok(index)
     }
 
-    /// Returns the places of the named teams. Fails if one of them is not active.
-    pub(crate) fn active_teams(
+    /// Returns the places of the teams that sign a proposal or an approval. A vote needs none, but any team that is named
+    /// must be active.
+    pub(crate) fn signing_teams(
         &self,
         author: Index<Federation>,
         teams: &[TeamId],
+        is_vote: bool,
     ) -> Result<Vec<u8>, Rejection> {
-        teams.iter().map(|team| self.find_active_team(author, team)).collect()
+        if !is_vote {
+            self.require_operational(author)?;
+        }
+        let named = teams.iter().filter(|team| !is_vote || **team != TeamId::none());
+        named.map(|team| self.find_active_team(author, team)).collect()
     }
 
     pub(crate) fn approve(
@@ -175,42 +205,45 @@ impl Registry {
             proposal: id,
             federation: self.federations.at(author).id.clone(),
         });
-        self.complete(index, events);
+        self.cast(index, &self.ballots_of(author, index, true), events);
     }
 
-    /// Approves a proposal if all its requirements are met, and executes its action.
+    /// Records a rejection. In a vote it is only a ballot, unless the proposer takes its own proposal back this way.
+    pub(crate) fn reject(
+        &mut self,
+        author: Index<Federation>,
+        index: Index<Proposal>,
+        at: OrderedTime,
+        events: &mut Vec<Event>,
+    ) {
+        let proposal = self.proposals.at(index);
+        if proposal.is_vote() && proposal.proposer != author {
+            self.cast(index, &self.ballots_of(author, index, false), events);
+        } else {
+            self.end(index, ProposalStatus::Rejected, events);
+        }
+        if self.proposals.at(index).status == ProposalStatus::Rejected {
+            self.proposals.at_mut(index).rejection = Some((author, at));
+        }
+    }
+
+    /// Approves a pending proposal if all its requirements are met, and executes its motion.
     pub(crate) fn complete(&mut self, index: Index<Proposal>, events: &mut Vec<Event>) {
-        if !self.proposals.at(index).is_complete() {
+        let proposal = self.proposals.at(index);
+        let is_agreed = match self.tally_of(proposal) {
+            Some(tally) => tally.is_won(),
+            None => proposal.approvals.len() == proposal.affected.len(),
+        };
+        let lacks_witness = proposal.witness_required && proposal.witnesses.is_empty();
+        if proposal.status != ProposalStatus::Pending || !is_agreed || lacks_witness {
             return;
         }
-        self.end(index, ProposalStatus::Approved, events);
-        let (id, obeyed) = (self.proposals.at(index).id, self.proposals.at(index).obeyed());
-        let Some(action) = obeyed else {
-            self.complete_writers(index);
-            self.complete_admission(index);
-            self.complete_erasure(index);
-            return self.complete_reclaim(index, events);
-        };
-        let approvers = &self.proposals.at(index).affected;
-        let verdict = self.check_action(&action).and_then(|()| self.check_approvers(&action, approvers));
-        self.proposals.at_mut(index).outcome = match verdict {
-            Ok(()) => {
-                self.carry_out_action(&action, id);
-                events.push(Event::ActionCarriedOut { proposal: id, action });
-                Outcome::Done
-            }
-            Err(reason) => {
-                events.push(Event::ActionVoid { proposal: id, reason });
-                Outcome::Void
-            }
-        };
-    }
 
-    fn complete_admission(&mut self, index: Index<Proposal>) {
-        let proposal = self.proposals.at(index);
-        if let Some(Ok(Some(admission))) = proposal.draft().map(|draft| self.admission_in(&draft)) {
-            let approvers = proposal.affected.clone();
-            self.proposals.at_mut(index).outcome = self.carry_out_admission(&admission, &approvers);
+        let motion = proposal.draft().and_then(|draft| self.motion_in(&draft));
+        self.end(index, ProposalStatus::Approved, events);
+        match motion {
+            Some(motion) => self.carry_out_motion(index, motion, events),
+            None => self.complete_reclaim(index, events),
         }
     }
 

@@ -2,10 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::{
-    ActionError, Draft, Outcome, ProposalId, Registry, Rejection, federation::Federation, proposal::Proposal,
-    table::Index,
-};
+use crate::{Draft, Outcome, ProposalId, Registry};
 
 /// Type of proposals that erase entries, under the fourth rules. The payload is their tombstones.
 pub const ERASE: &str = "log.erase";
@@ -26,27 +23,5 @@ impl Registry {
         let draft =
             proposal.draft().filter(|draft| proposal.outcome == Outcome::Done && self.erases(draft))?;
         Some(draft.payload().to_vec())
-    }
-
-    /// Checks the votes for an erasure. Its proposer needs a seat, since each proposal makes members read their disks.
-    pub(crate) fn check_erasure(
-        &self,
-        proposer: Index<Federation>,
-        affected: &[Index<Federation>],
-    ) -> Result<(), Rejection> {
-        if !self.is_on_council(proposer) {
-            let federation = self.federations.at(proposer).id.clone();
-            return Err(ActionError::Membership { federation, member: false }.into());
-        }
-        self.votes().require_quorum(ERASE, affected, None)
-    }
-
-    /// Sets the outcome of an approved proposal if it is an erasure.
-    pub(crate) fn complete_erasure(&mut self, index: Index<Proposal>) {
-        let proposal = self.proposals.at(index);
-        if proposal.draft().is_some_and(|draft| self.erases(&draft)) {
-            let has_quorum = self.votes().require_quorum(ERASE, &proposal.affected, None).is_ok();
-            self.proposals.at_mut(index).outcome = if has_quorum { Outcome::Done } else { Outcome::Void };
-        }
     }
 }

@@ -68,13 +68,14 @@ impl Registry {
         let trust = self.trusts.iter().map(|(_, trust)| trust);
         let trust =
             trust.filter(|trust| trust.relationship.counts() && stays(trust.source) && stays(trust.target));
+        let window = self.window(self.now());
         let mut trust: Vec<_> = trust
             .map(|trust| GraphTrust {
                 source: self.federations.at(trust.source).id.clone(),
                 target: self.federations.at(trust.target).id.clone(),
                 relationship: trust.relationship,
                 score: trust.score,
-                flagged: self.flags(trust.source, trust.target),
+                flagged: self.flags(trust.source, trust.target, &window),
             })
             .collect();
         trust.sort_unstable_by(|a, b| (&a.source, &a.target).cmp(&(&b.source, &b.target)));

@@ -45,7 +45,7 @@ impl Registry {
                 if pair.is_some_and(|pair| self.indexes.trusts.contains_key(&pair)) { 0 } else { TRUST_BYTES }
             }
             Act::Register(_) => FEDERATION_BYTES + KEY_BYTES * act.new_keys().len() as u64,
-            _ => KEY_BYTES * act.new_keys().len() as u64,
+            _ => KEY_BYTES * act.new_keys().len() as u64 + operation.name_bytes() as u64,
         }
     }
 

@@ -59,6 +59,8 @@ pub(crate) struct Indexes {
     pub(crate) proposals: BTreeMap<ProposalId, Index<Proposal>>,
     /// Pending proposals by their deadlines.
     pub(crate) deadlines: BTreeSet<(OrderedTime, Index<Proposal>)>,
+    /// Pending votes that a seat has approved.
+    pub(crate) supported: BTreeSet<Index<Proposal>>,
     /// The keys that any proposal to recover a federation has named.
     pub(crate) recovery_keys: BTreeSet<KeyBytes>,
     pub(crate) windows: Windows,
@@ -94,6 +96,7 @@ impl Indexes {
     /// Indexes a proposal, but not its collusion windows, which need their times in order.
     pub(crate) fn add_proposal(&mut self, index: Index<Proposal>, proposal: &Proposal) {
         self.proposals.insert(proposal.id, index);
+        self.note_ballots(index, proposal);
         if let Some(Action::Recover(recovery)) = proposal.obeyed() {
             self.recovery_keys.extend(recovery.admin.keys().iter().map(KeyBytes::from));
         }
@@ -107,7 +110,16 @@ impl Indexes {
         }
     }
 
+    pub(crate) fn note_ballots(&mut self, index: Index<Proposal>, proposal: &Proposal) {
+        if proposal.status == ProposalStatus::Pending
+            && proposal.ballots.iter().flatten().any(|ballot| ballot.approves)
+        {
+            self.supported.insert(index);
+        }
+    }
+
     pub(crate) fn no_longer_pending(&mut self, index: Index<Proposal>, proposal: &Proposal) {
+        self.supported.remove(&index);
         self.deadlines.remove(&(proposal.expires_at, index));
         for federation in &proposal.affected {
             self.links[federation.place()].awaiting.remove(&index);

@@ -7,11 +7,12 @@
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::fmt;
 
-use jurat_crypto::VerifyingKey;
+use jurat_crypto::{KeyName, VerifyingKey};
 use serde::{Serialize, Serializer};
 
 use crate::{
     DecodeError, OrderedTime, Revoker,
+    enrolment::read_name,
     federation::Federation,
     revocation::Notice,
     table::{Index, Record, Table},
@@ -83,6 +84,8 @@ pub(crate) struct Key {
     /// person.
     pub(crate) person: Index<Self>,
     pub(crate) revocation: Option<Revocation>,
+    /// The name in an attestor's request to enrol.
+    pub(crate) name: Option<KeyName>,
 }
 
 impl Record for Key {
@@ -92,7 +95,7 @@ impl Record for Key {
         let (role, team) = match self.role {
             Role::Admin => (0, 0),
             Role::Team(team) => (1, team),
-            Role::Attestor => (2, 0),
+            Role::Attestor => (2, self.name.is_some().into()),
         };
         out.u8(role);
         out.u8(team);
@@ -102,6 +105,9 @@ impl Record for Key {
             out.u64(revoked_at.0);
             out.u64(grace_until.0);
         }
+        if let Some(name) = &self.name {
+            out.short(name.as_str());
+        }
     }
 }
 
@@ -109,10 +115,10 @@ impl Key {
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let bytes = KeyBytes(*reader.array("key")?);
         let federation = Index::new(reader.u32("key's federation")?);
-        let role = match (reader.u8("role")?, reader.u8("key's team")?) {
-            (0, 0) => Role::Admin,
-            (1, team) => Role::Team(team),
-            (2, 0) => Role::Attestor,
+        let (role, has_name) = match (reader.u8("role")?, reader.u8("key's team")?) {
+            (0, 0) => (Role::Admin, false),
+            (1, team) => (Role::Team(team), false),
+            (2, named @ 0..=1) => (Role::Attestor, named == 1),
             (value, _) => return Err(DecodeError::Value { what: "role of a key", value: value.into() }),
         };
         let person = Index::new(reader.u32("person")?);
@@ -123,7 +129,8 @@ impl Key {
                 Ok::<_, DecodeError>(Revocation { revoked_at, grace_until: reader.time("end of grace")? })
             })
             .transpose()?;
-        Ok(Self { bytes, federation, role, person, revocation })
+        let name = has_name.then(|| read_name(reader)).transpose()?;
+        Ok(Self { bytes, federation, role, person, revocation, name })
     }
 }
 
@@ -211,7 +218,7 @@ impl Keys {
     ) -> Index<Key> {
         let index = self.table.next_index();
         let person = predecessor.map_or(index, |predecessor| self.table.at(predecessor).person);
-        self.restore(Key { bytes: key, federation, role, person, revocation: None });
+        self.restore(Key { bytes: key, federation, role, person, revocation: None, name: None });
         index
     }
 

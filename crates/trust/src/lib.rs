@@ -12,6 +12,7 @@ mod collusion;
 mod council;
 mod decision;
 mod drawing;
+mod enrolment;
 mod erasure;
 mod event;
 mod federation;
@@ -22,6 +23,7 @@ mod key_changes;
 mod key_report;
 mod keys;
 mod membership;
+mod motion;
 mod operation;
 mod payers;
 mod policy;
@@ -46,6 +48,7 @@ mod text;
 mod time;
 mod trust;
 mod unlisted;
+mod vote;
 mod wire;
 mod witness;
 mod writers;
@@ -55,6 +58,7 @@ pub use admission::Admission;
 pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
 pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk};
 pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
+pub use enrolment::EnrolmentRequest;
 pub use event::Event;
 pub use federation::{FederationView, MAX_EVIDENCE, MAX_FEDERATIONS, Status};
 pub use graph::{GraphFederation, GraphTrust, TrustGraph};
@@ -87,6 +91,7 @@ pub use text::{
 };
 pub use time::{MILLIS_PER_DAY, OrderedTime};
 pub use trust::{Relationship, TrustView};
+pub use vote::{Stance, Tally, Voter};
 pub use wire::DecodeError;
 pub use witness::{EligibleWitness, Requirements};
 
@@ -94,6 +99,7 @@ pub use witness::{EligibleWitness, Requirements};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::erasure::ERASE;
+    pub use crate::motion::Motion;
     pub use crate::payers::{Payer, Payers};
     pub use crate::standing::{KeyRecord, Occasion, Standing, Term, Topic};
     pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};

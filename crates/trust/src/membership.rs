@@ -80,7 +80,8 @@ impl Registry {
     #[must_use]
     pub fn membership_gaps(&self) -> (Vec<KeyBytes>, usize) {
         let Some(roster) = &self.roster else { return (Vec::new(), 0) };
-        let voteless = roster.members().filter(|link| self.holder_of(link).is_none());
+        let voteless =
+            roster.members().filter(|link| !self.rules.are_fifth() && self.holder_of(link).is_none());
         (
             voteless.copied().collect(),
             self.decided_seats().iter().filter(|link| roster.has_left(link)).count(),
@@ -112,12 +113,17 @@ impl Registry {
         })
     }
 
+    /// Returns the link key of each seat.
+    pub(crate) fn seats(&self) -> Vec<KeyBytes> {
+        match self.binding_roster() {
+            Some(roster) => roster.members().copied().collect(),
+            None => self.recorded_seats().copied().collect(),
+        }
+    }
+
     /// Returns the holder of each seat.
     pub(crate) fn seated(&self) -> Vec<Option<Index<Federation>>> {
-        match self.binding_roster() {
-            Some(roster) => roster.members().map(|link| self.holder_of(link)).collect(),
-            None => self.recorded_seats().map(|link| self.holder_of(link)).collect(),
-        }
+        self.seats().iter().map(|link| self.holder_of(link)).collect()
     }
 
     pub(crate) fn is_on_council(&self, index: Index<Federation>) -> bool {
@@ -171,6 +177,11 @@ impl Registry {
         self.votes_of(self.seated())
     }
 
+    /// Returns the votes of all seats, even those of dissolved federations.
+    pub(crate) fn votes_of_all_seats(&self) -> Votes {
+        Votes(self.seated())
+    }
+
     /// Returns the votes of the members that order the log, whatever the rules.
     pub(crate) fn votes_of_members(&self) -> Option<Votes> {
         Some(self.votes_of(self.roster.as_ref()?.members().map(|link| self.holder_of(link)).collect()))
@@ -190,10 +201,10 @@ impl Registry {
         )
     }
 
-    /// Drops the seats of dissolved federations, whose nodes stay until they are removed. Suspended and
+    /// Drops the seats of dissolved federations under the second to fourth rules, where they can't vote. Suspended and
     /// quarantined ones still count: otherwise a few could stop the others one by one.
     fn votes_of(&self, mut seats: Vec<Option<Index<Federation>>>) -> Votes {
-        if self.rules.are_second() {
+        if self.rules.are_second() && !self.rules.are_fifth() {
             seats.retain(|holder| {
                 holder.is_none_or(|index| self.federations.at(index).status != Status::Dissolved)
             });

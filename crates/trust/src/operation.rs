@@ -63,7 +63,7 @@ pub enum Act {
         /// The new threshold.
         threshold: u8,
     },
-    /// Vouches for keys that sign attestations. These keys sign too.
+    /// Vouches for keys that sign attestations. These keys sign too, or each signs a [request](crate::EnrolmentRequest).
     AddAttestors {
         /// The keys, strictly ascending, at least one.
         keys: Vec<VerifyingKey>,
@@ -109,21 +109,21 @@ pub enum Act {
         /// The new score.
         score: Score,
     },
-    /// Creates a proposal. The proposing team signs too.
+    /// Creates a proposal. The proposing team signs too. A vote of the council needs [no team](TeamId::none).
     Propose(Draft),
     /// Withdraws one of the federation's proposals.
     Withdraw {
         /// The proposal.
         proposal: ProposalId,
     },
-    /// Approves a proposal that affects the federation. Each named team signs too.
+    /// Approves a proposal that affects the federation, or votes for its seats. Each named team signs too.
     Approve {
         /// The proposal.
         proposal: ProposalId,
         /// The federation's approving teams, strictly ascending, at least one.
         teams: Vec<TeamId>,
     },
-    /// Rejects a proposal that affects the federation, which ends it.
+    /// Rejects a proposal that affects the federation, which ends it. A vote ends once no quorum is left to approve it.
     Reject {
         /// The proposal.
         proposal: ProposalId,

@@ -21,7 +21,7 @@ use crate::{
 /// The daily allowances that the council can't change, so that it can't lock itself out, in bytes.
 const FIXED_ALLOWANCE: u64 = 16 << 20;
 
-/// The daily allowance for repeats, and the least for commitments, in bytes.
+/// The daily allowance for repeats and for one member's ballots, and the least for commitments, in bytes.
 const SMALL_ALLOWANCE: u64 = 1 << 20;
 
 /// The daily allowance for revocations by strangers' federations, in bytes. Members have rations beyond it.
@@ -46,6 +46,8 @@ pub enum Payer {
     Asked(u32),
     /// Members without a federation, when they give their seats to one.
     Seats,
+    /// The member at this place in the council, for the ballots of its link key.
+    Ballots(u32),
 }
 
 /// The changing facts about a known federation.
@@ -110,7 +112,7 @@ impl Payers {
             (WriterMode::Limited, Payer::Strangers) => self.policy.strangers,
             (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
             (_, Payer::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
-            (_, Payer::Repeats) => SMALL_ALLOWANCE,
+            (_, Payer::Repeats | Payer::Ballots(_)) => SMALL_ALLOWANCE,
             (_, Payer::Guests) => GUESTS_ALLOWANCE,
             (_, Payer::Admins(_) | Payer::Asked(_) | Payer::Seats) => FIXED_ALLOWANCE,
         }
@@ -162,13 +164,20 @@ impl Payers {
     #[must_use]
     pub fn of_operation(&self, registry: &Registry, operation: &CheckedOperation) -> Payer {
         let Operation { federation, act, .. } = &operation.operation;
+        if registry.rules.are_fifth() && operation.operation.as_ballot().is_some() {
+            // Nobody else must be able to use up the room for a seat's vote.
+            let seat = (0..).zip(self.roster.members()).find(|(_, link)| operation.signers == [link.0]);
+            return seat.map_or(Payer::Strangers, |(place, _)| Payer::Ballots(place));
+        }
+
         let new_keys = act.new_keys();
         if !new_keys.iter().all(|key| operation.signers.binary_search(&key.0).is_ok()) {
             return Payer::Strangers;
         }
         let seats_member = self.roster.members().any(|link| {
             let holder = registry.holder_of(link).filter(|holder| self.known.contains_key(&holder.value()));
-            holder.is_none() && operation.signers.contains(&link.0)
+            // Anyone can attach a request to further operations.
+            holder.is_none() && operation.signers.contains(&link.0) && operation.requests.is_empty()
         });
 
         let signers = operation.signers.iter().copied().map(KeyBytes).filter(|key| !new_keys.contains(key));

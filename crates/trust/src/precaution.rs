@@ -4,13 +4,15 @@ use crate::{
     Action, ActionError, CheckedOperation, DecodeError, OrderedTime, Registry, Rejection, RulesVersion,
     apply::{Plan, Step},
     federation::Federation,
+    motion::Motion,
     table::Index,
+    vote::Ballot,
 };
 
 impl Registry {
     /// Like [`check`](Self::check), but also refuses operations that the rules in force accept and that a node
     /// should not pass on: growth beyond the limits of the fourth rules, steps towards rules that this program
-    /// doesn't know, and decisions that depend on the votes of former members.
+    /// doesn't know, and decisions that depend on the votes of former members or on a dissolution.
     pub fn check_before_ordering(
         &self,
         operation: &CheckedOperation,
@@ -24,37 +26,40 @@ impl Registry {
         }
         self.require_room(operation)?;
 
-        let (action, affected) = match &step {
-            Step::Propose { draft, affected, .. } => (draft.obeyed()?, affected),
-            Step::Approve { proposal, .. } | Step::Witness { proposal, .. } => {
+        let (motion, affected) = match &step {
+            Step::Propose { draft, affected, .. } => (self.motion_in(draft), affected),
+            Step::Approve { proposal, .. }
+            | Step::Witness { proposal, .. }
+            | Step::Ballot { proposal, ballot: Ballot { approves: true, .. } } => {
                 let proposal = self.proposals.at(*proposal);
-                (proposal.obeyed(), &proposal.affected)
+                (proposal.draft().and_then(|draft| self.motion_in(&draft)), &proposal.affected)
             }
             _ => return Ok(()),
         };
-        action.map_or(Ok(()), |action| self.check_decision(&action, affected))
+        motion.map_or(Ok(()), |motion| self.check_decision(&motion, affected))
     }
 
-    fn check_decision(&self, action: &Action, affected: &[Index<Federation>]) -> Result<(), Rejection> {
-        if let Action::AdoptLaterRules(number) = *action
+    fn check_decision(&self, motion: &Motion, affected: &[Index<Federation>]) -> Result<(), Rejection> {
+        if let Motion::Action(Action::AdoptLaterRules(number)) = *motion
             && RulesVersion::numbered(number).is_none()
         {
             let what = "version of the rules for this node's program; upgrade all members first";
             let problem = DecodeError::Value { what, value: number.into() }.into();
-            return Err(ActionError::Payload { action: action.name(), problem }.into());
+            return Err(ActionError::Payload { action: motion.name(), problem }.into());
         }
-        if self.rules.are_fourth() || self.require_council_quorum(action, affected).is_err() {
+        let require = |votes| self.require_named_quorum(&votes, motion, affected);
+        if self.rules.are_fifth() || require(self.votes()).is_err() {
             // The rules in force settle these cases.
             return Ok(());
         }
 
-        let subject = self.subject_of(Some(action));
-        if self
-            .votes_of_members()
-            .is_some_and(|votes| votes.require_quorum(action.name(), affected, subject).is_ok())
-        {
+        // The way to later rules stays open, since only they give a dissolved federation's seat its vote back.
+        if !matches!(motion, Motion::Action(Action::AdoptLaterRules(_))) {
+            require(self.votes_of_all_seats())?;
+        }
+        if self.rules.are_fourth() || self.votes_of_members().is_some_and(|votes| require(votes).is_ok()) {
             return Ok(());
         }
-        self.votes_without_former_members().require_quorum(action.name(), affected, subject)
+        require(self.votes_without_former_members())
     }
 }

@@ -103,7 +103,7 @@ impl ActionProof {
         };
         let mut state = Reader::new(&self.state);
         state.time("creation")?;
-        state.bool("requirement of a witness")?;
+        state.u8("kind of proposal")?;
         state.u8("status of a proposal")?;
         let is_done = state.u8("outcome")? == Outcome::Done as u8;
         let action = Action::read(&draft.action, draft.payload()).ok().flatten().filter(|_| is_done);

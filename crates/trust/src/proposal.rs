@@ -1,6 +1,6 @@
-//! Proposals, which need the approval of every federation that they affect.
+//! Proposals, which need the approval of every federation that they affect, or a [vote](crate::vote).
 
-use alloc::{boxed::Box, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeSet, vec::Vec};
 use core::fmt;
 
 use jurat_crypto::{Digest, NetworkId, ParseDigestError};
@@ -12,11 +12,17 @@ use crate::{
     operation::{Act, Draft, MAX_AFFECTED, Operation},
     proposal_body::Body,
     table::{Index, Record},
+    vote::{Ballot, MAX_BALLOTS},
     wire::{Read, Reader, Write},
 };
 
 /// Maximum number of witnesses of a proposal.
 pub const MAX_WITNESSES: usize = 64;
+
+/// Flag of an encoded proposal that needs a witness.
+const NEEDS_WITNESS: u8 = 1;
+/// Flag of an encoded proposal that is a vote.
+const IS_VOTE: u8 = 2;
 
 /// The id of a proposal: that of the operation that created it, so it covers the network and the content.
 /// Whoever signs a decision about it signs for exactly what they saw.
@@ -131,6 +137,8 @@ pub(crate) struct Proposal {
     pub(crate) approvals: Vec<Approval>,
     pub(crate) rejection: Option<(Index<Federation>, OrderedTime)>,
     pub(crate) witnesses: Vec<Witnessed>,
+    /// The seats' ballots, if the proposal is a vote of the council.
+    pub(crate) ballots: Option<Vec<Ballot>>,
 }
 
 impl Proposal {
@@ -146,9 +154,8 @@ impl Proposal {
         self.approvals.iter().any(|approval| approval.federation == federation)
     }
 
-    /// Returns true if all affected federations approved, and a witness testified if one is required.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.approvals.len() == self.affected.len() && (!self.witness_required || !self.witnesses.is_empty())
+    pub(crate) const fn is_vote(&self) -> bool {
+        self.ballots.is_some()
     }
 
     /// Returns the draft from which the proposal was created.
@@ -168,7 +175,7 @@ impl Proposal {
     /// Encodes the state that does not follow from the operation that created the proposal.
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         out.u64(self.created_at.0);
-        out.bool(self.witness_required);
+        out.u8(u8::from(self.witness_required) * NEEDS_WITNESS + u8::from(self.is_vote()) * IS_VOTE);
         out.u8(self.status as u8);
         out.u8(self.outcome as u8);
         out.list(&self.approvals, |out, approval| {
@@ -186,6 +193,9 @@ impl Proposal {
             out.u8(witness.team);
             out.u64(witness.at.0);
         });
+        if let Some(ballots) = &self.ballots {
+            out.list(ballots, |out, ballot| ballot.layout(out));
+        }
     }
 
     /// Decodes a stored proposal: the operation that created it, and its state.
@@ -206,13 +216,16 @@ impl Proposal {
             affected.push(find(id).ok_or(UNKNOWN)?);
         }
         let created_at = reader.time("creation")?;
-        let witness_required = reader.bool("requirement of a witness")?;
+        let flags =
+            read_one_of(reader, "kind of proposal", &[0, NEEDS_WITNESS, IS_VOTE, IS_VOTE | NEEDS_WITNESS])?;
+        let (witness_required, is_vote) = (flags & NEEDS_WITNESS != 0, flags & IS_VOTE != 0);
         let status = read_one_of(reader, "status of a proposal", &ProposalStatus::ALL)?;
         let outcome = read_one_of(reader, "outcome", &Outcome::ALL)?;
-        let approvals = reader.list("approvals", MAX_AFFECTED, |reader| {
-            let federation = Index::new(reader.u32("approving federation")?);
-            Ok(Approval { federation, teams: reader.u64("teams")?, at: reader.time("approval")? })
-        })?;
+        let approvals =
+            reader.list("approvals", if is_vote { MAX_BALLOTS } else { MAX_AFFECTED }, |reader| {
+                let federation = Index::new(reader.u32("approving federation")?);
+                Ok(Approval { federation, teams: reader.u64("teams")?, at: reader.time("approval")? })
+            })?;
         let rejection = if reader.bool("rejection")? {
             Some((Index::new(reader.u32("rejecting federation")?), reader.time("rejection")?))
         } else {
@@ -235,6 +248,7 @@ impl Proposal {
             approvals,
             rejection,
             witnesses,
+            ballots: is_vote.then(|| reader.list("ballots", MAX_BALLOTS, Ballot::read)).transpose()?,
         })
     }
 }
@@ -331,7 +345,8 @@ pub enum Proposals<'a> {
     All,
     /// Proposals made by this federation.
     By(&'a FederationId),
-    /// Pending proposals that affect this federation, whether they wait for its decision or for others'.
+    /// Pending proposals that affect this federation, whether they wait for its decision or for others'. If it has a seat,
+    /// they include the votes that any seat has approved.
     Awaiting(&'a FederationId),
 }
 
@@ -360,12 +375,16 @@ impl Registry {
             }
             Proposals::Awaiting(id) => {
                 let awaiting = links(id).into_iter().flat_map(|links| links.awaiting.iter().rev());
-                awaiting.skip(skip).take(limit).filter_map(|index| view(*index)).collect()
+                let is_seated = self.find(id).is_ok_and(|index| self.is_on_council(index));
+                let end = skip.saturating_add(limit);
+                let votes = self.indexes.supported.iter().rev().take(if is_seated { end } else { 0 });
+                let newest: BTreeSet<_> = awaiting.take(end).chain(votes).collect();
+                newest.into_iter().rev().skip(skip).take(limit).filter_map(|index| view(*index)).collect()
             }
         }
     }
 
-    fn view_proposal(&self, index: Index<Proposal>) -> Option<ProposalView> {
+    pub(crate) fn view_proposal(&self, index: Index<Proposal>) -> Option<ProposalView> {
         let proposal = self.proposals.at(index);
         // Stored proposals were decoded successfully when they were created.
         let draft = proposal.draft()?;
@@ -377,7 +396,7 @@ impl Registry {
             id: proposal.id,
             proposer: id(proposal.proposer),
             team: draft.team.clone(),
-            affected: proposal.affected.iter().map(|index| id(*index)).collect(),
+            affected: self.concerned_by(proposal).into_iter().map(id).collect(),
             action: draft.action.clone(),
             description: draft.description.clone(),
             payload: draft.payload().to_vec(),

@@ -305,7 +305,7 @@ impl Registry {
     pub(crate) fn insert_proposal(&mut self, proposal: Proposal) {
         self.indexes.add_proposal(self.proposals.next_index(), &proposal);
         if let Some(served) = self.served_by(&proposal) {
-            self.indexes.windows.proposed(proposal.proposer, &served, proposal.created_at);
+            self.indexes.windows.proposed(self.proposals.next_index(), &proposal, &served);
         }
         self.proposals.push(proposal);
     }

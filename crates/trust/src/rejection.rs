@@ -261,8 +261,8 @@ pub enum Rejection {
         /// The federation.
         federation: FederationId,
     },
-    /// The federation that a proposal's action is about tried to witness it.
-    #[error("federation {federation} can't witness proposal {proposal}, which is about it")]
+    /// The federation that a proposal's action is about tried to witness it, or to vote on it.
+    #[error("federation {federation} can't witness proposal {proposal}, which is about it, nor vote on it")]
     AccusedWitness {
         /// The proposal.
         proposal: ProposalId,

@@ -14,13 +14,14 @@ impl Registry {
     }
 
     pub(crate) fn reputation_of(&self, index: Index<Federation>) -> Score {
+        let window = self.window(self.now());
         let most = self.policy.value(Parameter::WEIGHED_SUCCESSES);
         let (mut sum, mut weights) = (0_u64, 0_u64);
         for trust in &self.indexes.links[index.place()].trusted_by {
             let trust = self.trusts.at(*trust);
             if trust.relationship.counts()
                 && self.federations.at(trust.source).status == Status::Active
-                && !self.flags(trust.source, index)
+                && !self.flags(trust.source, index, &window)
             {
                 let weight = 1 + u64::from(trust.earned().min(most));
                 sum += weight * u64::from(trust.score.basis_points());

@@ -11,7 +11,8 @@ pub const BULLETIN_PRICE: &str = "bulletins.price";
 
 impl Registry {
     /// Returns the payload of the latest approved proposal of a type, if a quorum of the present council's
-    /// federations approved it. The type is one that the registry only records.
+    /// federations approved it. The type is one that the registry only records. From the fifth rules on, the council
+    /// votes on [`BULLETIN_PRICE`], and the result outlasts its members.
     ///
     /// All nodes get the same result from the same registry. The registry's state is not affected, so
     /// certified digests stay valid. The payload is empty if a node [left it to its log](Self::entry_with_payload).
@@ -21,8 +22,9 @@ impl Registry {
         let seated = self.seated();
         let approved = |proposal: &&Proposal| {
             let name = action.as_str().as_bytes();
+            let holders = seated.iter().flatten().filter(|holder| proposal.affected.contains(holder)).count();
             proposal.status == ProposalStatus::Approved
-                && seated.iter().flatten().filter(|holder| proposal.affected.contains(holder)).count() >= needed
+                && (proposal.is_vote() || holders >= needed)
                 // Avoids decoding nearly all other proposals.
                 && proposal.body.bytes.windows(name.len()).any(|part| part == name)
         };

@@ -16,11 +16,10 @@ use crate::{
     key_changes::just_before,
     keys::Key,
     table::{Index, Record},
+    text::NO_ID,
     wire::{Read, Reader, Write},
 };
 
-/// Stands in the place of the federation when a key revokes itself.
-const NO_FEDERATION: &str = "-";
 /// Marks a value of `grace_until` as terms. The pattern is one that nobody would write for "never".
 const TERMS: u64 = 0xa5a0 << 48;
 const WITH_SUCCESSORS: u64 = 1 << 48;
@@ -66,14 +65,14 @@ impl Operation {
     /// has no sequence number, so it can be signed years before it is needed.
     pub fn self_revocation(key: VerifyingKey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
         let act = RevocationTerms::new(stolen_since, false).revoke(key);
-        Ok(Self { federation: FederationId::new(NO_FEDERATION)?, sequence: 0, act })
+        Ok(Self { federation: FederationId::new(NO_ID)?, sequence: 0, act })
     }
 
     /// Like [`self_revocation`](Self::self_revocation), with the name under which the key attests. By that name a log
     /// finds that it has seen the key, and then accepts the revocation even if it accepts nothing else from strangers.
     pub fn self_revocation_of(attestor: &Vkey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
         let digest = Digest::of(attestor.to_string().as_bytes());
-        let federation = FederationId::new(format!("{NO_FEDERATION}{digest}"))?;
+        let federation = FederationId::new(format!("{NO_ID}{digest}"))?;
         Ok(Self { federation, ..Self::self_revocation(*attestor.key(), stolen_since)? })
     }
 
@@ -81,7 +80,7 @@ impl Operation {
     #[doc(hidden)]
     #[must_use]
     pub fn revoked_attestor(&self) -> Option<Digest> {
-        self.federation.as_str().strip_prefix(NO_FEDERATION)?.parse().ok()
+        self.federation.as_str().strip_prefix(NO_ID)?.parse().ok()
     }
 
     /// Returns the key and the terms if this is a [self-revocation](Self::self_revocation).
@@ -89,7 +88,7 @@ impl Operation {
     pub fn as_self_revocation(&self) -> Option<(&VerifyingKey, RevocationTerms)> {
         let Act::RevokeKey { key, grace_until } = &self.act else { return None };
         let terms = RevocationTerms::read(*grace_until).filter(|terms| !terms.with_successors)?;
-        let is_alone = self.federation.as_str() == NO_FEDERATION || self.revoked_attestor().is_some();
+        let is_alone = self.federation.as_str() == NO_ID || self.revoked_attestor().is_some();
         (self.sequence == 0 && is_alone).then_some((key, terms))
     }
 }

@@ -236,7 +236,8 @@ impl Registry {
         if key.revocation.is_none() {
             self.indexes.links[federation.place()].keys_mut(role).push(index);
         }
-        self.indexes.charge(federation, KEY_BYTES);
+        self.indexes
+            .charge(federation, KEY_BYTES + key.name.as_ref().map_or(0, |name| name.as_str().len() as u64));
         if self.keys.restore(key) { Ok(()) } else { Err(WRONG) }
     }
 
@@ -258,7 +259,9 @@ impl Registry {
         let mut others = proposal.witnesses.iter().map(|witness| witness.federation);
         let affected = |index| proposal.affected.binary_search(&index).is_ok();
         if self.indexes.proposals.contains_key(&proposal.id)
-            || !deciders.into_iter().all(affected)
+            || !deciders
+                .into_iter()
+                .all(|index| if proposal.is_vote() { self.is_known(index) } else { affected(index) })
             || others.any(|index| !self.is_known(index) || affected(index))
             || (proposal.status == ProposalStatus::Pending && self.time > proposal.expires_at)
         {
@@ -273,9 +276,9 @@ impl Registry {
     pub(crate) fn restore_windows(&mut self) {
         let mut windows = Windows::default();
         let mut approvals: Vec<(OrderedTime, Index<Federation>, Index<Federation>)> = Vec::new();
-        for (_, proposal) in self.proposals.iter() {
+        for (index, proposal) in self.proposals.iter() {
             let Some(served) = self.served_by(proposal) else { continue };
-            windows.proposed(proposal.proposer, &served, proposal.created_at);
+            windows.proposed(index, proposal, &served);
             let by = proposal.approvals.iter().filter(|approval| served.contains(&approval.federation));
             approvals.extend(by.map(|approval| (approval.at, approval.federation, proposal.proposer)));
         }

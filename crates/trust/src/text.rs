@@ -155,6 +155,23 @@ text!(
     Rule { what: "description", least: 0, max: MAX_DESCRIPTION_BYTES, allows: is_printable_or_line_feed }
 );
 
+/// Stands in the place of an id where an operation has no federation or no team.
+pub(crate) const NO_ID: &str = "-";
+
+impl FederationId {
+    pub(crate) fn none() -> Self {
+        Self(NO_ID.into())
+    }
+}
+
+impl TeamId {
+    /// Returns `-`, by which a federation names no team in a vote of the council.
+    #[must_use]
+    pub fn none() -> Self {
+        Self(NO_ID.into())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Action, Draft, Event, FederationId, OrderedTime, Parameter, ProposalId, Registry, Rejection, Score,
-    Status,
+    Draft, Event, FederationId, OrderedTime, Parameter, ProposalId, ProposalStatus, Registry, Rejection,
+    Score, Status,
     federation::Federation,
     proposal::{MAX_WITNESSES, Proposal, Witnessed},
     table::Index,
@@ -22,7 +22,7 @@ pub struct EligibleWitness {
 }
 
 impl Registry {
-    /// Finds a pending proposal that this federation may witness now. A testimony stays valid even if the
+    /// Finds a proposal that this federation may witness now. A testimony stays valid even if the
     /// federation could no longer give it later.
     pub(crate) fn find_witnessable(
         &self,
@@ -31,10 +31,10 @@ impl Registry {
         id: &ProposalId,
         at: OrderedTime,
     ) -> Result<Index<Proposal>, Rejection> {
-        let index = self.find_pending(id, at)?;
+        let index = self.find_open(id, true, at)?;
         let proposal = self.proposals.at(index);
         let federation = || self.federations.at(author).id.clone();
-        if proposal.affected.binary_search(&author).is_ok() {
+        if proposal.affected.binary_search(&author).is_ok() || proposal.is_approved_by(author) {
             return Err(Rejection::AffectedWitness { proposal: *id, federation: federation() });
         }
         if self.rules.are_second()
@@ -59,17 +59,6 @@ impl Registry {
             return Err(Rejection::Full("witnesses of the proposal"));
         }
         Ok(index)
-    }
-
-    fn subject_in(&self, draft: &Draft) -> Option<Index<Federation>> {
-        match self.admission_in(draft) {
-            Ok(Some(admission)) => self.find(&admission.federation).ok(),
-            _ => self.subject_of(draft.obeyed().ok().flatten().as_ref()),
-        }
-    }
-
-    pub(crate) fn subject_of(&self, action: Option<&Action>) -> Option<Index<Federation>> {
-        self.find(action?.subject()?).ok()
     }
 
     /// Returns true if there is a federation that could witness a proposal, provided that its proposer trusts
@@ -146,20 +135,19 @@ impl Registry {
         let index = *self.indexes.proposals.get(id).ok_or(Rejection::UnknownProposal(*id))?;
         let proposal = self.proposals.at(index);
         let name = |index: &Index<Federation>| self.federations.at(*index).id.clone();
-        let (approved, missing): (Vec<_>, Vec<_>) =
-            proposal.affected.iter().partition(|federation| proposal.is_approved_by(**federation));
+        let affected = self.concerned_by(proposal);
         let mut witnesses: Vec<_> =
             proposal.witnesses.iter().map(|witness| name(&witness.federation)).collect();
         witnesses.sort_unstable();
         witnesses.dedup();
         Ok(Requirements {
-            affected: proposal.affected.iter().map(name).collect(),
-            approved: approved.into_iter().map(name).collect(),
-            missing: missing.into_iter().map(name).collect(),
+            affected: affected.iter().map(name).collect(),
+            approved: affected.iter().filter(|index| proposal.is_approved_by(**index)).map(name).collect(),
+            missing: self.missing_in(proposal).iter().map(name).collect(),
             external_witness_needed: proposal.witness_required,
             external_witness_present: !witnesses.is_empty(),
             witnesses,
-            all_met: proposal.is_complete(),
+            all_met: proposal.status == ProposalStatus::Approved,
             status: proposal.status_at(self.now()),
         })
     }
@@ -183,5 +171,5 @@ pub struct Requirements {
     /// True if all requirements are met.
     pub all_met: bool,
     /// Status of the proposal.
-    pub status: crate::ProposalStatus,
+    pub status: ProposalStatus,
 }

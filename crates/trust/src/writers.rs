@@ -6,9 +6,8 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    ActionError, ActionType, DecodeError, Draft, FederationId, Outcome, Registry, Rejection,
+    ActionError, ActionType, DecodeError, FederationId, Registry, Rejection,
     federation::Federation,
-    proposal::Proposal,
     table::Index,
     wire::{Read, Reader, Write},
 };
@@ -222,26 +221,8 @@ impl Registry {
         self
     }
 
-    /// Returns the settings that a draft proposes. Earlier rules only record this type.
-    pub(crate) fn writer_settings_in(
-        &self,
-        draft: &Draft,
-    ) -> Result<Option<Vec<WriterSetting>>, ActionError> {
-        if self.rules.are_fourth() {
-            WriterSetting::read_all(&draft.action, draft.payload())
-        } else {
-            Ok(None)
-        }
-    }
-
-    /// Returns the record with these settings, if these federations may decide them.
-    pub(crate) fn writers_with(
-        &self,
-        settings: &[WriterSetting],
-        affected: &[Index<Federation>],
-    ) -> Result<Writers, Rejection> {
-        self.votes().require_quorum(WriterSetting::TYPE, affected, None)?;
-
+    /// Returns the record with these settings.
+    pub(crate) fn writers_with(&self, settings: &[WriterSetting]) -> Result<Writers, Rejection> {
         let mut writers = self.writers.clone();
         for setting in settings {
             writers.policy.set(setting);
@@ -250,21 +231,5 @@ impl Registry {
             }
         }
         Ok(writers)
-    }
-
-    /// Applies the settings of an approved proposal, if it has some.
-    pub(crate) fn complete_writers(&mut self, index: Index<Proposal>) {
-        let proposal = self.proposals.at(index);
-        let Some(Ok(Some(settings))) = proposal.draft().map(|draft| self.writer_settings_in(&draft)) else {
-            return;
-        };
-
-        self.proposals.at_mut(index).outcome = match self.writers_with(&settings, &proposal.affected) {
-            Ok(writers) => {
-                self.writers = writers;
-                Outcome::Done
-            }
-            Err(_) => Outcome::Void,
-        };
     }
 }

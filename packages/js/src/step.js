@@ -191,7 +191,7 @@ function provenOperation(proof, epoch, registry, proposal) {
   const operation = proof.block(4);
   const state = proof.rest;
 
-  const digests = [1, 2, 3, 4].map((rules) => hash(utf8(`jurat/v${rules}/registry\n`), epoch.network, head));
+  const digests = [1, 2, 3, 4, 5].map((rules) => hash(utf8(`jurat/v${rules}/registry\n`), epoch.network, head));
   const table = open(head.subarray(-36));
   const size = BigInt(table.number(4));
   const isExecuted =

@@ -6,11 +6,11 @@ use jurat::{
     registry_json::{KeyQuery, Query, WhichProposals},
     time::{parse_rfc3339, rfc3339},
 };
-use jurat_crypto::{Digest, NetworkId, SigningKey};
+use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey};
 use jurat_trust::{
-    Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
-    OrderedTime, ProposalId, Registration, Registry, Relationship, RulesVersion, Score, Settings,
-    SignedOperation, SnapshotError, TeamId,
+    Act, ActionType, BULLETIN_PRICE, Description, Draft, EnrolmentRequest, FederationId, KeySet,
+    MILLIS_PER_DAY, Name, NewTeam, Operation, OperationSignature, OrderedTime, ProposalId, Registration,
+    Registry, Relationship, RulesVersion, Score, Settings, SignedOperation, SnapshotError, TeamId,
 };
 
 use super::{Seed, fixtures, seed};
@@ -22,8 +22,9 @@ pub(super) fn operation(input: &[u8]) -> Option<()> {
 }
 
 pub(super) fn operation_seeds() -> Vec<Seed> {
-    let names = ["register", "second", "third", "trust", "propose", "approve", "agree", "witness"];
-    let signed = history().into_iter().map(|signed| signed.encode());
+    let names =
+        ["register", "second", "third", "trust", "propose", "approve", "agree", "witness", "enrol", "vote"];
+    let signed = history().into_iter().chain(enrolment_and_vote()).map(|signed| signed.encode());
     names.into_iter().zip(signed).map(|(name, bytes)| seed(name, bytes)).collect()
 }
 
@@ -116,14 +117,18 @@ fn apply_all(mut registry: Registry, input: &[u8]) -> Option<()> {
 }
 
 pub(super) fn history_seeds() -> Vec<Seed> {
+    vec![seed("approved", in_one_day(history())), seed("voted", in_one_day(enrolment_and_vote()))]
+}
+
+fn in_one_day(operations: Vec<SignedOperation>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    for signed in history() {
+    for signed in operations {
         let signed = signed.encode();
         bytes.push(0);
         bytes.extend(u16::try_from(signed.len()).expect("a short operation").to_be_bytes());
         bytes.extend(signed);
     }
-    vec![seed("approved", bytes)]
+    bytes
 }
 
 pub(super) fn snapshot(input: &[u8]) -> Option<()> {
@@ -151,11 +156,49 @@ pub(super) fn snapshot_seeds() -> Vec<Seed> {
     let mut latest = under_latest_rules();
     latest.apply(&signed.assume_checked(network()), OrderedTime(fixtures::TIME)).expect("it holds");
 
-    vec![seed("founded", founded), seed("approved", registry.snapshot()), seed("revoked", latest.snapshot())]
+    let mut voted = under_latest_rules();
+    for signed in enrolment_and_vote() {
+        voted.apply(&signed.assume_checked(network()), OrderedTime(fixtures::TIME)).expect("it holds");
+    }
+
+    vec![
+        seed("founded", founded),
+        seed("approved", registry.snapshot()),
+        seed("revoked", latest.snapshot()),
+        seed("voted", voted.snapshot()),
+    ]
 }
 
 fn network() -> NetworkId {
     fixtures::genesis().network()
+}
+
+/// Returns operations of the fifth rules by a founder. No target verifies the founder's signatures.
+fn enrolment_and_vote() -> Vec<SignedOperation> {
+    let founder = fixtures::genesis().members()[0].clone();
+    let federation = FederationId::new(format!("fed:{}", founder.name)).expect("an id");
+    let name = KeyName::new("ana").expect("a name");
+    let request = EnrolmentRequest::sign(name, &SigningKey::from_seed(&[98; 32]), network(), &federation);
+    let draft = Draft::new(
+        TeamId::none(),
+        Vec::new(),
+        ActionType::new(BULLETIN_PRICE).expect("a type"),
+        Description::new("why").expect("a description"),
+        vec![0, 0, 0, 9],
+        OrderedTime(fixtures::TIME + MILLIS_PER_DAY),
+    );
+
+    let acts = [Act::AddAttestors { keys: vec![request.key] }, Act::Propose(draft.expect("a draft"))];
+    let [mut enrolment, vote] = acts.map(|act| {
+        let operation = Operation { federation: federation.clone(), sequence: 1, act };
+        let mut signed = SignedOperation::new(operation).expect("an operation");
+        signed
+            .add(OperationSignature { key: *founder.link.key(), signature: request.signature })
+            .expect("room");
+        signed
+    });
+    enrolment.add_request(request).expect("its key");
+    vec![enrolment, vote]
 }
 
 /// Returns the operations of three federations: one proposes something that affects the second, and the third

@@ -7,6 +7,7 @@ use jurat_tests::{Calendar, Council, Http, Node, until_true};
 use serde_json::Value;
 
 use crate::compat::{archive::unpack, council::jurat};
+use crate::registry_cli::adoption::adopt_without_the_fourth;
 
 /// 2026-12-29 12:20 UTC, two minutes after the council stopped.
 const THEN: u64 = 1_798_546_800;
@@ -29,6 +30,15 @@ fn open(council: Council, calendar: Calendar) -> Council {
     council.run_with(4, |node| calendar.give(node));
     council.until_connected();
     council
+}
+
+/// Its fifth member joined by signatures, and votes by its link key afterwards.
+#[test]
+fn a_changed_council_adopts_the_fifth_rules() {
+    let calendar = Calendar::showing(THEN);
+    let council = open(unpacked(), calendar);
+    council.until_same_log(410);
+    adopt_without_the_fourth(&council, |line| jurat(calendar, &council, line));
 }
 
 #[test]

@@ -12,6 +12,7 @@ use crate::compat::{
     archive::unpack,
     offer::{NOTHING, gone_metrics, gone_routes},
 };
+use crate::registry_cli::adoption::adopt_without_the_fourth;
 
 const SAVED: &[u8] = include_bytes!("../../compat/8fca680.gz");
 /// 2026-12-18 00:00 UTC, two minutes after the council stopped: its letters and posts live for an hour or a week.
@@ -57,6 +58,8 @@ fn a_saved_council_opens_whole() {
     let answer = council.http(0).post(url, "application/json", envelope.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
     council.until_same_log(417);
+
+    adopt_without_the_fourth(&council, |line| jurat(calendar, &council, line));
 }
 
 /// The index of e2af7c7 has no backlog.

@@ -7,6 +7,7 @@ use jurat_tests::{Calendar, Council, Http, Node, until_true};
 use serde_json::Value;
 
 use crate::compat::{archive::unpack, council::jurat};
+use crate::registry_cli::adoption::adopt_without_the_fourth;
 
 /// 2026-12-30 11:48 UTC, two minutes after the council stopped.
 const THEN: u64 = 1_798_631_280;
@@ -46,6 +47,10 @@ fn a_limited_council_and_its_guest_open_whole() {
     run(&format!("attest long.txt --key desk.key --node {url}"));
     assert_eq!(council.until_same_log(349), 349);
     mail(calendar, &council);
+
+    adopt_without_the_fourth(&council, |line| jurat(calendar, &council, line));
+    council.run_with(3, |node| calendar.give(node));
+    council.until_same_log(350);
 
     for member in 0..4 {
         assert_eq!(council.stop(member).code(), Some(0));

@@ -75,8 +75,10 @@ federation add-team more --as fed:f{n} --member c{n}.key --key a{n}.key --key c{
 federation disable-team more --as fed:f{n} --key a{n}.key --node {node}
 federation enable-team more --as fed:f{n} --key a{n}.key --node {node}
 federation add-keys --as fed:f{n} --threshold 1 d{n}.key --key a{n}.key --key d{n}.key --node {node}
+federation enrol fed:f{n} --key e{n}.key --node {node}
 federation add-attestors --as fed:f{n} e{n}.key --key a{n}.key --key e{n}.key --node {node}
 federation rotate-key --as fed:f{n} d{n}.key g{n}.key --key d{n}.key --key g{n}.key --node {node}
+federation retire-key --as fed:f{n} g{n}.key --grace 1 --key a{n}.key --node {node}
 federation revoke-key --as fed:f{n} g{n}.key --key a{n}.key --node {node}
 revoke --key e{n}.key --node {node}
 trust establish fed:lab --as fed:f{n} --relationship trusted --key a{n}.key --node {node}

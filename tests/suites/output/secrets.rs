@@ -61,6 +61,7 @@ const COMMANDS: &[&str] = &[
     "operation show dissolve.json --log copied --policy council/policy --council council/genesis.json",
     "operation sign dissolve.json --key ana.key",
     "operation submit dissolve.json --node {node} --policy council/policy",
+    "federation enrol fed:x --key ana.key --council council/genesis.json -o out",
     "federation register fed:x --name x --admin ana.pub --team board=ana.pub --key ana.key --sign-only out --council council/genesis.json",
     "proposal create --as fed:x --team board --action x --payload report.txt --description x --key ana.key --node {node}",
     "proposal create --as fed:x --team board --council-add fed:y --member signed.change --description x --key ana.key --node {node}",

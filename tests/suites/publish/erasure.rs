@@ -129,7 +129,6 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
         scene.run(&format!("mirror sync {}", path(copy))).success();
     }
 
-    assert!(scene.propose(1, "--erase 0 --description x").stderr.contains("needs 3 federations"));
     for index in [1, scene.size() - 1] {
         assert!(
             scene.propose(2, &format!("--erase {index} --description x")).stderr.contains("can't be erased")

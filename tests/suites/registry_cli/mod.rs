@@ -3,7 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+pub(crate) mod adoption;
 mod defaults;
+mod enrolment;
 mod later_rules;
 mod people;
 mod replay;
@@ -29,7 +31,23 @@ struct Office {
 
 impl Office {
     fn open() -> Self {
-        let council = Council::start();
+        Self::of(Council::start())
+    }
+
+    fn under_fourth_rules() -> Self {
+        let council = Council::found();
+        for (number, member) in council.members().iter().enumerate() {
+            let file = member.dir.join("genesis.json");
+            let mut genesis: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+            genesis["registry_rules"] = 4.into();
+            fs::write(file, genesis.to_string()).unwrap();
+            council.run(number);
+        }
+        council.until_connected();
+        Self::of(council)
+    }
+
+    fn of(council: Council) -> Self {
         let keys = council.dir().join("office");
         fs::create_dir(&keys).unwrap();
         Self { council, keys }
@@ -61,6 +79,12 @@ impl Office {
         assert_eq!(finished.stderr.lines().count(), 1, "{finished:?}");
     }
 
+    /// Runs a command against the first member's node, and returns its text for people.
+    #[track_caller]
+    fn read(&self, arguments: &str) -> String {
+        self.run(&format!("{arguments} --node {}", self.council.url(0))).success().stdout.clone()
+    }
+
     /// Makes a key for each name.
     fn make_keys(&self, names: &[&str]) {
         for name in names {
@@ -78,6 +102,11 @@ impl Office {
              --team board={name}-board.pub --key {name}.key --key {name}-board.key"
         ));
     }
+}
+
+/// Returns the arguments by which the operator of `node-NUMBER` signs.
+fn operator(number: usize) -> String {
+    format!("--as fed:node-{number} --key ../council/node-{number}")
 }
 
 /// Lines of a file's JSON that are for people.

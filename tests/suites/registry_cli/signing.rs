@@ -118,7 +118,12 @@ fn teams_rules_and_keys_change() {
     let revoked = office.run(&format!(
         "federation revoke-key {digits} --as fed:lab --key lab.key --key eva-2027.key --node {node}"
     ));
-    assert!(revoked.success().stderr.contains(old()["successor"].as_str().unwrap()), "{revoked:?}");
+    let successor: jurat_crypto::Vkey =
+        fs::read_to_string(office.keys.join("eva-2027.pub")).unwrap().parse().unwrap();
+    assert!(
+        revoked.success().stderr.contains(&jurat_log::internal::fingerprint(successor.key())),
+        "{revoked:?}"
+    );
     assert_eq!(old()["works"], false);
     office.refuses(decide, "was rotated or revoked");
     office
@@ -166,7 +171,7 @@ fn teams_rules_and_keys_change() {
 
 #[test]
 fn founders_speak_with_their_nodes_and_change_the_policy() {
-    let office = Office::open();
+    let office = Office::under_fourth_rules();
     let council = &office.council;
     let node = |member: usize| jurat_tests::path(&council.members()[member].dir).to_owned();
     office.make_keys(&["a", "b", "c", "w"]);

@@ -96,6 +96,9 @@ pub struct AttestorPage {
 pub struct KeyShown {
     /// The key, hex.
     pub key: String,
+    /// The name that its holder chose in the request to enrol, if there was one. It is not proven.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// One of `unknown` if no federation vouches for it, `in-use`, `in-grace` or `revoked`.
     pub standing: String,
     /// The federation that vouches for the key. Anyone can register one.
@@ -118,7 +121,8 @@ impl KeyShown {
     /// Looks up any key, registered or not.
     #[must_use]
     pub fn of(registry: &Registry, key: &KeyBytes) -> Self {
-        Self::of_report(key, registry.key_report(key))
+        let name = registry.key_name(key).map(ToString::to_string);
+        Self { name, ..Self::of_report(key, registry.key_report(key)) }
     }
 
     /// Shows a report, whether it is a registry's or follows from proven records.
@@ -134,6 +138,7 @@ impl KeyShown {
 
         Self {
             key: key.to_string(),
+            name: None,
             standing: standing.into(),
             federation: report.federation,
             role: report.role,
@@ -157,7 +162,10 @@ impl KeyShown {
         let until = self.grace_until.as_deref()?;
         let what = match (self.revoked_by, &self.federation) {
             (None, _) => "replaced by a newer key".into(),
-            (Some(Revoker::Federation), Some(federation)) => format!("revoked by {}", federation.id),
+            (Some(Revoker::Federation), Some(federation)) => {
+                let what = if self.stolen_since.is_some() { "revoked as stolen" } else { "retired" };
+                format!("{what} by {}", federation.id)
+            }
             (Some(_), _) => "revoked by a holder of the key".into(),
         };
         let works = if self.standing == "in-grace" { "works" } else { "worked" };

@@ -1,4 +1,4 @@
-//! `jurat federation add-keys`, `add-attestors`, `rotate-key` and `revoke-key`
+//! `jurat federation add-keys`, `rotate-key`, `retire-key` and `revoke-key`
 
 use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
@@ -10,7 +10,7 @@ use jurat_trust::{
 
 use crate::{
     Failure,
-    defaults::KeyNames,
+    key_names::KeyNames,
     operation::{AskArguments, ask},
     operation_arguments::{By, GraceArguments, past_time, public_key, team_id},
     output::Output,
@@ -23,7 +23,7 @@ use crate::{
     --key ana.key --key ben.key --node http://127.0.0.1:8100\n\
     Without a key, only the threshold changes.")]
 pub(crate) struct AddArguments {
-    /// A vkey, hex, or a file with one of them
+    /// A vkey, hex, a file with one of them, or a node's directory for its link key
     #[arg(value_name = "KEY", value_parser = public_key)]
     added: Vec<VerifyingKey>,
     /// Number of the group's keys that must sign from then on
@@ -44,29 +44,6 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
     ask(&arguments.by.federation, act, &arguments.ask, output)
 }
 
-/// Vouch for keys that sign attestations; they sign too
-#[derive(Debug, Args)]
-#[command(
-    after_help = "Example: jurat federation add-attestors ana.pub --as fed:lab --key ana-admin.key --key ana.key \\\n    \
-    --node http://127.0.0.1:8100\n\
-    To enrol a colleague, give only your own key, add --sign-only ana.enrol, and send that file. The colleague runs\n\
-    'jurat operation submit ana.enrol --sign ana.key --node URL'. No secret key travels."
-)]
-pub(crate) struct AttestorArguments {
-    /// A vkey, hex, or a file with one of them
-    #[arg(value_name = "KEY", value_parser = public_key, required = true)]
-    attestors: Vec<VerifyingKey>,
-    #[command(flatten)]
-    by: By,
-    #[command(flatten)]
-    ask: AskArguments,
-}
-
-pub(super) fn add_attestors(arguments: &AttestorArguments, output: Output) -> Result<(), Failure> {
-    let act = Act::AddAttestors { keys: sorted(&arguments.attestors) };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
-}
-
 /// Replace a key by a new one; only these two sign
 #[derive(Debug, Args)]
 #[command(
@@ -75,7 +52,7 @@ pub(super) fn add_attestors(arguments: &AttestorArguments, output: Output) -> Re
     Whatever the old key is for: admin, team or attestor. The new key can be rotated after a day."
 )]
 pub(crate) struct RotateArguments {
-    /// The old key: a vkey, hex, a file with one of them, or its first digits
+    /// The old key: its fingerprint or the beginning of that, a vkey, hex, or a file with one
     #[arg(value_parser = TypedKey::new)]
     old: TypedKey,
     /// The new key
@@ -95,24 +72,24 @@ pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), 
     ask(&arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
 }
 
-/// Revoke a key, whatever it is for
+/// Retire a key whose holder leaves; what it signed stays trusted
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat federation revoke-key ben.pub --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    It stops working at once, or after the grace that you give. A key that was replaced can be revoked too, as\n\
-    long as it still works. Under the first version of the rules, a key works for another hour unless you say\n\
-    otherwise. Without a node, the version is taken from the genesis."
+    after_help = "Example: jurat federation retire-key '3f2a 91c4' --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
+    'jurat federation show' lists the fingerprints. The key stops working at once, or after the grace that you give.\n\
+    Under the first version of the rules, it works for another hour unless you say otherwise. Without a node, the\n\
+    version is taken from the genesis. For a stolen key, see 'jurat federation revoke-key'."
 )]
-pub(crate) struct RevokeArguments {
-    /// The key: a vkey, hex, a file with one of them, or its first digits
+pub(crate) struct RetireArguments {
+    #[command(flatten)]
+    end: EndArguments,
+}
+
+#[derive(Debug, Args)]
+struct EndArguments {
+    /// The key: its fingerprint or the beginning of that, a vkey, hex, or a file with one
     #[arg(value_name = "KEY", value_parser = TypedKey::new)]
     revoked: TypedKey,
-    /// Tell readers that somebody else has had the key since this time; its receipts stay valid
-    #[arg(long, value_name = "TIME", value_parser = past_time, conflicts_with_all = ["until", "grace"])]
-    stolen_since: Option<OrderedTime>,
-    /// Also revoke all keys that replaced it, as a thief may have rotated it
-    #[arg(long, conflicts_with_all = ["until", "grace"])]
-    with_successors: bool,
     #[command(flatten)]
     grace: GraceArguments,
     #[command(flatten)]
@@ -121,15 +98,34 @@ pub(crate) struct RevokeArguments {
     ask: AskArguments,
 }
 
+/// Report a key as stolen, so that readers are warned of what it signed since
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors --as fed:lab \\\n    \
+    --key ana.key --node http://127.0.0.1:8100\n\
+    The key may be retired or replaced already. Without --stolen-since, it is only retired, as by\n\
+    'jurat federation retire-key'."
+)]
+pub(crate) struct RevokeArguments {
+    /// Tell readers that somebody else has had the key since this time; its receipts stay valid
+    #[arg(long, value_name = "TIME", value_parser = past_time, conflicts_with_all = ["until", "grace"])]
+    stolen_since: Option<OrderedTime>,
+    /// Also revoke all keys that replaced it, as a thief may have rotated it
+    #[arg(long, conflicts_with_all = ["until", "grace"])]
+    with_successors: bool,
+    #[command(flatten)]
+    end: EndArguments,
+}
+
 impl RevokeArguments {
     /// Returns the terms that the user asked for. No receipt can be undone, so a past `--until` can only be a claim.
     fn terms(&self, rules: u8, output: Output) -> Result<Option<RevocationTerms>, Failure> {
         if self.stolen_since.is_some() || self.with_successors {
-            self.ask.require_fourth_rules("--stolen-since or --with-successors")?;
+            self.end.ask.require_fourth_rules("--stolen-since or --with-successors")?;
             return Ok(Some(RevocationTerms::new(self.stolen_since, self.with_successors)));
         }
 
-        let Some(past) = self.grace.past() else { return Ok(None) };
+        let Some(past) = self.end.grace.past() else { return Ok(None) };
         if rules >= RulesVersion::FOURTH.number() {
             output.complain(&format!("{past} has passed, so --until is recorded as --stolen-since"));
             return Ok(Some(RevocationTerms::new(Some(past), false)));
@@ -143,10 +139,32 @@ impl RevokeArguments {
     }
 }
 
+pub(super) fn retire(RetireArguments { end }: &RetireArguments, output: Output) -> Result<(), Failure> {
+    if let Some(past) = end.grace.past() {
+        output.complain(&format!("{past} has passed, so the key stops now"));
+    }
+    end_use(end, end.ask.rules()?, None, output)
+}
+
 pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
-    let federation = &arguments.by.federation;
-    let rules = arguments.ask.rules()?;
+    let rules = arguments.end.ask.rules()?;
     let terms = arguments.terms(rules, output)?;
+    end_use(&arguments.end, rules, terms, output)?;
+    if terms.is_none_or(|terms| terms.stolen_since.is_none()) {
+        output.say(
+            "no theft is reported: if somebody else has had the key, run this again with --stolen-since",
+        );
+    }
+    Ok(())
+}
+
+fn end_use(
+    arguments: &EndArguments,
+    rules: u8,
+    terms: Option<RevocationTerms>,
+    output: Output,
+) -> Result<(), Failure> {
+    let federation = &arguments.by.federation;
     let key = arguments.revoked.find(arguments.ask.client()?, federation)?;
 
     let node = arguments.ask.client()?.map(OpenRegistry::Node);
@@ -154,14 +172,14 @@ pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), 
         node.map(|node| Retirement::of(&node, federation, &key)).transpose()?.unwrap_or_default();
     if let Some(successor) = &retirement.successor {
         // A thief needs nobody's consent to rotate a key.
-        let fate = if arguments.with_successors {
+        let fate = if terms.is_some_and(|terms| terms.with_successors) {
             "is revoked too"
         } else {
-            "stays in use: if the rightful holder doesn't have that key, revoke it too, or use --with-successors"
+            "stays in use: if the rightful holder doesn't have that key, revoke it too, or use 'revoke-key --with-successors'"
         };
         output.complain(&format!(
             "this key was replaced by {}, which {fate}",
-            KeyNames::read().beside(successor)
+            KeyNames::read().describe(successor)
         ));
     }
     if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
@@ -212,7 +230,7 @@ impl Retirement {
 }
 
 /// Sorts keys, as operations require.
-fn sorted(keys: &[VerifyingKey]) -> Vec<VerifyingKey> {
+pub(super) fn sorted(keys: &[VerifyingKey]) -> Vec<VerifyingKey> {
     let mut keys = keys.to_vec();
     keys.sort_unstable();
     keys

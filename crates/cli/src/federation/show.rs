@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    defaults::KeyNames,
+    key_names::KeyNames,
     names::printable,
     operation_arguments::federation_id,
     output::Output,
@@ -50,7 +50,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let admitted = page.as_ref().map_or(shown.answer.on_council, |page| page.federation.admitted);
     let details = Details { shown, admitted, attestors: page.map(|page| page.attestors), former_member_keys };
-    output.result(&details, || describe(&details, &KeyNames::read()));
+    output.result(&details, || {
+        let named =
+            details.attestors.iter().flatten().filter_map(|key| Some((key.key.clone(), key.name.clone()?)));
+        describe(&details, &KeyNames::read().with(named.chain(registry.member_names())))
+    });
     Ok(())
 }
 
@@ -62,7 +66,10 @@ fn describe(
     let operational = if federation.operational {
         String::new()
     } else {
-        format!(", not operational: it needs {} active teams", federation.min_team_count)
+        format!(
+            ", not operational: it needs {} active teams for deals with others",
+            federation.min_team_count
+        )
     };
     let council = if federation.on_council {
         ", on the council"
@@ -87,9 +94,9 @@ fn describe(
         federation.admin_keys.len()
     );
     for key in &federation.admin_keys {
-        text += &format!("\n    {}", names.beside(key));
+        text += &format!("\n    {}", names.describe(key));
         if former_member_keys.contains(key) {
-            text += "\n      its node has left the council: revoke it once the other admin keys suffice";
+            text += "\n      its node has left the council: retire it once the other admin keys suffice";
         }
     }
     for team in &federation.teams {
@@ -107,11 +114,11 @@ fn describe(
         let until = if retired.works {
             format!("still works until {}, or until you revoke it", retired.works_until)
         } else {
-            "revoked".into()
+            "out of use".into()
         };
-        text += &format!("\n  retired key of {group}, {until}\n    {}", names.beside(&retired.key));
+        text += &format!("\n  former key of {group}, {until}\n    {}", names.describe(&retired.key));
         if let Some(successor) = &retired.successor {
-            text += &format!("\n    replaced by {}", names.beside(successor));
+            text += &format!("\n    replaced by {}", names.describe(successor));
         }
     }
     text += &attestors.as_ref().map_or_else(
@@ -126,10 +133,10 @@ fn describe(
 
 fn describe_attestors(attestors: &[KeyShown], names: &KeyNames) -> String {
     let in_use = attestors.iter().filter(|attestor| attestor.revoked_at.is_none()).count();
-    let mut text = format!("\n  attestors    {in_use} in use, {} retired", attestors.len() - in_use);
+    let mut text = format!("\n  attestors    {in_use} in use, {} out of use", attestors.len() - in_use);
     for attestor in attestors {
-        text += &format!("\n    {}", printable(&names.beside(&attestor.key)));
-        let successor = attestor.successor.as_ref().map(|key| format!("replaced by {}", names.beside(key)));
+        text += &format!("\n    {}", names.describe(&attestor.key));
+        let successor = attestor.successor.as_ref().map(|key| format!("replaced by {}", names.describe(key)));
         for line in attestor.revocation_in_words().into_iter().chain(successor) {
             text += &format!("\n      {}", printable(&line));
         }
@@ -138,5 +145,5 @@ fn describe_attestors(attestors: &[KeyShown], names: &KeyNames) -> String {
 }
 
 fn keys(keys: &[String], names: &KeyNames) -> String {
-    keys.iter().map(|key| format!("\n    {}", names.beside(key))).collect()
+    keys.iter().map(|key| format!("\n    {}", names.describe(key))).collect()
 }

@@ -2,7 +2,7 @@
 //! to sign.
 
 use std::{
-    ffi::OsString,
+    ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -17,8 +17,8 @@ use jurat_crypto::{Digest, KeyName, KeyUse, SecretKey, SigningKey};
 use jurat_member::CouncilHistory;
 use jurat_server::Config;
 use jurat_trust::{
-    Act, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion, SequenceDomain,
-    SignedOperation,
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
+    SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
 
@@ -30,7 +30,7 @@ use crate::{
     Failure,
     attest::{SignatureChecker, check_log, check_receipt_place, write_receipt},
     client::{Client, LoggedReceipt},
-    defaults::{Defaults, KeyNames},
+    defaults::Defaults,
     history::{fetch_history, read_history},
     names,
     output::Output,
@@ -79,7 +79,7 @@ struct Identity {
     /// Only for an operation that makes a proposal: the proposal's id.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<String>,
-    /// The federation that submitted it; `-` with sequence 0 for `jurat revoke`.
+    /// The federation that submitted it; `-` with sequence 0 for `jurat revoke`, and for a vote by a link key.
     federation: FederationId,
     /// The domain in which its sequence is counted.
     domain: SequenceDomain,
@@ -137,7 +137,22 @@ struct Taken {
 
 impl AskArguments {
     pub(crate) fn client(&self) -> Result<Option<Client>, Failure> {
-        Ok(self.node.as_deref().map(|node| Client::new(node, TIMEOUT)).transpose()?)
+        client_of(self.node.as_deref())
+    }
+
+    /// Returns true if the arguments can serve for several operations in a row.
+    pub(crate) const fn can_repeat(&self) -> bool {
+        self.sign_only.is_none() && self.sequence.is_none() && self.receipt.is_none()
+    }
+
+    /// Returns true if a node's link key will be the only signer, so that no team can sign.
+    pub(crate) fn is_by_node_alone(&self) -> bool {
+        self.sign_only.is_none() && self.has_only_link_key()
+    }
+
+    /// Returns true if the only given key is a node's directory.
+    pub(crate) fn has_only_link_key(&self) -> bool {
+        matches!(self.keys.as_slice(), [only] if only.is_dir())
     }
 
     /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
@@ -196,13 +211,7 @@ impl AskArguments {
 
     /// Returns the history of the network that the operation is for.
     pub(crate) fn history(&self, client: Option<&Client>) -> Result<CouncilHistory, Failure> {
-        match (&self.council, client) {
-            (Some(council), _) => read_history(council),
-            (None, Some(client)) => crate::runtime()?.block_on(fetch_history(client)),
-            (None, None) => Err(Failure::Usage(
-                "say which network it is for: --node URL, or --council with its council.json".into(),
-            )),
-        }
+        history_of(self.council.as_deref(), client)
     }
 
     /// Returns the given sequence, or the one after the last.
@@ -219,6 +228,24 @@ impl AskArguments {
     }
 }
 
+pub(crate) fn client_of(node: Option<&str>) -> Result<Option<Client>, Failure> {
+    Ok(node.map(|node| Client::new(node, TIMEOUT)).transpose()?)
+}
+
+/// Returns the history that the user named, or else that of the node.
+pub(crate) fn history_of(
+    council: Option<&OsStr>,
+    client: Option<&Client>,
+) -> Result<CouncilHistory, Failure> {
+    match (council, client) {
+        (Some(council), _) => read_history(council),
+        (None, Some(client)) => crate::runtime()?.block_on(fetch_history(client)),
+        (None, None) => Err(Failure::Usage(
+            "say which network it is for: --node URL, or --council with its council.json".into(),
+        )),
+    }
+}
+
 /// Returns the federation's last sequence in the domain of an act, or 0.
 fn last_sequence(client: &Client, by: &FederationId, act: &Act) -> Result<u64, Failure> {
     let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
@@ -232,13 +259,14 @@ pub(crate) fn ask(
     arguments: &AskArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    ask_for_id(by, act, arguments, output).map(drop)
+    ask_with_requests(by, act, &[], arguments, output).map(drop)
 }
 
-/// Like [`ask`], but returns the operation's id.
-pub(crate) fn ask_for_id(
+/// Like [`ask`], with any requests to enrol. Returns the operation's id.
+pub(crate) fn ask_with_requests(
     by: &FederationId,
     act: Act,
+    requests: &[EnrolmentRequest],
     arguments: &AskArguments,
     output: Output,
 ) -> Result<Digest, Failure> {
@@ -248,6 +276,9 @@ pub(crate) fn ask_for_id(
     let operation = Operation { federation: by.clone(), sequence, act };
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
+    for request in requests {
+        file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
+    }
     if arguments.keys.is_empty() {
         sign_by_default(&mut file, client.as_ref(), &arguments.passphrase, output)?;
     } else {
@@ -317,7 +348,10 @@ pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Resu
     named_key(path, passphrase).map(|(_, key)| key)
 }
 
-fn named_key(path: &Path, passphrase: &PassphraseArguments) -> Result<(KeyName, SigningKey), Failure> {
+pub(crate) fn named_key(
+    path: &Path,
+    passphrase: &PassphraseArguments,
+) -> Result<(KeyName, SigningKey), Failure> {
     let path =
         if path.is_dir() { Config::read(path).map_err(Failure::unreachable)?.key } else { path.to_owned() };
     let passphrase = passphrase.read_for(&path)?;
@@ -355,15 +389,16 @@ pub(super) fn show_written(
         let needs = needs(file, known.as_ref());
         for key in file.signers().iter().filter(|key| !needs.iter().any(|need| need.has(key))) {
             output.complain(&format!(
-                "key {key} has signed, but is no present key that the operation needs. Unless its grace period lets it sign this, \
+                "key {} has signed, but is no present key that the operation needs. Unless its grace period lets it sign this, \
                  the registry refuses the operation: then delete {} and create it again",
+file.key_names().describe(key),
                 names::shown(path)
             ));
         }
     }
     let written = Written { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
     output.result(&written, || {
-        let (needs, names) = (needs(file, known.as_ref()), KeyNames::read());
+        let (needs, names) = (needs(file, known.as_ref()), file.key_names());
         let mut text = file.describe();
         text += &needs.iter().map(|need| format!("\n  {}", need.describe(&names))).collect::<String>();
         let path = names::shown(path);
@@ -378,12 +413,15 @@ pub(super) fn show_written(
     Ok(())
 }
 
-/// Adds the commands that help to the refusal of a federation with too few teams.
-fn with_remedy(mut refusal: String) -> String {
+/// Adds the commands that help to a refusal, and describes its keys for people.
+fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
+    if matches!(file.operation().act, Act::Propose(_)) && refusal.contains("is not registered") {
+        refusal += "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\"";
+    }
     if refusal.contains("is not operational") {
         refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
     }
-    refusal
+    file.with_fingerprints(refusal)
 }
 
 /// Submits an operation and waits for its receipt.
@@ -404,13 +442,14 @@ pub(super) fn submit(
     let is_repeated =
         *sequence > 0 && last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
     if crate::confirmation::is_final(act) && !is_repeated {
-        crate::confirmation::confirm(&file.does())?;
+        crate::confirmation::confirm(&file.summary())?;
     }
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
     let answer = crate::runtime()?.block_on(client.post(path, "application/octet-stream", body))?;
-    let accepted = answer.success().map_err(|error| Failure::from(error).map(with_remedy))?;
+    let accepted =
+        answer.success().map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
     let line: LoggedReceipt = serde_json::from_slice(&accepted)
         .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
     line.check(&leaf, None).map_err(Failure::False)?;
@@ -433,7 +472,7 @@ pub(super) fn submit(
     output.result(&taken, || {
         let mut text = format!(
             "{}\n  entry {} of {}, cosigned by {}",
-            taken.identity.does,
+            file.summary(),
             taken.index,
             taken.log_size,
             taken.cosigners.join(", ")

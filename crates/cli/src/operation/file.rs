@@ -9,8 +9,17 @@ use jurat_log::{Entry, EntryError, OpaqueOperation};
 use jurat_trust::{Act, FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
 use serde::{Deserialize, Serialize};
 
-use super::words;
-use crate::{Failure, files, output::Output};
+use super::{
+    needs::{Need, needs},
+    words,
+};
+use crate::{
+    Failure,
+    federation::{RequestFile, RequestLine},
+    files,
+    key_names::{KeyNames, hex},
+    output::Output,
+};
 
 /// Maximum size of a file, in bytes: the largest operation in base64, 255 signatures, and the words.
 const MAX_BYTES: usize = 512 << 10;
@@ -38,6 +47,8 @@ struct Document {
     /// The operation in base64, in the layout of `docs/formats.md`.
     operation: String,
     signatures: Vec<SignatureLine>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    requests: Vec<RequestLine>,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +67,12 @@ impl OperationFile {
 
     /// Returns true if the operation is by a federation that the registry should know already.
     pub(super) fn has_federation(&self) -> bool {
-        !matches!(self.operation().act, Act::Register(_)) && self.operation().as_self_revocation().is_none()
+        !matches!(self.operation().act, Act::Register(_)) && self.is_numbered()
+    }
+
+    /// Returns false if a key acts alone, without a federation's sequence.
+    fn is_numbered(&self) -> bool {
+        self.operation().as_self_revocation().is_none() && self.operation().as_ballot().is_none()
     }
 
     /// Returns the operation's id.
@@ -66,6 +82,12 @@ impl OperationFile {
 
     /// Reads a file and checks its signatures. The registry decides whether they suffice.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
+        if let Ok(Some(_)) = RequestFile::read(path) {
+            let path = path.display();
+            return Err(Failure::False(format!(
+                "{path} is a request to enrol: an admin runs 'jurat federation add-attestors {path}'"
+            )));
+        }
         let json = files::read_text(path, MAX_BYTES, "operation file")?;
         Self::parse(&json).map_err(|reason| {
             Failure::False(format!("{} is not an operation file: {reason}; create it again", path.display()))
@@ -80,6 +102,12 @@ impl OperationFile {
         let mut signed = SignedOperation::new(operation).map_err(|error| error.to_string())?;
         for line in &document.signatures {
             signed.add(line.read()?).map_err(|error| error.to_string())?;
+        }
+        for line in &document.requests {
+            let request = line
+                .verify(NetworkId(network), &document.federation)
+                .ok_or("a request to enrol does not verify")?;
+            signed.add_request(request).map_err(|error| error.to_string())?;
         }
         let file = Self { network: NetworkId(network), signed };
         if document != Document::new(&file) {
@@ -121,21 +149,48 @@ impl OperationFile {
     /// Describes the operation in words, for people.
     pub(super) fn describe(&self) -> String {
         let Operation { sequence, act, .. } = self.operation();
-        let words = words::explain(self.operation()).join("\n  ");
-        let is_numbered = self.operation().as_self_revocation().is_none();
-        let number =
-            if is_numbered { format!(", {} sequence {sequence}", act.domain()) } else { String::new() };
+        let words = self.with_fingerprints(words::explain(self.operation()).join("\n  "));
+        let number = if self.is_numbered() {
+            format!(", {} sequence {sequence}", act.domain())
+        } else {
+            String::new()
+        };
         format!("{words}\n  operation {}{number}, network {}", self.id(), self.network)
+    }
+
+    /// Describes the operation briefly, for people. A change of keys names them.
+    pub(super) fn summary(&self) -> String {
+        let mut lines = words::explain(self.operation());
+        if self.operation().act.domain() != SequenceDomain::Keys {
+            lines.truncate(1);
+        }
+        self.with_fingerprints(lines.join("\n  "))
+    }
+
+    /// Returns the names known to the user, and those in the operation's requests.
+    pub(super) fn key_names(&self) -> KeyNames {
+        KeyNames::read()
+            .with(self.signed.requests().iter().map(|request| (hex(&request.key), request.name.to_string())))
+    }
+
+    /// Describes the operation's keys and signers wherever a text has them in hex.
+    pub(super) fn with_fingerprints(&self, text: String) -> String {
+        let mut keys = self.signers();
+        keys.extend(needs(self, None).into_iter().flat_map(Need::into_missing));
+        if let Act::RevokeKey { key, .. } = &self.operation().act {
+            keys.push(hex(key));
+        }
+        self.key_names().describe_in(text, &keys)
     }
 
     /// Returns the first line of the operation's description.
     pub(super) fn does(&self) -> String {
-        words::describe(self.operation()).swap_remove(0)
+        words::explain(self.operation()).swap_remove(0)
     }
 
     /// Returns the keys that have signed, in hex.
     pub(super) fn signers(&self) -> Vec<String> {
-        self.signed.signatures().iter().map(|signed| HEXLOWER.encode(signed.key.as_bytes())).collect()
+        self.signed.signers().iter().map(hex).collect()
     }
 }
 
@@ -154,6 +209,7 @@ impl Document {
             does: words::describe(operation),
             operation: BASE64.encode(&operation.encode()),
             signatures: file.signed.signatures().iter().map(line).collect(),
+            requests: file.signed.requests().iter().map(RequestLine::new).collect(),
         }
     }
 }

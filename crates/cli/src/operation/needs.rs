@@ -7,7 +7,7 @@ use jurat_trust::{Act, Action, NewTeam};
 use serde::Serialize;
 
 use super::file::OperationFile;
-use crate::defaults::KeyNames;
+use crate::key_names::KeyNames;
 
 /// A group of keys, some of which must sign.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -37,6 +37,10 @@ impl Need {
         self.signers.iter().any(|signer| signer == key)
     }
 
+    pub(super) fn into_missing(self) -> Vec<String> {
+        self.missing
+    }
+
     /// Returns true if enough keys have signed.
     pub(super) const fn is_met(&self) -> bool {
         self.signed >= self.needed
@@ -51,8 +55,10 @@ impl Need {
         let Self { who, needed, signed, missing, .. } = self;
         let mut text = format!("{who}: {signed} signed, {needed} must");
         if !self.is_met() {
-            text +=
-                &missing.iter().map(|key| format!("\n    not yet {}", names.beside(key))).collect::<String>();
+            text += &missing
+                .iter()
+                .map(|key| format!("\n    not yet {}", names.describe(key)))
+                .collect::<String>();
         }
         text
     }

@@ -12,14 +12,19 @@ use super::{
     needs::{Need, needs},
     words,
 };
-use crate::{Failure, defaults::KeyNames, output::Output, registry::RegistrySource};
+use crate::{
+    Failure,
+    federation::{RequestFile, show_request},
+    output::Output,
+    registry::RegistrySource,
+};
 
 /// Explain an operation in a file, and show who signed it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
     Without a node or log, the keys that the federation has are not known, nor how many of them must sign.")]
 pub(crate) struct Arguments {
-    /// The operation, as a command with --sign-only wrote it
+    /// The operation, as a command with --sign-only wrote it; or a request to enrol
     file: PathBuf,
     #[command(flatten)]
     source: RegistrySource,
@@ -47,6 +52,11 @@ struct Shown {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if let Some(request) = RequestFile::read(&arguments.file).map_err(Failure::False)? {
+        show_request(&arguments.file, &request, output);
+        return Ok(());
+    }
+
     let file = OperationFile::read(&arguments.file)?;
     let operation = file.operation();
     let registry = arguments.source.open_if_given()?;
@@ -76,8 +86,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         needs: needs(&file, federation.as_ref()),
     };
     output.result(&shown, || {
-        let names = KeyNames::read();
-        let signed = shown.signed_by.iter().map(|key| format!("\n  signed by {}", names.beside(key)));
+        let names = file.key_names();
+        let signed = shown.signed_by.iter().map(|key| format!("\n  signed by {}", names.describe(key)));
         let needs = shown.needs.iter().map(|need| format!("\n  {}", need.describe(&names)));
         file.describe() + &signed.chain(needs).collect::<String>()
     });

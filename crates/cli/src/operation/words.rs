@@ -8,14 +8,30 @@ use jurat_trust::{
     OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, internal::WriterSetting,
 };
 
-/// Like [`describe`], and also explains the actions that the file's words call a payload.
+/// Like [`describe`], with the distinctions that the fixed words of a file don't make.
 pub(super) fn explain(operation: &Operation) -> Vec<String> {
     let mut lines = describe(operation);
-    if let Act::Propose(draft) = &operation.act
-        && let Some(effect) = resolution_in_words(&draft.action, draft.payload())
-    {
-        lines.pop();
-        lines.push(format!("once approved: {effect}"));
+    match &operation.act {
+        Act::Propose(draft) => {
+            if let Some(effect) = resolution_in_words(&draft.action, draft.payload()) {
+                lines.pop();
+                lines.push(format!("once approved: {effect}"));
+            }
+        }
+        // One rejection does not end a vote.
+        Act::Reject { .. } => lines[0] = lines[0].replace(", which ends it", ""),
+        Act::RevokeKey { grace_until, .. } => {
+            if RevocationTerms::read(*grace_until).is_some_and(|terms| terms.stolen_since.is_some()) {
+                lines[0] = lines[0].replace(" revokes a key", " revokes a stolen key");
+                lines.push("readers are warned of what it signed since then".into());
+            } else if operation.as_self_revocation().is_some() {
+                lines.push("it counts as stolen: readers are warned of all that it signed".into());
+            } else {
+                lines[0] = lines[0].replace(" revokes ", " retires ");
+                lines.push("this casts no doubt on what it signed before".into());
+            }
+        }
+        _ => {}
     }
     lines
 }
@@ -49,13 +65,19 @@ fn price_in_words(action: &ActionType, payload: &[u8]) -> Option<String> {
         let price = payload.try_into().map(u32::from_be_bytes);
         let price =
             price.map_or_else(|_| "the founders' price".into(), |effort| format!("an effort of {effort}"));
-        format!("a bulletin costs {price}, if a quorum of the council's federations is among the affected; an impossible effort restores the founders' price")
+        format!("a bulletin costs {price}, if a quorum of the council approves; an impossible effort restores the founders' price")
     })
 }
 
 /// Describes an operation: a line, and details that a signer must have seen. Operation files contain these words and are
 /// refused if they differ, so they must not change.
 pub(super) fn describe(operation: &Operation) -> Vec<String> {
+    if let Some((proposal, approves)) = operation.as_ballot() {
+        return vec![format!(
+            "a member {} proposal {proposal}",
+            if approves { "approves" } else { "rejects" }
+        )];
+    }
     revocation_in_words(operation).unwrap_or_else(|| act_in_words(operation))
 }
 
@@ -147,6 +169,9 @@ fn act_in_words(operation: &Operation) -> Vec<String> {
             format!("{by} proposes {}", draft.action)
         }
         Act::Withdraw { proposal } => format!("{by} takes its proposal {proposal} back"),
+        Act::Approve { proposal, teams } if *teams == [TeamId::none()] => {
+            format!("{by} approves proposal {proposal}")
+        }
         Act::Approve { proposal, teams } => {
             let teams: Vec<&str> = teams.iter().map(TeamId::as_str).collect();
             format!("{by} approves proposal {proposal} by team {}", teams.join(", "))
@@ -175,6 +200,9 @@ fn draft_in_words(draft: &Draft) -> Vec<String> {
         format!("affects {}, and the proposer", affected.join(", ")),
         format!("can be decided until {}", rfc3339(draft.expires_at.0)),
     ];
+    if draft.team == TeamId::none() && affected.is_empty() {
+        lines.splice(..2, ["for a vote of the council".into()]);
+    }
     match draft.witness() {
         WitnessRule::BySettings => {}
         WitnessRule::Required => lines.push("needs a witness from outside".into()),

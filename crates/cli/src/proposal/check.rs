@@ -3,14 +3,18 @@
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_client::registry_json::{
-    AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsShown, RiskAnswer, WitnessScore,
+    AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
 };
-use jurat_trust::{Action, Admission, FederationId, ProposalId, ProposalStatus, Requirements};
+use jurat_trust::{
+    Action, Admission, FederationId, Outcome, ProposalId, ProposalStatus, Requirements, Stance,
+};
 use serde::Serialize;
 
 use crate::{
     Failure,
     collusion::describe_risk,
+    key_names::KeyNames,
+    operation::AskArguments,
     output::Output,
     registry::{OpenRegistry, RegistryArguments, TypedProposal},
 };
@@ -31,20 +35,31 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 pub(crate) struct Checked {
     #[serde(flatten)]
-    requirements: AsOf<RequirementsShown>,
+    requirements: AsOf<RequirementsWithVote>,
     /// The federations that may witness a pending proposal, by falling score.
     eligible_witnesses: Vec<WitnessScore>,
     /// The effect of each missing approval on the relation between its giver and the proposer, for a pending
     /// proposal.
     risks: Vec<RiskAnswer>,
+    /// Names of the members that vote by their link keys.
+    #[serde(skip)]
+    names: KeyNames,
 }
 
 impl Checked {
     /// Asks the registry for the missing parts of a proposal, and for the federations that could give them.
     pub(crate) fn read(registry: &OpenRegistry, proposal: ProposalId) -> Result<Self, Failure> {
-        let requirements: AsOf<RequirementsShown> = registry.ask(&Query::Requirements(proposal))?;
-        let mut checked = Self { requirements, eligible_witnesses: Vec::new(), risks: Vec::new() };
-        if checked.needs().status == ProposalStatus::Pending {
+        let requirements: AsOf<RequirementsWithVote> = registry.ask(&Query::Requirements(proposal))?;
+        let mut checked = Self {
+            requirements,
+            eligible_witnesses: Vec::new(),
+            risks: Vec::new(),
+            names: KeyNames::default(),
+        };
+        if checked.vote().is_some_and(|vote| vote.seats.iter().any(|seat| seat.federation.is_none())) {
+            checked.names = KeyNames::default().with(registry.member_names());
+        }
+        if checked.is_pending() && (checked.vote().is_none() || checked.lacks_witness()) {
             let shown: AsOf<ProposalShown> = registry.ask(&Query::Proposal(proposal))?;
             let payload = BASE64.decode(shown.answer.payload.as_bytes()).unwrap_or_default();
             let action = Action::read(&shown.answer.action, &payload).ok().flatten();
@@ -54,7 +69,10 @@ impl Checked {
                 .as_ref()
                 .and_then(Action::subject)
                 .or(admission.as_ref().map(|admission| &admission.federation));
-            let excluded = checked.needs().affected.iter().chain(subject).cloned().collect();
+            // A seat that has not approved a vote may witness it.
+            let parties =
+                if checked.vote().is_some() { &checked.needs().approved } else { &checked.needs().affected };
+            let excluded = parties.iter().chain(subject).cloned().collect();
             let proposer = shown.answer.proposer;
             let eligible = Query::Witnesses { proposer, excluded, least: None };
             checked.eligible_witnesses = registry.ask::<EligibleWitnesses>(&eligible)?.answer.witnesses;
@@ -63,7 +81,54 @@ impl Checked {
     }
 
     pub(crate) fn needs(&self) -> &Requirements {
-        &self.requirements.answer.requirements
+        &self.requirements.answer.shown.requirements
+    }
+
+    pub(crate) fn is_pending(&self) -> bool {
+        self.needs().status == ProposalStatus::Pending
+    }
+
+    pub(crate) const fn vote(&self) -> Option<&VoteShown> {
+        self.requirements.answer.vote.as_ref()
+    }
+
+    /// Describes the seats that have this stance in a vote.
+    fn seats(&self, stance: Stance) -> Vec<String> {
+        let seats = self.vote().into_iter().flat_map(|vote| &vote.seats).filter(|seat| seat.stance == stance);
+        seats
+            .map(|seat| {
+                seat.federation.as_ref().map_or_else(|| self.names.describe(&seat.link), ToString::to_string)
+            })
+            .collect()
+    }
+
+    /// Describes the ballots of a vote, each kind on a new line.
+    pub(super) fn ballots(&self) -> Option<String> {
+        let mut text = format!("\n  quorum       any {} of the council's seats", self.vote()?.needed);
+        for (label, stance) in [
+            ("approved by", Stance::Approved),
+            ("rejected by", Stance::Rejected),
+            ("missing", Stance::Missing),
+            ("can't vote", Stance::Excluded),
+        ] {
+            if let seats @ [_, ..] = self.seats(stance).as_slice() {
+                text += &format!("\n  {label:<12} {}", seats.join(", "));
+            }
+        }
+        Some(text)
+    }
+
+    fn missing_approvals(&self) -> Vec<String> {
+        let Some(vote) = self.vote() else {
+            return self.needs().missing.iter().map(ToString::to_string).collect();
+        };
+        let missing = self.seats(Stance::Missing);
+        match vote.needed.saturating_sub(self.seats(Stance::Approved).len()) {
+            0 if self.lacks_witness() => Vec::new(),
+            0 => vec!["a recount, since the council has shrunk: approve it once more".into()],
+            more if more > missing.len() => vec!["more approvals than the remaining seats can give".into()],
+            more => vec![format!("{more} of {}", missing.join(", "))],
+        }
     }
 
     /// Returns true if a witness is missing.
@@ -81,7 +146,7 @@ impl Checked {
 
     /// Returns the missing decisions and witnesses, in words.
     pub(crate) fn waits_for(&self) -> String {
-        let mut missing: Vec<String> = self.needs().missing.iter().map(ToString::to_string).collect();
+        let mut missing = self.missing_approvals();
         if self.lacks_witness() {
             let able: Vec<&str> = self.witnesses().map(FederationId::as_str).collect();
             missing.push(match able.as_slice() {
@@ -93,11 +158,34 @@ impl Checked {
     }
 }
 
+/// Prints where a proposal stands after an operation, unless that only went into a file.
+pub(super) fn say_what_is_missing(
+    proposal: ProposalId,
+    ask: &AskArguments,
+    output: Output,
+) -> Result<Option<Checked>, Failure> {
+    let Some(client) = ask.client()?.filter(|_| ask.sign_only.is_none()) else { return Ok(None) };
+    let registry = OpenRegistry::Node(client);
+    let checked = Checked::read(&registry, proposal)?;
+    if checked.is_pending() {
+        output.say(&format!("waits for {}", checked.waits_for()));
+    } else {
+        let outcome = match registry.ask::<ProposalShown>(&Query::Proposal(proposal))?.answer.outcome {
+            Outcome::None => "",
+            Outcome::Done => " and carried out",
+            Outcome::Void => ", but could no longer be carried out",
+        };
+        output.say(&format!("the proposal is {}{outcome}", checked.needs().status));
+    }
+    Ok(Some(checked))
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let registry = arguments.registry.open()?;
     let proposal = arguments.proposal.find(&registry)?;
     let mut checked = Checked::read(&registry, proposal)?;
-    if checked.needs().status == ProposalStatus::Pending {
+    // Votes never count as collusion.
+    if checked.is_pending() && checked.vote().is_none() {
         for approver in checked.needs().missing.clone() {
             checked.risks.push(registry.ask(&Query::Risk { proposal, approver })?.answer);
         }
@@ -120,13 +208,11 @@ fn describe(checked: &Checked) -> String {
         (true, true) => list(&needs.witnesses),
         (true, false) => "needed, none so far".into(),
     };
-    let mut text = format!(
-        "proposal {}: {}\n  approved by  {}\n  missing      {}\n  witness      {witness}",
-        checked.requirements.answer.proposal,
-        needs.status,
-        list(&needs.approved),
-        list(&needs.missing)
-    );
+    let approvals = checked.ballots().unwrap_or_else(|| {
+        format!("\n  approved by  {}\n  missing      {}", list(&needs.approved), list(&needs.missing))
+    });
+    let id = &checked.requirements.answer.shown.proposal;
+    let mut text = format!("proposal {id}: {}{approvals}\n  witness      {witness}", needs.status);
     if checked.lacks_witness() {
         let eligible = checked.eligible_witnesses.iter();
         let eligible: Vec<String> =

@@ -7,52 +7,52 @@ use jurat_bulletin::{Effort, WorkRules};
 use jurat_client::registry_json::{Query, Summary};
 use jurat_crypto::VerifyingKey;
 use jurat_member::{CouncilChange, WorkJson};
-use jurat_server::MemberStatus;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
-    MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery,
-    RulesVersion, TeamId, TextError, WitnessRule,
-    internal::{RECLAIM_VOTES, WriterMode, WriterSetting},
+    MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, RulesVersion,
+    TeamId, TextError, WitnessRule,
+    internal::{Motion, RECLAIM_VOTES, WriterMode, WriterSetting},
 };
 
-use super::check::Checked;
+use super::{
+    adoption,
+    check::{Checked, say_what_is_missing},
+};
 use crate::{
     Failure,
     council::read_request,
     files,
-    operation::{AskArguments, ask_for_id},
+    operation::{AskArguments, ask_with_requests},
     operation_arguments::{By, federation_id, now, public_key, team_id, time},
     output::Output,
-    registry::{OpenRegistry, ask_node},
-    status,
+    registry::ask_node,
     writers::{self, WriterArguments},
 };
 
 /// Default number of days for a decision.
 const DEFAULT_DAYS: u64 = 14;
 
-/// Propose something that affects several federations; the proposing team signs too
+/// Put an action to the council's vote, or propose a deal to other federations
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat proposal create --as fed:lab --team board --affects fed:press \\\n    \
-    --action data.share --description 'Share the raw measurements of 2026' \\\n    \
-    --key ana.key --key ana-board.key --node http://127.0.0.1:8100\n\
-    prints the proposal's id, by which the others decide. Actions that the network itself obeys have options \
-    of their own; any other is recorded only."
+    after_help = "Example: jurat proposal create --admit fed:lab --description 'Our partner' --as fed:press \\\n    \
+    --key /var/lib/jurat/press --node http://127.0.0.1:8100\n\
+    prints the proposal's id, by which the others approve it. Any quorum of the council's seats decides.\n\
+    A deal takes --action, --team and --affects. It is only recorded, and all affected federations must approve it."
 )]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    by: By,
-    /// The proposing team
+    pub(super) by: By,
+    /// The proposing team, which signs too; a vote of the council needs none
     #[arg(long, value_parser = team_id)]
-    team: TeamId,
-    /// Another federation that it affects; repeatable
+    pub(super) team: Option<TeamId>,
+    /// Another federation that it affects; repeatable; a vote of the council needs none
     #[arg(long = "affects", value_name = "FEDERATION", value_parser = federation_id)]
-    affects: Vec<FederationId>,
+    pub(super) affects: Vec<FederationId>,
     /// The description for people
     #[arg(long, value_parser = description, value_name = "TEXT")]
-    description: Description,
-    /// Whether it needs a witness from outside [default: if the settings of an affected federation ask for one]
+    pub(super) description: Description,
+    /// Whether it needs a witness from outside [default: for a deal, if an affected federation asks for one]
     #[arg(long, value_name = "RULE")]
     witness: Option<Witness>,
     /// The last moment at which it can be decided, such as 2026-12-01T00:00:00Z [default: in 14 days]
@@ -61,10 +61,50 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     what: What,
     #[command(flatten)]
-    ask: AskArguments,
+    pub(super) ask: AskArguments,
 }
 
 impl Arguments {
+    fn draft(&self, action: ActionType, payload: Vec<u8>) -> Result<Draft, Failure> {
+        let expires = self.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
+        let draft = Draft::new(
+            TeamId::none(),
+            self.affects.clone(),
+            action,
+            self.description.clone(),
+            payload,
+            expires,
+        )
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+        let is_later = self.what.recover.is_some() || self.what.adopt_rules.is_some();
+        let mut draft = match self.witness {
+            Some(Witness::Required) => draft.with_witness(WitnessRule::Required),
+            Some(Witness::Waived) => draft.with_witness(WitnessRule::Waived),
+            // Only proposals with a witness rule can adopt these rules.
+            None if is_later => draft.with_witness(WitnessRule::BySettings),
+            None => draft,
+        };
+        draft.team = self.team_for(&draft)?;
+        Ok(draft)
+    }
+
+    /// Returns the team that signs. The user's default team must not stand in the way of a node's vote.
+    fn team_for(&self, draft: &Draft) -> Result<TeamId, Failure> {
+        let is_motion = !matches!(Motion::read(draft, RulesVersion::FIFTH), Ok(None));
+        // Without a node, the rules in force are not known.
+        let is_vote =
+            is_motion && (self.ask.node.is_none() || self.ask.rules()? >= RulesVersion::FIFTH.number());
+        match &self.team {
+            Some(team) if !(is_vote && self.ask.is_by_node_alone()) => Ok(team.clone()),
+            _ if is_vote => Ok(TeamId::none()),
+            _ if is_motion => Err(Failure::Usage(
+                "this council's rules need a --team, and a quorum named with --affects; version 5 needs neither ('jurat \
+                 proposal create --adopt-rules 5')".into(),
+            )),
+            _ => Err(Failure::Usage("a deal between federations needs the --team that proposes it".into())),
+        }
+    }
+
     /// Returns the number of these federations that the proposal affects.
     fn affected_among(&self, federations: &[FederationId]) -> usize {
         federations.iter().filter(|id| **id == self.by.federation || self.affects.contains(id)).count()
@@ -142,11 +182,10 @@ struct What {
     /// Number of new admin keys that must sign its operations
     #[arg(long, default_value_t = 1, value_name = "N", requires = "recover", conflicts_with_all = actions_except("recover"))]
     new_threshold: u8,
-    /// Set what a bulletin costs in the whole network without congestion, in the unit of its effort; needs a
-    /// quorum of the council's federations among the affected
+    /// Set what a bulletin costs in the whole network without congestion, in the unit of its effort
     #[arg(long, value_name = "EFFORT", group = "what")]
     bulletin_price: Option<u32>,
-    /// Have the registry judge by a newer version of its rules, such as 4
+    /// Have the registry judge by a newer version of its rules, such as 5
     #[arg(long, value_name = "VERSION", value_parser = rules, group = "what")]
     adopt_rules: Option<RulesVersion>,
     /// Add the node of a federation to the council
@@ -248,35 +287,6 @@ fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMe
     Ok(NewMember { federation: federation.clone(), name, link, vote, log, cosign })
 }
 
-/// Returns the members whose programs don't know these rules, and those that have not reported their version.
-fn unprepared(members: &[MemberStatus], rules: RulesVersion) -> [Vec<&str>; 2] {
-    let knows = |member: &MemberStatus| member.registry_rules.is_some_and(|known| known >= rules.number());
-    let lacking = members.iter().filter(|member| !knows(member));
-    let (older, silent): (Vec<_>, Vec<_>) = lacking.partition(|member| member.version.is_some());
-    [older, silent].map(|members| members.into_iter().map(|member| &*member.name).collect())
-}
-
-/// Refuses to propose rules that a member's program does not know: it would stop where the others adopt them.
-fn check_members(rules: RulesVersion, ask: &AskArguments, output: Output) -> Result<(), Failure> {
-    let Some(client) = ask.client()? else { return Ok(()) };
-    let members = crate::runtime()?.block_on(status::fetch(&client))?.members;
-    let [older, silent] = unprepared(&members, rules);
-    if !silent.is_empty() {
-        output.complain(&format!(
-            "{} are not connected to this node: upgrade them before they connect again if their programs don't know \
-             version {rules} of the rules, or they stop",
-            silent.join(", ")
-        ));
-    }
-    if older.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::False(format!(
-        "the programs of {} don't know version {rules} of the rules, and would stop: upgrade them first",
-        older.join(", ")
-    )))
-}
-
 /// Returns true if the proposal adopts the fourth rules without a quorum of the votes that earlier rules count. The
 /// node then checks it against the members that order the log.
 fn must_reclaim_votes(arguments: &Arguments) -> Result<bool, Failure> {
@@ -297,10 +307,10 @@ fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(),
     let possible = WorkJson::new(&WorkRules { bulletins: Effort::new(effort), ..founded }).rules();
     possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
     let Some(client) = client else { return Ok(()) };
-    let council = ask_node::<Summary>(&client, &Query::Summary)?.answer.council;
+    let Summary { council, rules, .. } = ask_node(&client, &Query::Summary)?.answer;
     let affected = arguments.affected_among(&council);
     let needed = jurat_pbft::quorum(council.len());
-    if affected < needed {
+    if rules < RulesVersion::FIFTH.number() && affected < needed {
         output.complain(&format!(
             "the price changes only if the proposal affects a quorum of the council's federations, {needed} unless some are dissolved, and it affects {affected}: name them with --affects"
         ));
@@ -330,7 +340,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         check_price(effort, arguments, output)?;
     }
     if let Some(rules) = arguments.what.adopt_rules {
-        check_members(rules, &arguments.ask, output)?;
+        adoption::check_members(rules, &arguments.ask, output)?;
+        adoption::require_preparation(rules, arguments, output)?;
     }
     if arguments.what.admission().is_some() {
         arguments.ask.require_fourth_rules("an admission")?;
@@ -344,67 +355,26 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     } else {
         arguments.what.read()?
     };
-    let expires = arguments.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
-    let (team, affects) = (arguments.team.clone(), arguments.affects.clone());
-    let draft = Draft::new(team, affects, action, arguments.description.clone(), payload, expires)
-        .map_err(|error| Failure::Usage(error.to_string()))?;
-    let is_later = arguments.what.recover.is_some() || arguments.what.adopt_rules.is_some();
-    let draft = match arguments.witness {
-        Some(Witness::Required) => draft.with_witness(WitnessRule::Required),
-        Some(Witness::Waived) => draft.with_witness(WitnessRule::Waived),
-        // Only proposals with a witness rule can adopt these rules.
-        None if is_later => draft.with_witness(WitnessRule::BySettings),
-        None => draft,
-    };
-    let id = ask_for_id(&arguments.by.federation, Act::Propose(draft), &arguments.ask, output)?;
-    match arguments.ask.client()? {
-        Some(client) if arguments.ask.sign_only.is_none() => {
-            say_what_is_missing(&OpenRegistry::Node(client), ProposalId(id), output)
-        }
-        _ => Ok(()),
-    }
-}
+    let draft = arguments.draft(action, payload)?;
+    let id = ask_with_requests(&arguments.by.federation, Act::Propose(draft), &[], &arguments.ask, output)?;
 
-/// Prints the missing decisions and witnesses of a new proposal, with a warning if nobody can witness it.
-fn say_what_is_missing(registry: &OpenRegistry, proposal: ProposalId, output: Output) -> Result<(), Failure> {
-    let checked = Checked::read(registry, proposal)?;
-    if checked.needs().status == ProposalStatus::Pending {
-        output.say(&format!("waits for {}", checked.waits_for()));
+    let checked = say_what_is_missing(ProposalId(id), &arguments.ask, output)?;
+    let Some(checked) = checked.filter(Checked::is_pending) else { return Ok(()) };
+    if checked.vote().is_some() {
+        output.say(&format!(
+            "the members' operators vote with: jurat proposal approve {id} --key NODE-DIRECTORY"
+        ));
     }
     if checked.lacks_witness() && checked.witnesses().next().is_none() {
         output.complain(
-            "nobody can witness this proposal: the proposer has to trust a federation that it does not affect \
-             ('jurat trust establish'), which can then witness it",
+            "nobody can witness this proposal, so it can't pass yet: the proposer has to trust a federation that it does \
+             not affect ('jurat trust establish'), which can then witness it",
+        );
+    }
+    if checked.lacks_witness() && arguments.what.adopt_rules.is_some() {
+        output.complain(
+            "to adopt the rules without a witness, run this command without --team: it prints the steps",
         );
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn members_that_would_stop_are_known_by_what_they_say() {
-        let member = |name: &str, version: Option<&str>, registry_rules: Option<u8>| {
-            let member = json!({
-                "name": name, "connected": true, "lag": 0, "silence": 0, "version": version,
-                "registry_rules": registry_rules,
-            });
-            serde_json::from_value::<MemberStatus>(member).unwrap()
-        };
-        let members = [
-            member("new", Some("0.1.0"), Some(3)),
-            member("newer", Some("0.2.0"), Some(4)),
-            member("old", Some("0.1.0"), Some(2)),
-            member("older", Some("0.1.0"), None),
-            member("down", None, None),
-        ];
-        assert_eq!(
-            unprepared(&members, RulesVersion::numbered(3).unwrap()),
-            [vec!["old", "older"], vec!["down"]]
-        );
-    }
 }

@@ -6,8 +6,10 @@ use jurat_client::registry_json::{AsOf, ProposalShown, Query};
 use jurat_crypto::Digest;
 use jurat_trust::{Action, FederationId, Outcome, TeamId};
 
+use super::Checked;
 use crate::{
     Failure,
+    key_names::{KeyNames, hex},
     operation::{action_in_words, resolution_in_words},
     output::Output,
     registry::{RegistryArguments, TypedProposal},
@@ -28,19 +30,20 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let registry = arguments.registry.open()?;
     let proposal = arguments.proposal.find(&registry)?;
     let shown: AsOf<ProposalShown> = registry.ask(&Query::Proposal(proposal))?;
-    output.result(&shown, || describe(&shown));
+    let ballots = Checked::read(&registry, proposal)?.ballots().unwrap_or_default();
+    output.result(&shown, || describe(&shown, &ballots));
     Ok(())
 }
 
-fn describe(shown: &AsOf<ProposalShown>) -> String {
+fn describe(shown: &AsOf<ProposalShown>, ballots: &str) -> String {
     let proposal = &shown.answer;
     let affected: Vec<&str> = proposal.affected.iter().map(FederationId::as_str).collect();
     let mut text = format!(
-        "proposal {}\n  by           {}, team {}\n  action       {}\n  status       {}\n  affects      {}\n  \
-         made         {}\n  until        {}\n  witness      {}",
+        "proposal {}\n  by           {}{}\n  action       {}\n  status       {}\n  affects      {}\n  \
+         made         {}\n  until        {}\n  witness      {}{ballots}",
         proposal.id,
         proposal.proposer,
-        proposal.team,
+        teams(std::slice::from_ref(&proposal.team)),
         effect(proposal),
         proposal.status,
         affected.join(", "),
@@ -57,9 +60,7 @@ fn describe(shown: &AsOf<ProposalShown>) -> String {
         text += &format!("\n  | {line}");
     }
     for approval in &proposal.approvals {
-        let teams: Vec<&str> = approval.teams.iter().map(TeamId::as_str).collect();
-        text +=
-            &format!("\n  {} approved at {}, team {}", approval.federation, approval.at, teams.join(", "));
+        text += &format!("\n  {} approved at {}{}", approval.federation, approval.at, teams(&approval.teams));
     }
     for witness in &proposal.witnesses {
         text += &format!("\n  {} witnessed at {}, team {}", witness.federation, witness.at, witness.team);
@@ -70,6 +71,12 @@ fn describe(shown: &AsOf<ProposalShown>) -> String {
     text + &format!("\nas of {} entries, {}", shown.log_size, shown.time)
 }
 
+/// Names the teams that signed beside a federation, if any did.
+fn teams(teams: &[TeamId]) -> String {
+    let named: Vec<_> = teams.iter().filter(|team| **team != TeamId::none()).map(TeamId::as_str).collect();
+    if named.is_empty() { String::new() } else { format!(", team {}", named.join(", ")) }
+}
+
 /// Describes the effect of an approval, which is determined here from the payload.
 fn effect(proposal: &ProposalShown) -> String {
     let payload = BASE64.decode(proposal.payload.as_bytes()).unwrap_or_default();
@@ -77,7 +84,13 @@ fn effect(proposal: &ProposalShown) -> String {
         return format!("{}: {effect}", proposal.action);
     }
     match Action::read(&proposal.action, &payload) {
-        Ok(Some(action)) => format!("{}: {}", proposal.action, action_in_words(&action)),
+        Ok(Some(action)) => {
+            let keys = match &action {
+                Action::Recover(recovery) => recovery.admin.keys().iter().map(hex).collect(),
+                _ => Vec::new(),
+            };
+            format!("{}: {}", proposal.action, KeyNames::read().describe_in(action_in_words(&action), &keys))
+        }
         Ok(None) if payload.is_empty() => format!("{}, recorded only", proposal.action),
         Ok(None) => format!(
             "{}, recorded only, with a payload of {} bytes, SHA-256 {}",

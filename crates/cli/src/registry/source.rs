@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::log_choice::LogChoice;
-use crate::{Failure, client::Client};
+use crate::{Failure, client::Client, key_names::hex};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of pages of one federation's attestors. No federation has room for so many keys.
@@ -89,6 +89,14 @@ impl OpenRegistry {
             Self::Replayed(replayed) => replayed.registry.roster().cloned(),
         };
         roster.map_or_else(Vec::new, |roster| roster.former_members().map(ToString::to_string).collect())
+    }
+
+    /// Returns the link keys of present and former members in hex, with their names, if a node serves them.
+    pub(crate) fn member_names(&self) -> Vec<(String, String)> {
+        let Self::Node(client) = self else { return Vec::new() };
+        let history = history(client);
+        let members = history.iter().flat_map(CouncilHistory::seats).map(|seat| &seat.member);
+        members.map(|member| (hex(member.link.key()), format!("node {}", member.name))).collect()
     }
 
     /// Returns all attestors' keys of a federation, retired ones included.

@@ -10,7 +10,7 @@ pub enum Denial {
     /// A stranger attests in a log of known writers.
     #[error(
         "this log accepts only keys in use by federations that have a seat or were admitted: ask an admin of one to \
-         enrol your key ('jurat federation add-attestors --help')"
+         enrol your key ('jurat federation enrol --help')"
     )]
     UnknownKey,
     /// A stranger's operation is not accepted.
@@ -56,6 +56,9 @@ pub enum Denial {
          programs, pages and packages make it by themselves; nothing was taken"
     )]
     Unpaid(u32),
+    /// An operation has a request to enrol, which the rules in force don't know.
+    #[error("a request to enrol needs version 5 of the registry's rules: ask the council to adopt them")]
+    EarlyRequest,
     /// The registry has no room for the operation's records.
     #[error(transparent)]
     Growth(Box<Rejection>),
@@ -71,7 +74,7 @@ const fn advice_for(payer: Payer) -> &'static str {
     match payer {
         Payer::Strangers => {
             "today's allowance for strangers is used up: submit again after midnight UTC, or ask an admin of a known \
-             federation to enrol your key ('jurat federation add-attestors --help')"
+             federation to enrol your key ('jurat federation enrol --help')"
         }
         Payer::Federation(_) => {
             "your federation's allowance for today is used up: submit again after midnight UTC, or ask the council for \

@@ -107,7 +107,7 @@ impl Door {
         } else if let Ok(Entry::RegistryOperation(opaque)) = Entry::decode(&entry.0)
             && let Ok(signed) = SignedOperation::decode(opaque.as_bytes())
         {
-            operation = signed.assume_checked(records.registry.network());
+            operation = signed.assume_verified(records.registry.network());
             Writing::Operation(&operation)
         } else {
             // The later checks settle all other entries.

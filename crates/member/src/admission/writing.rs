@@ -62,7 +62,7 @@ impl<'a> Writing<'a> {
             Self::Attestation(envelope) if envelope.is_long_and_lasting() => envelope.entry.len(),
             Self::Operation(checked) => {
                 let operation = checked.operation();
-                operation.encode().len().saturating_sub(verified_bytes(&operation.act))
+                operation.encode().len().saturating_sub(verified_bytes(&operation.act)) + checked.name_bytes()
             }
             _ => 0,
         };

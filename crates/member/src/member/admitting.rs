@@ -20,6 +20,7 @@ use crate::{
     CheckedEntry, Ledger, Limits,
     admission::{Bill, Denial, Records, Search, Terms, Writing},
     pool::Account,
+    validation::Content,
 };
 
 /// Number of refused entries of one member for which the log is searched, in each interval of housekeeping.
@@ -96,13 +97,21 @@ impl<L: Ledger> Core<L> {
             && (self.registry.version() >= RulesVersion::FOURTH || !self.registry.is_stored_in_parts())
     }
 
+    /// Refuses an entry that members with earlier programs can't decode, while the rules allow such members.
+    fn require_readable(&self, entry: &CheckedEntry) -> Result<(), Denial> {
+        let Content::Operation(operation) = entry.content() else { return Ok(()) };
+        self.registry.refuse_early_requests(operation).map_err(|_| Denial::EarlyRequest)
+    }
+
     fn own_purpose(&self) -> Purpose {
         if self.replica.primary() == self.replica.id() { Purpose::Propose } else { Purpose::Await }
     }
 
     /// Returns true if an entry may enter the pool.
     pub(super) fn admit(&mut self, origin: Origin, entry: &CheckedEntry) -> bool {
-        if self.admits_all() || self.pool.get(entry.leaf()).is_some() {
+        if (self.admits_all() && self.require_readable(entry).is_ok())
+            || self.pool.get(entry.leaf()).is_some()
+        {
             return true;
         }
 
@@ -198,6 +207,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn judge_with(&self, entry: &CheckedEntry, purpose: Purpose, search: Search<'_>) -> Result<Bill, Denial> {
+        self.require_readable(entry)?;
         if self.admitting.rations.cover(entry.leaf(), purpose) {
             return Ok(Bill::FREE);
         }

@@ -5,8 +5,9 @@ use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
 use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits, State, check_entries, internal::Denial};
 use jurat_pbft::{Config, Epoch, Message, View};
 use jurat_trust::{
-    Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
-    OrderedTime, Registration, RegistryRules, RevocationTerms, Settings, SignedOperation, TeamId,
+    Act, ActionType, Description, Draft, EnrolmentRequest, FederationId, KeySet, MILLIS_PER_DAY, Name,
+    NewTeam, Operation, OrderedTime, Registration, RegistryRules, RevocationTerms, RulesVersion, Settings,
+    SignedOperation, TeamId,
     internal::{WriterMode, WriterPolicy},
 };
 use rand::{SeedableRng as _, rngs::StdRng};
@@ -76,6 +77,30 @@ fn a_primary_fills_no_disk_with_the_names_of_logged_entries() {
     let thousand = |first: u64| (first..first + 1_000).map(commitment).collect();
     let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, _| thousand(0));
     assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 32_000)), "{batches}");
+}
+
+/// Members with earlier programs could not decode the entry.
+#[test]
+fn a_primary_orders_no_forged_request_to_enrol_and_none_before_the_fifth_rules() {
+    for (rules, executed) in [(RulesVersion::FOURTH, 0), (RulesVersion::FIFTH, 1)] {
+        let genesis = support::genesis(4).with_rules_version(rules);
+        let (network, key) = (genesis.network(), SigningKey::from_seed(&[101; 32]));
+        let [valid, forged] = ["fed:x", "fed:y"].map(|asked| {
+            let (name, asked) = (KeyName::new("ana").unwrap(), FederationId::new(asked).unwrap());
+            let act = Act::AddAttestors { keys: vec![key.verifying_key()] };
+            let operation = Operation { federation: FederationId::new("fed:x").unwrap(), sequence: 1, act };
+            let mut signed = SignedOperation::new(operation).unwrap();
+            signed.add_request(EnrolmentRequest::sign(name, &key, network, &asked)).unwrap();
+            let entry = Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode();
+            check_entries(vec![EntryBytes(entry.into())], network, StdRng::seed_from_u64(7)).remove(0)
+        });
+        assert!(forged.is_err());
+
+        let mut net = Net::with_genesis(&genesis, 0, 1, limits());
+        net.propose(&BACKUPS, 1, &[valid.unwrap()]);
+        net.run(10);
+        assert_eq!(net.cores[&1].replica().executed().0, executed);
+    }
 }
 
 /// Each proposal is invalid until the operation before it in its batch is executed.

@@ -348,6 +348,7 @@ fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Printed>)> {
         ("jurat operation show", "operation show x.json".to_owned()),
         ("jurat federation list", "federation list".into()),
         ("jurat federation show", "federation show fed:lab".into()),
+        ("jurat federation enrol", "federation enrol fed:lab --key court.key -o court.enrol".into()),
         ("jurat trust show", "trust show --of fed:lab".into()),
         ("jurat trust status", "trust status fed:lab fed:court".into()),
         ("jurat trust witnesses", "trust witnesses fed:lab".into()),

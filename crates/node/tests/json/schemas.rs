@@ -43,7 +43,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("ApprovalShown", "api::ApprovalShown"),
     ("RejectionShown", "api::RejectionShown"),
     ("TestimonyShown", "api::TestimonyShown"),
-    ("RequirementsShown", "api::AsOf<api::RequirementsShown>"),
+    ("RequirementsShown", "api::AsOf<api::RequirementsWithVote>"),
     ("CollusionReport", "api::AsOf<api::CollusionReport>"),
     ("ReciprocityReport", "api::AsOf<api::ReciprocityReport>"),
     ("PartnerReport", "api::PartnerReport"),

@@ -271,6 +271,8 @@ impl Collector for NodeMetrics {
             status.members.iter().filter_map(|member| Some((member.name.clone(), member.protocol?.into())));
         let help = "Version of the protocol that the link to a member speaks";
         labelled_gauge(&mut encoder, "member_protocol", help, protocol)?;
+        let help = "Proposals that wait for this member's vote";
+        plain_gauges(&mut encoder, [("waiting_votes", help, super::registry::count_waiting_votes(shared))])?;
         super::writers::metrics(&mut encoder, &shared.member)?;
         member_programs(&mut encoder, &status.members)
     }

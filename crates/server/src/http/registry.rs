@@ -1,6 +1,6 @@
 //! Queries to the registry.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use axum::{
     extract::State,
@@ -8,7 +8,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::internal::MemberSummary;
+use jurat_api::{
+    internal::{MemberSummary, WaitingVote},
+    time::rfc3339,
+};
 use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError, Summary};
 use jurat_crypto::Digest;
 use jurat_http::{
@@ -83,9 +86,31 @@ fn summary(shared: &Shared, registry: &Registry) -> MemberSummary {
         summary: Summary::of(registry),
         members_without_vote: seats.map(|seat| seat.member.link.to_string()).collect(),
         votes_of_former_members,
+        waiting_votes: waiting_votes(shared, registry),
         writers,
         allowances: super::writers::allowances(&shared.member),
     }
+}
+
+fn waiting_votes(shared: &Shared, registry: &Registry) -> Vec<WaitingVote> {
+    let waiting = registry.votes_awaiting(&(&shared.link_key.verifying_key()).into());
+    // On an idle log, the registry's time may lag.
+    let open = waiting.into_iter().filter(|proposal| proposal.expires_at.0 >= jurat_engine::unix_millis());
+    open.map(|proposal| WaitingVote {
+        proposal: proposal.id.to_string(),
+        proposer: proposal.proposer.into(),
+        action: proposal.action.into(),
+        expires_at: rfc3339(proposal.expires_at.0),
+    })
+    .collect()
+}
+
+/// Returns the number of waiting votes. While the registry is being updated, this is the last known one.
+pub(super) fn count_waiting_votes(shared: &Shared) -> u64 {
+    if let Some(seen) = shared.member.registry.glance() {
+        shared.waiting_votes.store(waiting_votes(shared, &seen.registry).len() as u64, Relaxed);
+    }
+    shared.waiting_votes.load(Relaxed)
 }
 
 /// Reads a proposal's payload from the entry that made it, in base64.

@@ -1,6 +1,6 @@
 //! State shared by request handlers.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::AtomicU64};
 
 use axum::extract::FromRef;
 use jurat_crypto::SigningKey;
@@ -31,6 +31,8 @@ pub(crate) struct Shared {
     pub(crate) bulletins: Arc<Bulletins>,
     /// The key to which guests seal their visits.
     pub(crate) link_key: SigningKey,
+    /// The last known number of proposals that wait for this member's vote.
+    pub(crate) waiting_votes: AtomicU64,
     pub(crate) http_stats: Arc<HttpStats>,
     pub(crate) requests: super::request_metrics::RequestMetrics,
 }

@@ -2,11 +2,11 @@
 
 use alloc::vec::Vec;
 
-use jurat_crypto::{Digest, Domain, NetworkId, Signature, SigningKey, VerifyError, VerifyingKey};
+use jurat_crypto::{Digest, Domain, KeyName, NetworkId, Signature, SigningKey, VerifyError, VerifyingKey};
 
-use super::{MAX_OPERATION_BYTES, Operation};
+use super::{Act, MAX_KEYS, MAX_OPERATION_BYTES, Operation};
 use crate::{
-    DecodeError, KeyBytes,
+    DecodeError, EnrolmentRequest, KeyBytes,
     membership::Roster,
     wire::{Read, Reader, Write, ascending},
 };
@@ -33,6 +33,7 @@ pub struct OperationSignature {
 /// ```text
 /// length of the operation (u32) || operation
 /// || number of signatures(1) || for each, keys strictly ascending: key(32) || signature(64)
+/// || if there are requests to enrol: their number(1) || for each, keys strictly ascending: name || key(32) || signature(64)
 /// ```
 ///
 /// It can be passed from signer to signer, each adding a signature. Or several people sign copies, which are
@@ -41,6 +42,7 @@ pub struct OperationSignature {
 pub struct SignedOperation {
     operation: Operation,
     signatures: Vec<OperationSignature>,
+    requests: Vec<EnrolmentRequest>,
 }
 
 /// The signatures of an operation to verify, all over the same message.
@@ -60,7 +62,7 @@ impl SignedOperation {
         if decoded != operation {
             return Err(DecodeError::Order("fields"));
         }
-        Ok(Self { operation, signatures: Vec::new() })
+        Ok(Self { operation, signatures: Vec::new(), requests: Vec::new() })
     }
 
     /// The operation.
@@ -73,6 +75,36 @@ impl SignedOperation {
     #[must_use]
     pub fn signatures(&self) -> &[OperationSignature] {
         &self.signatures
+    }
+
+    /// The requests to enrol, by ascending key.
+    #[must_use]
+    pub fn requests(&self) -> &[EnrolmentRequest] {
+        &self.requests
+    }
+
+    /// Returns the keys that signed the operation or a request in it, ascending.
+    #[must_use]
+    pub fn signers(&self) -> Vec<VerifyingKey> {
+        let signers = self.signatures.iter().map(|signature| signature.key);
+        let mut signers: Vec<_> = signers.chain(self.requests.iter().map(|request| request.key)).collect();
+        signers.sort_unstable();
+        signers.dedup();
+        signers
+    }
+
+    /// Adds a request in place of its key's signature. Fails unless the operation enrols that key as an attestor,
+    /// or if it has another request by that key.
+    pub fn add_request(&mut self, request: EnrolmentRequest) -> Result<(), DecodeError> {
+        if !matches!(&self.operation.act, Act::AddAttestors { keys } if keys.contains(&request.key)) {
+            return Err(DecodeError::None("enrolment of a key that requests it"));
+        }
+        match self.requests.binary_search_by_key(&request.key, |request| request.key) {
+            Ok(at) if self.requests[at] == request => {}
+            Ok(_) => return Err(DecodeError::Order("requests")),
+            Err(at) => self.requests.insert(at, request),
+        }
+        Ok(())
     }
 
     /// Signs the operation and adds the signature.
@@ -101,6 +133,7 @@ impl SignedOperation {
             return Ok(false);
         }
         other.signatures.iter().try_for_each(|signature| self.add(*signature))?;
+        other.requests.iter().try_for_each(|request| self.add_request(request.clone()))?;
         Ok(true)
     }
 
@@ -115,6 +148,9 @@ impl SignedOperation {
             out.key(key);
             out.bytes(&signature.to_bytes());
         });
+        if !self.requests.is_empty() {
+            out.list(&self.requests, |out, request| request.layout(out));
+        }
         out
     }
 
@@ -129,10 +165,19 @@ impl SignedOperation {
         let signatures = reader.list("signatures", MAX_SIGNATURES, |reader| {
             Ok(OperationSignature { key: reader.key("key")?, signature: reader.signature("signature")? })
         })?;
-        reader.end()?;
+        let requests = match reader.rest() {
+            [] => Vec::new(),
+            rest @ [1..=u8::MAX, ..] if matches!(operation.act, Act::AddAttestors { .. }) => {
+                read_requests(rest)?
+            }
+            rest => return Err(DecodeError::Trailing(rest.len())),
+        };
         let keys: Vec<_> = signatures.iter().map(|signature| signature.key).collect();
         ascending(&keys, "signers")?;
-        Ok(Self { operation, signatures })
+
+        let mut signed = Self { operation, signatures, requests: Vec::new() };
+        requests.into_iter().try_for_each(|request| signed.add_request(request))?;
+        Ok(signed)
     }
 
     /// Returns the signatures to verify, for callers that verify many at once on several threads. This needs
@@ -142,32 +187,55 @@ impl SignedOperation {
         Checks { message: self.operation.message(network), signatures: &self.signatures }
     }
 
-    /// Verifies the signatures one by one.
+    /// Verifies the signatures and requests one by one.
     pub fn verify(self, network: NetworkId) -> Result<CheckedOperation, VerifyError> {
         let Checks { message, signatures } = self.checks(network);
         signatures.iter().try_for_each(|signed| signed.key.verify(&message, &signed.signature))?;
-        Ok(self.assume_checked(network))
+        self.requests.iter().try_for_each(|request| request.verify(network, &self.operation.federation))?;
+        Ok(self.assume_verified(network))
     }
 
-    /// Treats all [`checks`](Self::checks) as verified for this network.
+    /// Treats all [`checks`](Self::checks) as verified for this network. They don't cover requests to enrol, so
+    /// this verifies those, and drops the invalid ones.
     ///
     /// A caller that has not verified them lets anyone act for everyone.
     #[must_use]
-    pub fn assume_checked(self, network: NetworkId) -> CheckedOperation {
+    pub fn assume_checked(mut self, network: NetworkId) -> CheckedOperation {
+        self.requests.retain(|request| request.verify(network, &self.operation.federation).is_ok());
+        self.assume_verified(network)
+    }
+
+    /// Like [`assume_checked`](Self::assume_checked), but takes the requests on trust too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn assume_verified(self, network: NetworkId) -> CheckedOperation {
         let body = self.operation.encode();
         let id = Digest::of(&OPERATION.message(network, &body));
-        let signers = self.signatures.iter().map(|signature| *signature.key.as_bytes()).collect();
+        let signers = self.signers().iter().map(|key| *key.as_bytes()).collect();
         CheckedOperation {
             network,
             id,
             body,
             operation: self.operation,
             signers,
+            requests: self
+                .requests
+                .into_iter()
+                .map(|request| ((&request.key).into(), request.name))
+                .collect(),
             accused: None,
             entry: None,
             roster: None,
         }
     }
+}
+
+fn read_requests(bytes: &[u8]) -> Result<Vec<EnrolmentRequest>, DecodeError> {
+    let mut reader = Reader::new(bytes);
+    let requests = reader.list("requests", MAX_KEYS, EnrolmentRequest::read)?;
+    reader.end()?;
+    ascending(&requests.iter().map(|request| request.key).collect::<Vec<_>>(), "requests")?;
+    Ok(requests)
 }
 
 /// An operation with verified signatures.
@@ -177,8 +245,10 @@ pub struct CheckedOperation {
     pub(crate) id: Digest,
     pub(crate) body: Vec<u8>,
     pub(crate) operation: Operation,
-    /// The signing keys, ascending.
+    /// The keys that signed the operation or a request in it, ascending.
     pub(crate) signers: Vec<[u8; 32]>,
+    /// The keys that asked to be enrolled, with their names.
+    pub(crate) requests: Vec<(KeyBytes, KeyName)>,
     /// Link key of the member that is convicted by the evidence of an accusation.
     pub(crate) accused: Option<KeyBytes>,
     /// Leaf hash of the operation's entry, if the caller can read it from a log.

@@ -110,7 +110,7 @@ fn proposals(registry: &Registry, model: &Model) -> Same {
         };
         prop_assert_eq!(view.status, status);
         prop_assert_eq!(view.outcome == Outcome::Void, expected.void);
-        let mut affected: Vec<_> = expected.affected.iter().map(|name| fed(name)).collect();
+        let mut affected: Vec<_> = model.concerned(expected).into_iter().map(|name| fed(name)).collect();
         let mut actual = view.affected;
         affected.sort_unstable();
         actual.sort_unstable();
@@ -120,7 +120,7 @@ fn proposals(registry: &Registry, model: &Model) -> Same {
         prop_assert_eq!(approvals, expected_approvals);
         prop_assert_eq!(view.witnesses.len(), expected.witnesses.len());
         let requirements = registry.requirements(&expected.id).unwrap();
-        prop_assert_eq!(requirements.missing.len(), affected.len() - expected.approvals.len());
+        prop_assert_eq!(requirements.missing.len(), model.missing(expected));
         prop_assert_eq!(requirements.external_witness_needed, expected.needs_witness);
         prop_assert_eq!(requirements.external_witness_present, !expected.witnesses.is_empty());
         prop_assert!(!requirements.all_met || expected.stand != Stand::Pending);

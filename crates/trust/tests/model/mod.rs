@@ -9,6 +9,7 @@ mod bytes;
 mod compare;
 mod moves;
 mod reference;
+mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 

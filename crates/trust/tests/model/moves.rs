@@ -331,7 +331,7 @@ fn of_action(action: &Do) -> (ActionType, Vec<u8>) {
         }
         Do::Add(name) => {
             let (federation, name) = (fed(name), KeyName::new(name.as_str()).unwrap());
-            let [link, vote, log, cosign] = ["1", "2", "3", "4"].map(public);
+            let [link, vote, log, cosign] = [1, 2, 3, 4].map(|key| public(&format!("{name}/node-{key}")));
             Action::CouncilAdd(NewMember { federation, name, link, vote, log, cosign }.into())
         }
     };
@@ -362,6 +362,8 @@ pub(crate) fn beginning(rules: RulesVersion) -> (World, Model) {
         second: rules.number() >= 2,
         third: rules.number() >= 3,
         fourth: rules.number() >= 4,
+        fifth: rules.number() >= 5,
+        added: BTreeSet::new(),
         admitted: BTreeSet::new(),
         allowances: BTreeMap::new(),
         self_revoked: BTreeSet::new(),

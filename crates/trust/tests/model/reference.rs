@@ -129,6 +129,8 @@ pub(crate) struct Proposal {
     pub(crate) void: bool,
     pub(crate) approvals: Vec<(String, u64)>,
     pub(crate) witnesses: Vec<(String, usize)>,
+    /// The ballots of a vote, by [seat](Model::seat).
+    ballots: Option<BTreeMap<(String, bool), bool>>,
     /// The proposal's id in the registry.
     pub(crate) id: jurat_trust::ProposalId,
 }
@@ -142,6 +144,10 @@ pub(crate) struct Model {
     pub(crate) third: bool,
     /// Whether the fourth rules hold.
     pub(crate) fourth: bool,
+    /// Whether the fifth rules hold.
+    pub(crate) fifth: bool,
+    /// The federations that a proposal added to the council, which gave them another link key.
+    pub(crate) added: BTreeSet<String>,
     pub(crate) admitted: BTreeSet<String>,
     pub(crate) allowances: BTreeMap<String, u64>,
     pub(crate) self_revoked: BTreeSet<String>,
@@ -171,8 +177,9 @@ impl Model {
         let looks_after_itself = domain == "keys" || matches!(ask.what, What::Dissolve);
         let has_author = !matches!(ask.what, What::RevokeItself(_));
         if has_author {
-            unless(by.status == Status::Dissolved, "dissolved")?;
-            unless(by.status != Status::Active && !looks_after_itself, "not active")?;
+            let votes = by.council && self.is_voting(&ask.what);
+            unless(by.status == Status::Dissolved && !votes, "dissolved")?;
+            unless(by.status != Status::Active && !looks_after_itself && !votes, "not active")?;
             unless(ask.sequence <= by.sequences.get(domain).copied().unwrap_or(0), "stale")?;
         }
         self.check(ask, &by)?;
@@ -267,7 +274,7 @@ impl Model {
                 unless(!falls && *score > self.cap(target, trust.good - trust.idle, ask.at), "cap")
             }
             What::Propose { team, affected, action, expires, witness } => {
-                unless(!self.is_operational(&ask.by), "not operational")?;
+                unless(!self.is_voting(&ask.what) && !self.is_operational(&ask.by), "not operational")?;
                 unless(by.teams.get(*team) != Some(&true), "team")?;
                 let newcomer = if let Do::Recover(_, key) = action {
                     unless(self.keys.contains_key(key) || !ask.signers.contains(key), "key")?;
@@ -277,8 +284,10 @@ impl Model {
                 };
                 self.signed(ask, &all(&[*team]), newcomer)?;
                 unless(*expires <= ask.at, "expires")?;
+                let is_vote = self.is_voting(&ask.what);
                 for name in affected {
-                    unless(!self.is_active(name) || !self.is_operational(name), "affected")?;
+                    let takes_part = self.is_active(name) && self.is_operational(name);
+                    unless(!(takes_part || (is_vote && self.federations.contains_key(name))), "affected")?;
                 }
                 let affected: BTreeSet<_> = affected.iter().cloned().chain([ask.by.clone()]).collect();
                 let pair_alone = *action == Do::Nothing && affected.len() == 2;
@@ -287,16 +296,17 @@ impl Model {
                     unless(self.refuse && self.proposals_flag(&ask.by, name, ask.at), "reciprocity")?;
                 }
                 let asks = affected.iter().any(|name| self.federations[name].witness);
-                unless(*witness == Wish::None && asks, "witness")?;
+                unless(*witness == Wish::None && asks && !is_vote, "witness")?;
                 self.possible(action)?;
-                unless(*action != Do::Nothing && self.behind(action, &affected) < self.quorum(), "quorum")
+                let voters = if is_vote { self.federations.keys().cloned().collect() } else { affected };
+                unless(*action != Do::Nothing && self.behind(action, &voters) < self.quorum(), "quorum")
             }
             What::Withdraw(index) => {
                 self.signed(ask, &none, None)?;
                 unless(self.pending(*index, ask.at)?.by != ask.by, "not the proposer")
             }
             What::Approve(index, teams) => {
-                unless(!self.is_operational(&ask.by), "not operational")?;
+                unless(!self.is_voting(&ask.what) && !self.is_operational(&ask.by), "not operational")?;
                 unless(!teams.iter().all(|team| by.teams.get(*team) == Some(&true)), "team")?;
                 self.signed(ask, teams, None)?;
                 self.undecided(ask, *index)
@@ -309,7 +319,8 @@ impl Model {
                 unless(!self.is_operational(&ask.by), "not operational")?;
                 unless(by.teams.get(*team) != Some(&true), "team")?;
                 self.signed(ask, &all(&[*team]), None)?;
-                let proposal = self.pending(*index, ask.at)?;
+                let proposal = self.open(ask, *index)?;
+                unless(proposal.approvals.iter().any(|(name, _)| *name == ask.by), "affected")?;
                 unless(proposal.affected.contains(&ask.by), "affected")?;
                 unless(self.second && subject(&proposal.action) == Some(&ask.by), "accused")?;
                 let trust = self.trust.get(&(proposal.by.clone(), ask.by.clone())).ok_or("no trust")?;
@@ -372,8 +383,79 @@ impl Model {
         Ok(proposal)
     }
 
+    /// Like [`pending`](Self::pending), but a vote that has passed still takes support.
+    fn open(&self, ask: &Ask, index: usize) -> Result<&Proposal, &'static str> {
+        let has_passed =
+            |proposal: &&Proposal| proposal.ballots.is_some() && proposal.stand == Stand::Approved;
+        let passed =
+            self.proposals.get(index).filter(has_passed).filter(|_| !matches!(ask.what, What::Reject(_)));
+        passed.map_or_else(|| self.pending(index, ask.at), Ok)
+    }
+
+    fn is_voting(&self, what: &What) -> bool {
+        match what {
+            What::Propose { action, .. } => self.fifth && *action != Do::Nothing,
+            What::Approve(index, _) | What::Reject(index) | What::Withdraw(index) => {
+                self.proposals.get(*index).is_some_and(|proposal| proposal.ballots.is_some())
+            }
+            _ => false,
+        }
+    }
+
+    fn seat(&self, name: &str) -> (String, bool) {
+        (name.into(), self.added.contains(name))
+    }
+
+    /// Returns the members that have a say in a vote, and this ballot.
+    fn voters(&self, proposal: &Proposal, ballot: Option<bool>) -> Vec<&String> {
+        let Some(ballots) = &proposal.ballots else { return Vec::new() };
+        let has_say =
+            |name: &&String| self.federations[*name].council && subject(&proposal.action) != Some(name);
+        self.federations
+            .keys()
+            .filter(has_say)
+            .filter(|name| ballots.get(&self.seat(name)).copied() == ballot)
+            .collect()
+    }
+
+    fn cast(&mut self, index: usize, by: &String, approves: bool) {
+        if self.voters(&self.proposals[index], None).contains(&by) {
+            let seat = self.seat(by);
+            self.proposals[index].ballots.as_mut().unwrap().insert(seat, approves);
+        }
+    }
+
+    pub(crate) fn concerned<'a>(&'a self, proposal: &'a Proposal) -> BTreeSet<&'a String> {
+        let mut names: BTreeSet<_> =
+            proposal.approvals.iter().map(|(name, _)| name).chain(&proposal.affected).collect();
+        if proposal.stand == Stand::Pending {
+            names.extend([None, Some(false)].into_iter().flat_map(|ballot| self.voters(proposal, ballot)));
+        } else {
+            names.extend(proposal.ballots.iter().flatten().map(|((name, _), _)| name));
+        }
+        names
+    }
+
+    pub(crate) fn missing(&self, proposal: &Proposal) -> usize {
+        match (&proposal.ballots, proposal.stand) {
+            (None, _) => proposal.affected.len() - proposal.approvals.len(),
+            (_, Stand::Pending) => self.voters(proposal, None).len(),
+            _ => 0,
+        }
+    }
+
     fn undecided(&self, ask: &Ask, index: usize) -> Verdict {
-        let proposal = self.pending(index, ask.at)?;
+        let proposal = self.open(ask, index)?;
+        if proposal.ballots.is_some() {
+            let has = |ballot| self.voters(proposal, ballot).contains(&&ask.by);
+            let approves = matches!(ask.what, What::Approve(..));
+            let is_due =
+                proposal.stand == Stand::Pending && self.voters(proposal, Some(true)).len() >= self.quorum();
+            if has(None) || proposal.by == ask.by || (approves && is_due && has(Some(true))) {
+                return Ok(());
+            }
+            unless(!approves || has(Some(false)), "decided")?;
+        }
         unless(!proposal.affected.contains(&ask.by), "not affected")?;
         let proposes = self.second && proposal.by == ask.by;
         unless(!proposes && proposal.approvals.iter().any(|(name, _)| *name == ask.by), "decided")
@@ -389,8 +471,9 @@ impl Model {
     }
 
     fn quorum(&self) -> usize {
-        let counts =
-            |member: &&Federation| member.council && !(self.second && member.status == Status::Dissolved);
+        let counts = |member: &&Federation| {
+            member.council && !(self.second && !self.fifth && member.status == Status::Dissolved)
+        };
         let n = self.federations.values().filter(counts).count();
         let f = n.saturating_sub(1) / 3;
         (n + f + 1).div_ceil(2)
@@ -484,7 +567,9 @@ impl Model {
                     others.filter(|name| !is_vote || self.is_known(name) || self.lets_witness(&by, name));
                 let mut others = others.filter(|name| subject(&action) != Some(*name));
                 let possible = others.any(|name| self.is_active(name) && self.is_operational(name));
-                let needs_witness = witness == Wish::One || (asks && (possible || !self.second));
+                let ballots = self.is_voting(&ask.what).then(BTreeMap::new);
+                let needs_witness =
+                    witness == Wish::One || (asks && ballots.is_none() && (possible || !self.second));
                 self.proposals.push(Proposal {
                     by,
                     affected,
@@ -496,23 +581,36 @@ impl Model {
                     void: false,
                     approvals: vec![],
                     witnesses: vec![],
+                    ballots,
                     id: jurat_trust::ProposalId(ask.operation().id()),
                 });
                 if self.second {
                     let index = self.proposals.len() - 1;
                     self.proposals[index].approvals.push((ask.by.clone(), ask.at));
+                    self.cast(index, &ask.by, true);
                     self.complete(index);
                 }
             }
             What::Withdraw(index) => self.proposals[index].stand = Stand::Withdrawn,
             What::Approve(index, _) => {
+                self.cast(index, &by, true);
                 let approvals = &mut self.proposals[index].approvals;
                 if approvals.iter().all(|(name, _)| *name != by) {
                     approvals.push((by, ask.at));
                 }
                 self.complete(index);
             }
-            What::Reject(index) => self.proposals[index].stand = Stand::Rejected,
+            What::Reject(index) if !self.is_voting(&ask.what) || self.proposals[index].by == by => {
+                self.proposals[index].stand = Stand::Rejected;
+            }
+            What::Reject(index) => {
+                self.cast(index, &by, false);
+                let count = |ballot| self.voters(&self.proposals[index], ballot).len();
+                if count(Some(true)) + count(None) < self.quorum() {
+                    self.proposals[index].stand = Stand::Rejected;
+                }
+                self.complete(index);
+            }
             What::Witness(index, team) => {
                 self.proposals[index].witnesses.push((by, team));
                 self.complete(index);
@@ -540,14 +638,23 @@ impl Model {
 
     fn complete(&mut self, index: usize) {
         let proposal = &self.proposals[index];
-        let approved = proposal.approvals.len() == proposal.affected.len();
-        if !approved || (proposal.needs_witness && proposal.witnesses.is_empty()) {
+        let approved = match proposal.ballots {
+            Some(_) => self.voters(proposal, Some(true)).len() >= self.quorum(),
+            None => proposal.approvals.len() == proposal.affected.len(),
+        };
+        if proposal.stand != Stand::Pending
+            || !approved
+            || (proposal.needs_witness && proposal.witnesses.is_empty())
+        {
             return;
         }
         let action = proposal.action.clone();
         let mut approvers = proposal.affected.clone();
         approvers.retain(|name| self.federations[name].status != Status::Dissolved);
-        let too_few = self.third && action != Do::Nothing && self.behind(&action, &approvers) < self.quorum();
+        let too_few = self.third
+            && !self.fifth
+            && action != Do::Nothing
+            && self.behind(&action, &approvers) < self.quorum();
         self.proposals[index].stand = Stand::Approved;
         if too_few || self.possible(&action).is_err() {
             self.proposals[index].void = true;
@@ -560,7 +667,10 @@ impl Model {
             Do::Allow(name, bytes) => drop(self.allowances.insert(name, bytes)),
             Do::Suspend(name) => self.federation(&name).status = Status::Suspended,
             Do::Reinstate(name) => self.federation(&name).status = Status::Active,
-            Do::Add(name) => self.federation(&name).council = true,
+            Do::Add(name) => {
+                self.federation(&name).council = true;
+                self.added.insert(name);
+            }
             Do::Remove(name) => self.federation(&name).council = false,
             Do::Refuse(refuse) => self.refuse = refuse,
             Do::Recover(name, key) => {
@@ -625,7 +735,9 @@ impl Model {
         let recent = self.proposals.iter().filter(|proposal| proposal.created + 30 * DAY >= at);
         let (mut there, mut back, mut all) = (0, 0, 0);
         for proposal in recent.filter(|proposal| self.counts(proposal)) {
-            all += u64::from(proposal.by == a || proposal.by == b);
+            let thirds: Vec<_> = proposal.affected.iter().filter(|name| *name != a && *name != b).collect();
+            let counts = !self.fifth || thirds.is_empty() || thirds.iter().any(|name| self.is_known(name));
+            all += u64::from(counts && (proposal.by == a || proposal.by == b));
             let alone = !self.second || proposal.affected.len() == 2;
             there += u64::from(alone && proposal.by == a && proposal.affected.contains(b));
             back += u64::from(alone && proposal.by == b && proposal.affected.contains(a));

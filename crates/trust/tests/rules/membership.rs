@@ -10,7 +10,7 @@ use crate::rules::{
     world::{World, admin_key, fed, public, signed, trust},
 };
 
-fn seat(world: &mut World, members: &[&str], former: &[&str]) {
+pub(crate) fn seat(world: &mut World, members: &[&str], former: &[&str]) {
     let link = |name: &&str| ((&public(&admin_key(name))).into(), members.contains(name));
     world.registry.set_roster(members.iter().chain(former).map(link).collect());
 }

@@ -122,6 +122,8 @@ impl World {
                 keys.extend((1..=registration.teams.len()).map(|n| team_key(name, n)));
             }
             Act::AddTeam(team) => keys.push(team_key(name, number(&team.id))),
+            Act::Propose(draft) if draft.team == TeamId::none() => {}
+            Act::Approve { teams, .. } if *teams == [TeamId::none()] => {}
             Act::Propose(draft) => keys.push(team_key(name, number(&draft.team))),
             Act::Approve { teams, .. } => keys.extend(teams.iter().map(|team| team_key(name, number(team)))),
             Act::Witness { team, .. } => keys.push(team_key(name, number(team))),

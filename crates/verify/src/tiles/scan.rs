@@ -67,6 +67,5 @@ pub(crate) fn is_operation_by(key: &VerifyingKey, entry: &[u8]) -> bool {
         return false;
     }
     let Ok(Entry::RegistryOperation(operation)) = Entry::decode(entry) else { return false };
-    SignedOperation::decode(operation.as_bytes())
-        .is_ok_and(|operation| operation.signatures().iter().any(|signed| signed.key == *key))
+    SignedOperation::decode(operation.as_bytes()).is_ok_and(|operation| operation.signers().contains(key))
 }

@@ -168,7 +168,7 @@ def _proven_operation(proof: Reader, epoch: Epoch, registry: bytes, proposal: by
 
     table = Reader(head[-36:])
     is_executed = (
-        registry in (sha256(b"jurat/v%d/registry\n" % rules, epoch.network, head) for rules in (1, 2, 3, 4))
+        registry in (sha256(b"jurat/v%d/registry\n" % rules, epoch.network, head) for rules in (1, 2, 3, 4, 5))
         and sha256(epoch.labelled("registry/operation", operation)) == proposal
         and is_included(sha256(b"\0", proposal, state), index, table.number(4), table.rest(), hashes)
         and state.startswith(OUTCOME_DONE, OUTCOME_OFFSET)

@@ -1,0 +1,58 @@
+//! Votes of the council, as JSON.
+
+use jurat_trust::{FederationId, ProposalId, Registry, Rejection, Stance, Tally};
+use serde::{Deserialize, Serialize};
+
+use super::{RequirementsShown, proposal};
+
+/// Requirements of a proposal, met and unmet, with the ballots if the council votes on it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RequirementsWithVote {
+    /// The part that every proposal has.
+    #[serde(flatten)]
+    pub shown: RequirementsShown,
+    /// Only for a vote of the council, which needs a quorum of the seats instead of all affected federations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vote: Option<VoteShown>,
+}
+
+/// The state of a vote of the council.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct VoteShown {
+    /// Number of seats that form a quorum of the present council.
+    pub needed: usize,
+    /// The present seats while the vote is pending, and afterwards those that voted.
+    pub seats: Vec<VoterShown>,
+}
+
+/// A seat in a vote.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct VoterShown {
+    /// The member's link key, hex.
+    pub link: String,
+    /// The federation that votes for the seat; null if the link key does.
+    pub federation: Option<FederationId>,
+    /// Its part in the vote. A seat is excluded if the action is about its federation.
+    pub stance: Stance,
+}
+
+impl From<Tally> for VoteShown {
+    fn from(tally: Tally) -> Self {
+        let seats = tally.seats.into_iter().map(|seat| VoterShown {
+            link: seat.link.to_string(),
+            federation: seat.federation,
+            stance: seat.stance,
+        });
+        Self { needed: tally.needed, seats: seats.collect() }
+    }
+}
+
+pub(super) fn requirements(registry: &Registry, id: &ProposalId) -> Result<RequirementsWithVote, Rejection> {
+    Ok(RequirementsWithVote {
+        shown: proposal::requirements(registry, id)?,
+        vote: registry.tally(id).map(Into::into),
+    })
+}
