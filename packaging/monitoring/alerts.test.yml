@@ -66,6 +66,14 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS)', eval_time: 20m, exp_samples: [{labels: '{alertname="JuratLeftOut"}', value: 1}]}
 
+  - name: a rejoin is reported for a day
+    interval: 1m
+    input_series:
+      - {series: 'jurat_member_rejoins{instance="a",member="b"}', values: 0x10 1x1600}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="JuratMemberRejoined"})', eval_time: 20h, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: ALERTS, eval_time: 26h, exp_samples: []}
+
   - name: a single bad message raises an alert, which ends
     interval: 1m
     input_series:

@@ -51,6 +51,13 @@ groups:
           summary: "{{ $labels.instance }} has no link to {{ $labels.member }}"
           description: A member that is gone for good is replaced with 'jurat council replace'.
 
+      - alert: JuratMemberRejoined
+        expr: jurat_member_rejoins > min_over_time(jurat_member_rejoins[1d])
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.member }} has rejoined with a new voting key"
+          description: Ask its operator. If nobody there knows of lost data, its key is stolen, and you must replace the member.
+
       - alert: JuratMemberBehind
         expr: jurat_member_lag > 16
         for: 2m

@@ -3,6 +3,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod renewal;
+
 use std::{fs, sync::Arc, time::Instant};
 
 use data_encoding::BASE64;

@@ -4,6 +4,7 @@ mod records;
 mod redactions;
 mod sources;
 mod standings;
+mod status;
 mod submissions;
 mod summary;
 
@@ -11,5 +12,6 @@ pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
+pub use status::{NodeStatus, RecoveryStatus, RejoinShown};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary, WaitingVote};

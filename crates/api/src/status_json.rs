@@ -40,14 +40,14 @@ pub struct Status {
     pub high_watermark: u64,
     /// The member that proposes batches in this view; empty at a former member.
     pub primary: String,
-    /// True if enough members are connected to this node to order entries; false at a newcomer.
+    /// True if enough members with a vote are connected to this node to order entries; false at a newcomer.
     pub has_quorum: bool,
     /// Number of members that form a quorum, including this node if it is one.
     pub quorum: usize,
     /// Number of entries that wait here to be ordered, without private commitments.
     pub waiting_entries: usize,
-    /// While there is no quorum or entries are waiting: the members that are not connected, or have been silent for
-    /// more than 2 s.
+    /// While there is no quorum or entries are waiting: the members that are not connected, have no vote, or have been
+    /// silent for more than 2 s.
     pub waiting_for: Vec<String>,
     /// Number of view changes that this node started since its own start.
     pub view_changes: u64,

@@ -6,7 +6,7 @@ mod reports;
 use std::{ffi::OsStr, net::SocketAddr, path::PathBuf};
 
 use clap::{Args, FromArgMatches as _};
-use jurat_server::Config;
+use jurat_server::{Config, internal::LaterSettings};
 use serde::Serialize;
 
 use super::{Failure, output::Output, passphrase::PassphraseArguments};
@@ -44,7 +44,7 @@ struct Finding {
     /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
-    /// for each mirrored log, `evidence`, `mail` if a member or a guest is running.
+    /// for each mirrored log, `recovery`, `evidence`, `mail` if a member or a guest is running.
     check: &'static str,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
@@ -108,6 +108,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut wrong = 0;
     let mut findings = checks::all(&config, passphrase)?;
     findings.extend(reports::mail(&arguments.dir, &findings));
+    if let Ok(Err(error)) =
+        LaterSettings::read(&arguments.dir).map(|later| later.check_data(&arguments.dir, &config))
+    {
+        for finding in
+            findings.iter_mut().filter(|finding| finding.check == "data" && finding.verdict == Verdict::Ok)
+        {
+            *finding = Finding::wrong("data", error.to_string(), "until then the node does not start");
+        }
+    }
     for finding in findings {
         output.result(&finding, || finding.describe());
         wrong += usize::from(finding.verdict == Verdict::Wrong);

@@ -11,9 +11,21 @@ use jurat_trust::RulesVersion;
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Attest and verify",
-        &["use", "attest", "verify", "find", "withdraw", "pack", "page", "keygen", "vkey", "revoke"],
+        &[
+            "use",
+            "attest",
+            "verify",
+            "find",
+            "withdraw",
+            "pack",
+            "page",
+            "keygen",
+            "vkey",
+            "passphrase",
+            "revoke",
+        ],
     ),
-    ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
+    ("Run a node", &["demo", "council", "init", "run", "status", "doctor", "backup"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
     ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),
     ("Write to one another", &["topic", "dm", "gate", "hashcash"]),

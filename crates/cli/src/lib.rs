@@ -2,6 +2,7 @@
 
 mod advice;
 mod attest;
+mod backup;
 mod client;
 mod collusion;
 mod completions;
@@ -18,6 +19,8 @@ mod files;
 mod find;
 mod gate;
 mod handler;
+#[cfg(unix)]
+mod handover;
 mod hashcash;
 mod help;
 mod history;
@@ -49,6 +52,7 @@ mod registry;
 mod remains;
 #[cfg(test)]
 mod required_flags;
+mod reseal;
 mod revoke;
 mod run;
 mod saved_files;
@@ -98,6 +102,7 @@ enum Command {
     Demo(demo::Arguments),
     Keygen(keygen::Arguments),
     Vkey(vkey::Arguments),
+    Passphrase(reseal::Arguments),
     Init(init::Arguments),
     #[command(subcommand)]
     Council(council::Command),
@@ -110,6 +115,7 @@ enum Command {
     Page(page::Arguments),
     Status(status::Arguments),
     Doctor(doctor::Arguments),
+    Backup(backup::Arguments),
     #[command(subcommand)]
     Log(log::Command),
     #[command(subcommand)]
@@ -164,10 +170,13 @@ pub fn main() -> ExitCode {
             print(panic);
         }
     }));
-    let (arguments, refresh) = match read_arguments() {
+    #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no owners there"))]
+    let (arguments, matches, refresh) = match read_arguments() {
         Ok(read) => read,
         Err(error) => return explain(&error),
     };
+    #[cfg(unix)]
+    let _handover = handover::Handover::begin(&matches);
     let output = Output::new(arguments.json);
     let outcome =
         refresh.map_or(Ok(()), |refresh| refresh.run(output)).and_then(|()| match &arguments.command {
@@ -175,6 +184,7 @@ pub fn main() -> ExitCode {
             Command::Demo(arguments) => demo::run(arguments, output),
             Command::Keygen(arguments) => keygen::run(arguments, output),
             Command::Vkey(arguments) => vkey::run(arguments, output),
+            Command::Passphrase(arguments) => reseal::run(arguments, output),
             Command::Init(arguments) => init::run(arguments, output),
             Command::Council(command) => council::run(command, output),
             Command::Run(arguments) => run::run(arguments),
@@ -186,6 +196,7 @@ pub fn main() -> ExitCode {
             Command::Page(arguments) => page::run(arguments, output),
             Command::Status(arguments) => status::run(arguments, output),
             Command::Doctor(arguments) => doctor::run(arguments, output),
+            Command::Backup(arguments) => backup::run(arguments, output),
             Command::Log(command) => log::run(command, output),
             Command::Hashcash(command) => hashcash::run(command, output),
             Command::Witness(command) => witness::run(command, output),
@@ -228,7 +239,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Reads the typed arguments, and adds the defaults of the environment and the user.
-fn read_arguments() -> Result<(Arguments, Option<Refresh>), clap::Error> {
+fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), clap::Error> {
     let command = without_empty_variables(command());
     let mut typed = Typed::new(&command, std::env::args_os().collect());
     let defaults = Defaults::read().unwrap_or_else(|failure| {
@@ -251,7 +262,7 @@ fn read_arguments() -> Result<(Arguments, Option<Refresh>), clap::Error> {
     if let Command::Verify(verify) = &mut arguments.command {
         verify.trust_by_default(defaults);
     }
-    Ok((arguments, refresh))
+    Ok((arguments, matches, refresh))
 }
 
 /// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the

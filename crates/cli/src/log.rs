@@ -13,6 +13,7 @@ mod withhold;
 
 use clap::Subcommand;
 
+pub(crate) use self::export::copy as copy_log;
 use super::{Failure, output::Output};
 
 /// Read, check and copy a log

@@ -105,6 +105,17 @@ fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
     Ok(Zeroizing::new(typed.as_bytes().to_vec()))
 }
 
+/// Returns the passphrase that replaces a key's present one: that in a file, or one typed on the terminal.
+pub(super) fn read_new(file: Option<&Path>) -> Result<Zeroizing<Vec<u8>>, Failure> {
+    match file {
+        Some(path) => first_line(&Zeroizing::new(files::read_content(path, MAX_BYTES, "passphrase file")?)),
+        None if can_ask() => ask_for_new(),
+        None => Err(Failure::Usage(
+            "there is no terminal to ask for a passphrase: give --new-passphrase-file".into(),
+        )),
+    }
+}
+
 /// Asks for a new passphrase, twice, without showing what is typed.
 pub(super) fn ask_for_new() -> Result<Zeroizing<Vec<u8>>, Failure> {
     if !can_ask() {

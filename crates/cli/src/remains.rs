@@ -39,7 +39,8 @@ impl Remains {
         Ok(remains)
     }
 
-    fn add(&mut self, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
+    /// Adds a receipt, a checkpoint or a log, which the council must have certified.
+    pub(crate) fn add(&mut self, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
         let copy = (!place.is_file()).then(|| LogArguments::latest_of(place).open_certified()).transpose()?;
         let note = copy.as_ref().map_or_else(|| read_checkpoint(place), |copy| Ok(copy.note.clone()))?;
 

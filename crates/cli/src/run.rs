@@ -214,6 +214,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         jurat_client::internal::keep_private();
     }
     let later = jurat_server::internal::LaterSettings::read(&arguments.dir).map_err(Failure::unreachable)?;
+    later.check_data(&arguments.dir, &config).map_err(Failure::unreachable)?;
     if let Some(mib) = arguments.mail_file_mib.or(later.file_mib) {
         jurat_server::internal::limit_files(mib);
     }

@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::{NodeStatus, RecoveryStatus, RejoinShown};
 use jurat_server::{
     Config, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus, Status,
 };
@@ -34,8 +35,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let client = Client::new(&url.unwrap_or_default(), TIMEOUT)?;
     super::runtime()?.block_on(async {
         loop {
-            let status = fetch(&client).await?;
-            let upkeep = crate::registry::upkeep(&client).await;
+            let status = fetch_whole(&client).await?;
+            let upkeep = [recovery_notes(&status.recovery), crate::registry::upkeep(&client).await].concat();
             let notes: String =
                 upkeep.iter().map(|(found, advice)| format!("\nnote: {found}; {advice}")).collect();
             let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
@@ -61,12 +62,42 @@ fn url_of(place: &Path) -> Result<String, Failure> {
 
 /// Fetches a node's status.
 pub(super) async fn fetch(client: &Client) -> Result<Status, Failure> {
+    Ok(fetch_whole(client).await?.status)
+}
+
+/// Fetches a node's status, with the state of recoveries.
+pub(super) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> {
     let body = client.get("/status").await?.success()?;
     serde_json::from_slice(&body)
         .map_err(|error| Failure::Unreachable(format!("the node's status makes no sense: {error}")))
 }
 
-fn describe(status: &Status) -> String {
+/// Returns findings about recoveries, with their advice.
+pub(super) fn recovery_notes(recovery: &RecoveryStatus) -> Vec<(String, String)> {
+    let mut notes = Vec::new();
+    if let Some(part) = &recovery.copying {
+        notes.push((
+            format!("this node is still copying {part}"),
+            "let it finish before another member gives up its data",
+        ));
+    }
+    if !recovery.without_vote.is_empty() {
+        let advice = "each one's own status says what it waits for: docs/recovery.md";
+        notes.push((format!("members that can't vote yet: {}", recovery.without_vote.join(", ")), advice));
+    }
+    if !recovery.stand_ins.is_empty() {
+        let found = format!("stand-ins after a disaster: {}", recovery.stand_ins.join(", "));
+        notes.push((found, "this node accepts no others in this epoch"));
+    }
+    for RejoinShown { member, time, disaster, .. } in &recovery.rejoins {
+        let cause = if *disaster { "a disaster" } else { "losing its data" };
+        let advice = "if its operator doesn't know of that, its key is stolen: replace the member";
+        notes.push((format!("{member} rejoined at {time} after {cause}"), advice));
+    }
+    notes.into_iter().map(|(found, advice)| (found, advice.into())).collect()
+}
+
+fn describe(NodeStatus { status, recovery }: &NodeStatus) -> String {
     if let Some(following) = &status.following {
         return describe_follower(status, following);
     }
@@ -98,6 +129,10 @@ fn describe(status: &Status) -> String {
         text += &format!("  view changes {} since the start, the last for {reason}\n", status.view_changes);
     }
     let connected = status.members.iter().filter(|member| member.connected).count();
+    let voting = match recovery.without_vote.len() {
+        0 => String::new(),
+        voteless => format!(", {} with a vote", connected.saturating_sub(voteless)),
+    };
     let verdict = match status.role.as_str() {
         "newcomer" => "this node does not vote yet",
         "former member" => {
@@ -107,12 +142,13 @@ fn describe(status: &Status) -> String {
         _ => "NO QUORUM",
     };
     text += &format!(
-        "  council    {connected} of {} connected, {} needed: {verdict}",
+        "  council    {connected} of {} connected{voting}, {} needed: {verdict}",
         status.members.len(),
         status.quorum
     );
     for member in &status.members {
-        text += &format!("\n    {:<16} {}", member.name, describe_member(member));
+        let vote = if recovery.without_vote.contains(&member.name) { "; NO VOTE" } else { "" };
+        text += &format!("\n    {:<16} {}{vote}", member.name, describe_member(member));
     }
     if let Some(learner) = &status.learner {
         text += &format!(

@@ -4,6 +4,7 @@
 mod authority;
 mod layout;
 pub(crate) mod rejoin;
+mod renewal;
 
 use jurat_crypto::{Domain, NetworkId, Signature, SigningKey};
 use jurat_log::{Entry, EntryError, OpaqueChange};

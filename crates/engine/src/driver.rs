@@ -28,6 +28,7 @@ use crate::{
     ledger::StoredLedger,
     link::Room,
     lobby::Reservation,
+    rejoins::Rejoins,
     status::Detail,
     time_shares::TimeShares,
 };
@@ -103,6 +104,7 @@ pub(crate) struct LoopState {
     acks: Vec<oneshot::Sender<()>>,
     shares: TimeShares,
     stages: Stages,
+    rejoins: Rejoins,
     pace: FlushPace,
     brake: Brake,
     is_flushing: bool,
@@ -314,6 +316,8 @@ impl Driver {
         let uptime = self.started.elapsed().as_secs();
         let mut detail = Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime);
         detail.accepts_entries &= !self.shared.lobby.is_overloaded();
+        detail.recovery.rejoins =
+            self.state.rejoins.update(self.core.history(), &self.shared.reader, now.wall);
         let detail = Arc::new(detail);
         let before = self.detail.send_replace(detail.clone());
         if detail.status.view != before.status.view {

@@ -3,6 +3,7 @@
 use std::{
     fmt,
     sync::{Arc, atomic::AtomicU64},
+    time::Duration,
 };
 
 use jurat_crypto::Digest;
@@ -26,6 +27,8 @@ use crate::{
 
 /// Time after a start for which clients wait for a member to rejoin, in seconds.
 const QUICK_REJOIN: u64 = 10;
+/// Maximum time for which a read waits for a member that has just started to catch up.
+const QUICK_COPY: Duration = Duration::from_secs(2);
 
 /// A handle for submitting entries to a running member, and for reading its state.
 pub struct Handle {
@@ -83,6 +86,17 @@ impl Handle {
         if !is_over(&self.detail.borrow()) {
             let _ = self.detail.clone().wait_for(is_over).await;
         }
+    }
+
+    /// Returns false while the member is copying the log. Soon after its start it waits a moment, in which a short
+    /// log arrives.
+    #[doc(hidden)]
+    pub async fn has_whole_log(&self) -> bool {
+        let is_over = |detail: &Arc<Detail>| !detail.is_copying || detail.status.uptime >= QUICK_REJOIN;
+        if !is_over(&self.detail.borrow()) {
+            let _ = tokio::time::timeout(QUICK_COPY, self.detail.clone().wait_for(is_over)).await;
+        }
+        !self.detail.borrow().is_copying
     }
 
     /// Returns the number of entries whose receipt a client waits for.

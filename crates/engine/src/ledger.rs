@@ -235,7 +235,10 @@ impl Ledger for StoredLedger {
     }
 
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError> {
-        self.certified = self.certified.max(size);
+        if size <= self.certified {
+            return self.reader.backfill_checkpoint(size, note).map_err(ledger_error);
+        }
+        self.certified = size;
         self.reader.put_checkpoint(size, note).map_err(ledger_error)
     }
 

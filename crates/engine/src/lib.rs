@@ -25,6 +25,7 @@ mod receipts;
 mod recovery;
 mod refusal_pace;
 mod registry_view;
+mod rejoins;
 mod screening;
 mod status;
 mod submission;

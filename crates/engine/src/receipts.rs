@@ -1,6 +1,9 @@
 //! Creation of receipts from the stored log.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{
+    Arc, Mutex, PoisonError,
+    atomic::{AtomicU64, Ordering},
+};
 
 use jurat_api::{log_json::ReceiptAnswer, time::rfc3339};
 use jurat_crypto::Digest;
@@ -78,6 +81,8 @@ pub struct Receipts {
     /// The last used checkpoint, and the lowest index for which it was used. Entries of a batch are usually
     /// requested together.
     last: Mutex<Option<(LeafIndex, Arc<Certified>)>>,
+    /// The value of [`LogReader::backfilled`] for which `last` holds.
+    backfilled: AtomicU64,
 }
 
 impl Receipts {
@@ -89,11 +94,11 @@ impl Receipts {
 
     /// Creates receipts from this log, with cosigners named by `cosigners`.
     pub const fn naming(reader: LogReader, cosigners: Cosigners) -> Self {
-        Self { reader, cosigners, last: Mutex::new(None) }
+        Self { reader, cosigners, last: Mutex::new(None), backfilled: AtomicU64::new(0) }
     }
 
     /// Returns the receipt of the entry at an index. It uses the first certified checkpoint that covers the
-    /// entry, so it is always the same. Returns `None` if there is no such checkpoint yet.
+    /// entry, which proves the earliest time. Returns `None` if there is no such checkpoint yet.
     pub fn receipt(&self, index: LeafIndex) -> Result<Option<ReceiptAnswer>, NoReceipt> {
         Ok(self.prove(index, None)?.as_ref().map(ProvenEntry::to_answer))
     }
@@ -127,6 +132,11 @@ impl Receipts {
 
     fn certified(&self, index: LeafIndex) -> Result<Option<Arc<Certified>>, NoReceipt> {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let backfilled = self.reader.backfilled();
+        if self.backfilled.swap(backfilled, Ordering::Relaxed) != backfilled {
+            *last = None;
+        }
+
         if let Some((from, certified)) = &*last
             && (*from..).contains(&index)
             && certified.size.contains(index)

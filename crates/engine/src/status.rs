@@ -1,11 +1,14 @@
 //! The node's own status.
 
-use jurat_api::status_json::{MemberStatus, ProtocolStatus, Status};
+use jurat_api::{
+    internal::RecoveryStatus,
+    status_json::{MemberStatus, ProtocolStatus, Status},
+};
 use jurat_member::{
     ClockTrouble, Core, Counters, Incompatible, Ledger, MemberName, ProtocolVersion, Standing,
     internal::Absence,
 };
-use jurat_pbft::Refusal;
+use jurat_pbft::{Refusal, ReplicaId};
 use jurat_trust::RulesVersion;
 
 use super::{
@@ -30,6 +33,13 @@ const fn public_silence(millis: u64) -> u64 {
 pub struct Detail {
     /// The node's status.
     pub status: Status,
+    /// The state of recoveries.
+    #[doc(hidden)]
+    pub recovery: RecoveryStatus,
+    /// Number of gaps between stored checkpoints that were given up for lack of room.
+    #[doc(hidden)]
+    pub dropped_date_gaps: u64,
+    pub(crate) is_copying: bool,
     pub(crate) standing: Standing,
     pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
@@ -82,14 +92,17 @@ impl Detail {
                 MemberStatus { connected, lag, silence, ..peer_status(name(*id), peers.greeting(*id)) }
             })
             .collect();
+        let recovery = recovery_status(core, &ids, own);
+        let votes =
+            |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
         let has_quorum = match standing {
-            Standing::Former => members.iter().filter(|member| member.connected).count() >= council.quorum(),
+            Standing::Former => members.iter().filter(votes).count() >= council.quorum(),
             _ => view.has_quorum,
         };
         let (waiting_entries, waiting_bytes) = core.waiting_in_public();
         let waits = standing == Standing::Member && (!view.has_quorum || waiting_entries > 0);
         let absent = |member: &&MemberStatus| {
-            !member.connected || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
+            !votes(member) || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
         };
         let waiting_for = members.iter().filter(|_| waits).filter(absent).map(|member| member.name.clone());
         // The statuses of silent members may be outdated. This node is one of `members`, but has no vote.
@@ -142,6 +155,9 @@ impl Detail {
         };
         Self {
             status,
+            recovery,
+            dropped_date_gaps: core.dropped_date_gaps(),
+            is_copying: core.is_copying(),
             standing,
             absence: core.absence(),
             clock,
@@ -187,7 +203,8 @@ impl Detail {
             return None;
         }
         let missing = status.members.iter().filter(|member| !member.connected);
-        let missing: Vec<&str> = missing.map(|member| member.name.as_str()).collect();
+        let voteless = self.recovery.without_vote.iter().map(|name| format!("{name} (no vote yet)"));
+        let missing: Vec<String> = missing.map(|member| member.name.clone()).chain(voteless).collect();
         let connected = status.members.len() - missing.len();
         Some(format!(
             "the council has no quorum: {connected} of {} members are connected to this node, {} are needed; waiting for {}",
@@ -195,6 +212,31 @@ impl Detail {
             status.quorum,
             missing.join(", ")
         ))
+    }
+}
+
+/// Describes the recoveries among these members. The driver adds the rejoins, whose times are on the disk.
+fn recovery_status<L: Ledger>(core: &Core<L>, members: &[ReplicaId], own: ReplicaId) -> RecoveryStatus {
+    let name = |id: &ReplicaId| Some(core.history().seat(*id)?.member.name.to_string());
+    let lacks_vote = |id: ReplicaId| {
+        if id == own {
+            core.replica().is_following()
+        } else {
+            core.replica().is_connected(id) && !core.has_vote(id)
+        }
+    };
+    let copying =
+        if core.is_copying() { Some("entries") } else { core.is_copying_dates().then_some("dates") };
+    RecoveryStatus {
+        without_vote: members.iter().filter(|id| lacks_vote(**id)).filter_map(name).collect(),
+        stand_ins: core
+            .accepted_roster()
+            .into_iter()
+            .flat_map(|roster| &roster.stand_ins)
+            .filter_map(name)
+            .collect(),
+        copying: copying.map(Into::into),
+        rejoins: Vec::new(),
     }
 }
 

@@ -24,6 +24,8 @@ const REFRESHES: (u64, u64) = (1, 4);
 const GREETINGS: (u64, u64) = (1, 8);
 /// Questions and answers of the roll call that a member may send: per second, and as a burst.
 const ROLL_CALLS: (u64, u64) = (5, 16);
+/// Frames about a lost journal that a member may send: per second, and as a burst.
+const MUSTERS: (u64, u64) = (10, 32);
 
 /// Remaining allowance of a member.
 #[derive(Debug)]
@@ -41,6 +43,7 @@ pub(super) struct Allowance {
     refreshes: Budget,
     greetings: Budget,
     roll_calls: Budget,
+    musters: Budget,
     /// Time at which this node, as a member, saw the member's last rejoin take effect.
     pub(super) rejoined_at: Option<u64>,
     /// Number and total bytes of the entries accepted from a node that has left the council.
@@ -65,6 +68,7 @@ impl Allowance {
             refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
             roll_calls: budget(ROLL_CALLS, now),
+            musters: budget(MUSTERS, now),
             rejoined_at: None,
             handed_over: (0, 0),
         }
@@ -144,6 +148,10 @@ impl Allowance {
 
     pub(super) fn may_call_roll(&mut self, now: u64) -> bool {
         takes(&mut self.roll_calls, 1, now)
+    }
+
+    pub(super) fn may_muster(&mut self, now: u64) -> bool {
+        takes(&mut self.musters, 1, now)
     }
 
     pub(super) fn may_be_greeted(&mut self, now: u64) -> bool {

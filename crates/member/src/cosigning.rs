@@ -55,7 +55,7 @@ impl MemberSignatures {
 
 /// Returns true if a line holds without the cofactor, and so under every rule for Ed25519. Other readers, such as Go's
 /// `note.Open`, refuse a whole note if one line by a known key fails their rule.
-fn holds_strictly(line: &NoteSignature, text: &NoteText, key: &Vkey) -> bool {
+pub(super) fn holds_strictly(line: &NoteSignature, text: &NoteText, key: &Vkey) -> bool {
     let signed = match key.kind() {
         SignatureType::Ed25519 => line.bytes().try_into().ok().map(|bytes| (text.to_string(), bytes)),
         SignatureType::CosignatureV1 => Cosignature::from_bytes(line.bytes())
@@ -369,26 +369,10 @@ impl Cosigning {
         }
     }
 
-    /// Returns the pending size that a note from another member certifies, with a copy of the note that
-    /// contains only the valid signatures of that epoch's members. Whoever sends a note can add lines to it
-    /// in anyone's name.
+    /// Returns the pending size that a note from another member certifies, with the valid lines of the note.
     pub(super) fn certified_by(&self, note: &Note) -> Option<(TreeSize, Note)> {
         let (size, pending) = self.pending.iter().find(|(_, pending)| pending.text == *note.text())?;
-        let signed = |key: &Vkey| {
-            let line = note.signatures().iter().find(|line| line.is_by(key))?;
-            holds_strictly(line, &pending.text, key).then(|| line.clone())
-        };
-        let members = || pending.electorate.members();
-        let mut logs = members().filter_map(|member| signed(&member.log));
-        let mut kept = Note::new(pending.text.clone(), logs.next()?);
-        let cosignatures = members().filter_map(|member| signed(&member.cosign));
-        for line in cosignatures.chain(logs) {
-            if kept.add(line).is_err() {
-                break;
-            }
-        }
-        pending.electorate.policy().check(&kept).ok()?;
-        Some((*size, kept))
+        Some((*size, pending.electorate.certified(note)?))
     }
 }
 

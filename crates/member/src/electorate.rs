@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use jurat_log::Policy;
+use jurat_crypto::Vkey;
+use jurat_log::{Note, Policy};
 use jurat_pbft::{Epoch, ReplicaId};
 
-use super::{CouncilHistory, GenesisError, Member};
+use super::{CouncilHistory, GenesisError, Member, cosigning::holds_strictly};
 
 /// The members that certify the checkpoints of an epoch.
 #[derive(Debug)]
@@ -42,6 +43,25 @@ impl Electorate {
     /// Number of members that must sign to certify a checkpoint.
     pub(super) const fn quorum(&self) -> usize {
         self.quorum
+    }
+
+    /// Returns a copy of a note with only the valid lines of these members, if those certify it. Whoever sends a note
+    /// can add lines to it in anyone's name.
+    pub(super) fn certified(&self, note: &Note) -> Option<Note> {
+        let signed = |key: &Vkey| {
+            let line = note.signatures().iter().find(|line| line.is_by(key))?;
+            holds_strictly(line, note.text(), key).then(|| line.clone())
+        };
+        let mut logs = self.members().filter_map(|member| signed(&member.log));
+        let mut kept = Note::new(note.text().clone(), logs.next()?);
+        let cosignatures = self.members().filter_map(|member| signed(&member.cosign));
+        for line in cosignatures.chain(logs) {
+            if kept.add(line).is_err() {
+                break;
+            }
+        }
+        self.policy().check(&kept).ok()?;
+        Some(kept)
     }
 
     /// The policy that a certified note must satisfy.

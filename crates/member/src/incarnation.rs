@@ -1,23 +1,18 @@
 //! The journal's record that its member has given up a voting key, and which one it uses instead.
 
-use jurat_codec as codec;
 use jurat_council::internal::voting_key;
 use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
 use jurat_pbft::{EpochLink, ReplicaId};
 use serde::{Deserialize, Serialize};
 
-use crate::{EntryBytes, MemberName, Record};
-
-/// Start of the record. [`Record`] is exhaustive, so the record is stored like an entry, of a kind that none has.
-/// Programs that don't know it refuse the journal, instead of voting with the old key.
-const LABEL: &[u8] = b"\xffincarnation";
+use crate::{MemberName, Record, record::Labelled};
 
 /// A member's life since it lost its journal. The last such record in a journal counts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Incarnation {
     /// The random value from which the voting key is derived.
     pub(crate) nonce: Digest,
-    /// All members that lost their data, if the operator has declared a disaster.
+    /// All members that lost their data, if the operator has declared a disaster. The stand-ins come first.
     pub lost: Vec<MemberName>,
     /// Sizes and roots that the log must reach before the member signs anything.
     pub minimum: Vec<(u64, Digest)>,
@@ -29,6 +24,10 @@ pub struct Incarnation {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct OldKey(pub(crate) ReplicaId, pub(crate) Option<Digest>);
 
+impl Labelled for Incarnation {
+    const LABEL: &[u8] = b"\xffincarnation";
+}
+
 impl Incarnation {
     /// Begins a life with a nonce that was never used before.
     #[must_use]
@@ -39,12 +38,7 @@ impl Incarnation {
     /// Returns the record to append to the journal.
     #[must_use]
     pub fn to_record(&self) -> Record {
-        Record::Entries(vec![EntryBytes([LABEL, &codec::encode(self)].concat().into())])
-    }
-
-    pub(crate) fn of_record(record: &Record) -> Option<Self> {
-        let Record::Entries(entries) = record else { return None };
-        codec::decode(entries.first()?.0.strip_prefix(LABEL)?).ok()
+        self.labelled()
     }
 
     /// Derives the new voting key.

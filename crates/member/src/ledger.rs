@@ -116,7 +116,7 @@ pub trait Ledger {
         None
     }
 
-    /// Stores a checkpoint that a quorum has cosigned.
+    /// Stores a checkpoint that a quorum has cosigned. It replaces any other of its size, and need not be the largest.
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError>;
 
     /// Offers the largest certified checkpoint with later cosignatures, for readers that ask how fresh the log is.

@@ -70,7 +70,13 @@ pub mod internal {
     pub use crate::member::entries_in;
     pub use crate::{
         incarnation::Incarnation,
-        member::{rejoin::Absence, roll_call::RollCall},
+        member::{
+            dates::{Checkpoints, Sizes},
+            disaster::Muster,
+            rejoin::Absence,
+            renewal::Renewal,
+            roll_call::RollCall,
+        },
         recovery::Start,
         round_trips::{Echo, RoundTrips},
         window::Load,

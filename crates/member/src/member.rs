@@ -5,6 +5,8 @@ mod arrival;
 mod certifying;
 mod changing;
 mod copying;
+pub(crate) mod dates;
+pub(crate) mod disaster;
 mod entries;
 mod erasure;
 mod folding;
@@ -16,6 +18,7 @@ mod rations;
 mod refresh;
 pub(crate) mod rejoin;
 mod relay;
+pub(crate) mod renewal;
 pub(crate) mod roll_call;
 mod tombstones;
 mod waiting_changes;
@@ -112,7 +115,7 @@ pub struct View {
     pub waiting_entries: usize,
     /// Total size of the waiting entries, in bytes.
     pub waiting_bytes: usize,
-    /// True if enough members are connected to decide anything.
+    /// True if enough members with a vote are connected to decide anything.
     pub has_quorum: bool,
     /// True if more entries can be accepted.
     pub accepts_entries: bool,
@@ -163,6 +166,8 @@ pub struct Core<L> {
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.
     pub(super) changes: BTreeMap<Digest, WaitingChange>,
+    /// Changes by proposal whose epoch a rejoin has ended, by leaf hash.
+    pub(super) overtaken: BTreeMap<Digest, renewal::Overtaken>,
     /// Leaf hash of the waiting change whose new node is catching up.
     learner: Option<Digest>,
     clocks: Clocks,
@@ -176,6 +181,10 @@ pub struct Core<L> {
     refresh: refresh::Refresh,
     pub(super) rejoin: rejoin::Return,
     pub(super) roll: roll_call::Roll,
+    pub(super) rosters: disaster::Rosters,
+    dates: dates::Dates,
+    /// True once this node has had all that its neighbours had, since its start or the loss of its journal.
+    has_caught_up: bool,
     next_certification: Option<u64>,
     pub(super) now: Now,
     counters: Counters,
@@ -195,6 +204,7 @@ impl<L: Ledger> Core<L> {
         Self {
             meter: metering::Meter::new(&registry, &history, &limits, Usage::default()),
             admitting: admitting::Admitting::default(),
+            dates: dates::Dates::new(ledger.certified()),
             history,
             electorate,
             later_history: None,
@@ -219,6 +229,7 @@ impl<L: Ledger> Core<L> {
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
             changes: BTreeMap::new(),
+            overtaken: BTreeMap::new(),
             learner: None,
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
@@ -228,6 +239,8 @@ impl<L: Ledger> Core<L> {
             refresh: refresh::Refresh::default(),
             rejoin: rejoin::Return::new(&keys.seed),
             roll: roll_call::Roll::default(),
+            rosters: disaster::Rosters::default(),
+            has_caught_up: false,
             next_certification: None,
             now: Now::default(),
             counters: Counters::default(),
@@ -261,6 +274,8 @@ impl<L: Ledger> Core<L> {
         self.repeat_overdue();
         self.keep_house();
         self.certify();
+        self.note_progress();
+        self.ask_for_dates();
     }
 
     fn on_event(&mut self, event: Event, held: &mut Held) {
@@ -313,7 +328,10 @@ impl<L: Ledger> Core<L> {
         }
         let next_fetch = self.fetches.iter().map(|(due, ..)| *due).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
-        [self.next_certification, next_fetch].into_iter().flatten().fold(deadline, u64::min)
+        [self.next_certification, next_fetch, self.dates.next_request]
+            .into_iter()
+            .flatten()
+            .fold(deadline, u64::min)
     }
 
     fn halt(&mut self, halt: impl Into<Halt>) {
@@ -350,11 +368,21 @@ impl<L: Ledger> Core<L> {
         if let Some(call) = roll_call::RollCall::unwrap_from(message) {
             self.on_roll_call(from, call);
         }
+        if let Some(muster) = disaster::Muster::unwrap_from(message) {
+            self.on_muster(from, muster);
+        }
+        if let Some(renewal) = renewal::Renewal::unwrap_from(message) {
+            self.on_renewal(from, &renewal);
+        }
+        if let Some(checkpoints) = dates::Checkpoints::unwrap_from(message) {
+            self.on_checkpoints(from, checkpoints);
+        }
     }
 
     fn on_down(&mut self, member: ReplicaId) {
         // The member's last known time must not be compared with later times of the others.
         self.clocks.retain(|other| other != member);
+        self.rosters.forget(member);
         self.consensus(Input::Disconnected(member));
     }
 
@@ -367,6 +395,7 @@ impl<L: Ledger> Core<L> {
             self.effects.frames.push((Recipient::One(member), Frame::Signatures(signatures)));
         }
         self.repeat_refresh(member);
+        self.rosters.forget(member);
         self.call_roll(member);
         let now = self.now.elapsed;
         // Only members order waiting entries. A member that reconnects often receives them from the primary
@@ -397,7 +426,7 @@ impl<L: Ledger> Core<L> {
             certified: self.cosigning.certified(),
             waiting_entries: self.pool.len(),
             waiting_bytes: self.pool.bytes(),
-            has_quorum: self.replica.has_quorum(),
+            has_quorum: self.has_quorum(),
             accepts_entries: !self.room().is_empty(),
         }
     }

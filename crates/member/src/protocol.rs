@@ -10,6 +10,7 @@
 //! | 2 | `Frame::Addresses`; `Frame::FetchBatches` and `Frame::Batches` |
 //! | 3 | `Message::Complaint` |
 //! | 4 | extensions |
+//! | 5 | extensions for stand-ins, renewed changes and copied checkpoints |
 //!
 //! # Adding a frame
 //!
@@ -34,7 +35,10 @@ use jurat_crypto::NetworkId;
 use jurat_pbft::Message;
 use jurat_trust::RulesVersion;
 
-use super::{BulletinMessage, Frame};
+use super::{
+    BulletinMessage, Frame,
+    internal::{Checkpoints, Extension as _, Muster, Renewal},
+};
 
 /// A version of the protocol between members.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -44,7 +48,7 @@ impl ProtocolVersion {
     /// The oldest version that this program speaks.
     pub const OLDEST: Self = Self(1);
     /// The newest version that this program speaks.
-    pub const NEWEST: Self = Self(4);
+    pub const NEWEST: Self = Self(5);
     /// The first version in which decided batches are sent with their entries.
     pub(super) const COPIES: Self = Self(2);
     /// The first version in which members complain about a primary before they call for a new view.
@@ -52,6 +56,9 @@ impl ProtocolVersion {
     /// The first version that has extensions.
     #[doc(hidden)]
     pub const EXTENSIONS: Self = Self(4);
+    /// The first version in which survivors journal the stand-ins, and members copy checkpoints.
+    #[doc(hidden)]
+    pub const FIFTH: Self = Self(5);
 
     /// Number of the version.
     #[must_use]
@@ -96,6 +103,14 @@ impl Frame {
                 | Message::Epoch(_) => FIRST,
                 Message::Complaint(..) => ProtocolVersion::COMPLAINTS,
             },
+            Self::Bulletins(message)
+                if matches!(
+                    message.extension_kind(),
+                    Some(Muster::KIND | Renewal::KIND | Checkpoints::KIND)
+                ) =>
+            {
+                ProtocolVersion::FIFTH
+            }
             Self::Bulletins(message) if message.extension_kind().is_some() => ProtocolVersion::EXTENSIONS,
             Self::Bulletins(message) => match message {
                 BulletinMessage::Spread(_)
@@ -314,6 +329,8 @@ mod tests {
         );
         assert_eq!(messages.each_ref().map(Number::<64>::unwrap_from), [None, Some(Number(7)), None]);
         assert_eq!(messages.map(|message| Frame::Bulletins(message).since().number()), [4; 3]);
+        let later = [Number::<1>(7).wrap(), Number::<2>(7).wrap(), Number::<65>(7).wrap()];
+        assert_eq!(later.map(|message| Frame::Bulletins(message).since().number()), [5; 3]);
     }
 
     #[test]

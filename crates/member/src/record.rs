@@ -1,7 +1,8 @@
 //! Records in a member's journal.
 
+use jurat_codec as codec;
 use jurat_crypto::Digest;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::EntryBytes;
 
@@ -24,4 +25,20 @@ pub enum Record {
         /// Time of the cosignature, in seconds since the Unix epoch.
         time: u64,
     },
+}
+
+/// A kind of record for which the exhaustive [`Record`] has no variant. It is stored like an entry, of a kind that none
+/// has. A program that doesn't know it refuses the journal, instead of breaking a promise.
+pub(crate) trait Labelled: Serialize + DeserializeOwned {
+    /// Start of the record.
+    const LABEL: &[u8];
+
+    fn labelled(&self) -> Record {
+        Record::Entries(vec![EntryBytes([Self::LABEL, &codec::encode(self)].concat().into())])
+    }
+
+    fn of_record(record: &Record) -> Option<Self> {
+        let Record::Entries(entries) = record else { return None };
+        codec::decode(entries.first()?.0.strip_prefix(Self::LABEL)?).ok()
+    }
 }

@@ -22,8 +22,9 @@ use super::{
     electorate::Electorate,
     incarnation::Incarnation,
     layout::{Reader, push_block},
-    member::Ending,
+    member::{Ending, renewal::Overtaken},
     pool::Account,
+    record::Labelled,
 };
 use jurat_codec as codec;
 
@@ -338,7 +339,7 @@ impl<L: Ledger> Core<L> {
         // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
-        let Replay { entries, promises, marks, incarnation } = journal;
+        let Replay { entries, promises, marks, incarnation, roster, overtaken } = journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
@@ -347,6 +348,7 @@ impl<L: Ledger> Core<L> {
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
         core.now = start.now;
+        core.rosters.journaled = roster;
         core.resume_life(keys, incarnation, start.entropy);
         core.restore_usage(position.as_ref().and_then(|position| position.usage.clone()));
         core.stored = executed.sequence;
@@ -366,7 +368,7 @@ impl<L: Ledger> Core<L> {
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
         }
-        core.resume_changes();
+        core.resume_changes(overtaken);
         core.resume_waiting();
         // A decision may have been executed for the first time, so the promises that follow from it are kept.
         core.effects.records.retain(|record| match record {
@@ -470,6 +472,8 @@ impl<L: Ledger> Core<L> {
         records.extend(links.into_iter().chain(promises).map(Record::Consensus));
         records.extend(self.cosigning.live_records());
         records.extend(self.rejoin.incarnation().map(Incarnation::to_record));
+        records.extend(self.rosters.journaled.iter().map(Labelled::labelled));
+        records.extend(self.overtaken.values().map(Overtaken::to_record));
         records
     }
 }

@@ -15,6 +15,7 @@ mod message;
 mod record;
 mod replica;
 mod requests;
+mod roster;
 mod slot;
 mod statement;
 mod view_change;
@@ -41,5 +42,8 @@ pub use view_change::{NewView, ViewChange, ViewChangeError};
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::requests::Source;
+    pub use crate::{
+        requests::Source,
+        roster::{Consent, Roster},
+    };
 }

@@ -94,6 +94,7 @@ pub async fn run_follower_with(
     mut stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
+    crate::restored::Restored::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
@@ -207,6 +208,7 @@ pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, R
 }
 
 fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
+    crate::restored::Restored::check(config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     Place::of(config, &outgoing)?;

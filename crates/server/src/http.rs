@@ -4,6 +4,7 @@ mod answers;
 pub(crate) mod attestations;
 mod bulletin_metrics;
 mod bulletins;
+mod copying;
 pub(crate) mod cors;
 pub(crate) mod council;
 mod download;
@@ -110,7 +111,10 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
 
 /// Creates a router with all routes of a node, and with answers for all other requests.
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
-    let routes = routes().into_iter();
+    let guard = axum::middleware::from_fn_with_state(shared.clone(), copying::refuse_reads);
+    let routes = routes().into_iter().map(|(path, methods)| {
+        (path, if copying::needs_whole_log(path) { methods.route_layer(guard.clone()) } else { methods })
+    });
     routes
         .fold(Router::new(), |router, (path, methods)| router.route(path, methods))
         .fallback(read::not_found)

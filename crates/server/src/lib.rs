@@ -20,6 +20,7 @@ mod outside_witnesses;
 mod pages;
 mod publisher;
 mod redactions;
+mod restored;
 mod run_mark;
 mod salvage;
 mod search;
@@ -83,5 +84,6 @@ pub mod internal {
     pub use crate::member::run_with;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::redactions::Withheld;
+    pub use crate::restored::Restored;
     pub use crate::salvage::{LogCopy, Salvage};
 }

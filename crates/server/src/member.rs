@@ -45,6 +45,7 @@ pub async fn run_with(
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     let clock = Clock::start();
+    crate::restored::Restored::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;

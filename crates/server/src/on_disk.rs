@@ -125,6 +125,7 @@ pub(crate) fn recover(
 /// Checks a node's files without starting it. It reads everything that [`run`](crate::run) would read, and
 /// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
+    crate::restored::Restored::check(config)?;
     // Opening the data rewrites some of the files that show a loss.
     tell_losses(config);
     rehearse(config, files)?;
@@ -162,7 +163,7 @@ pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilH
 }
 
 /// Returns true if a data directory is missing or has no data, like the mount point of a volume that is not mounted.
-fn is_unused(data: &Path) -> bool {
+pub(crate) fn is_unused(data: &Path) -> bool {
     let is_data = |entry: io::Result<fs::DirEntry>| {
         entry.map_or(true, |entry| {
             !["format", "lock", "lost+found", "staging"].iter().any(|name| entry.file_name() == *name)

@@ -4,14 +4,17 @@ use std::{path::Path, sync::Arc};
 
 use jurat::{
     codec,
-    core::{Standing, internal::Incarnation},
+    core::{Core, Ledger as _, Standing, internal::Incarnation},
     runtime::OnDisk,
 };
 use jurat_crypto::Digest;
+use jurat_log::TreeSize;
 use jurat_pbft::ReplicaId;
 use jurat_store::{DataDir, MemFs};
 
-use super::{invariants::Violation, plan::Crash, schedule::Happening, world::World};
+use super::{
+    invariants::Violation, plan::Crash, plant::Tampered, process::Process, schedule::Happening, world::World,
+};
 
 /// Number of batches after which the others surely have a vote that a snapshot lacks.
 const FORGOTTEN_BATCHES: u64 = 3;
@@ -31,6 +34,13 @@ impl World {
             if members.len() > 1 {
                 let founders = self.setting.genesis.members();
                 incarnation.lost = members.iter().map(|lost| founders[*lost].name.clone()).collect();
+                // Operators name any stand-in, and needn't agree, but one of them names its own member.
+                let named = if members.last() == Some(member) {
+                    members.len() - 1
+                } else {
+                    self.dice.below(members.len())
+                };
+                incarnation.lost.rotate_left(named);
                 self.seen.note("disks lost in disasters");
             } else {
                 self.seen.note("disks lost alone");
@@ -69,6 +79,25 @@ impl World {
         process.disk = disk;
         process.has_lost = true;
         process.given = Some(self.history.clone());
+    }
+
+    /// Describes a checkpoint that a member still has to copy, in a history in which disks are lost.
+    pub(super) fn lacks_dates(&self) -> Option<String> {
+        let members =
+            || self.processes.iter().filter(|process| self.history.council().contains(process.member));
+        let lost = members().filter(|process| process.has_lost).filter_map(Process::core).collect::<Vec<_>>();
+        let mut sizes =
+            (1..=lost.first()?.view().certified.value()).filter_map(|size| TreeSize::new(size).ok());
+        let lacked = sizes.find(|size| {
+            let covering = |core: &Core<Tampered>| {
+                core.ledger().certified_from(*size).ok()??.lines().nth(1)?.parse::<u64>().ok()
+            };
+            // A member may certify a checkpoint after it was asked for it, so only those of all others count.
+            let others =
+                members().filter(|process| !process.has_lost).filter_map(Process::core).map(covering).max();
+            others.is_some_and(|others| lost.iter().any(|core| covering(core) > others))
+        });
+        lacked.map(|size| format!("a member that lost its disk lacks the first checkpoint of {size} entries"))
     }
 
     /// Checks that exactly the members which lost their journals have new keys.

@@ -257,6 +257,10 @@ impl Ledger for Tampered {
         self.ledger.head()
     }
 
+    fn root_at(&self, size: TreeSize) -> Option<Digest> {
+        self.ledger.root_at(size)
+    }
+
     fn subjects(&self) -> SubjectRoot {
         self.ledger.subjects()
     }

@@ -295,7 +295,7 @@ impl World {
             return Some(format!("member {} does not know that it was removed", unaware.replica().id()));
         }
         let liveness = Liveness { promised: &promised, waiting: self.clients.waiting(), honest };
-        liveness.lacks(&self.facts(), &self.honest_cores())
+        liveness.lacks(&self.facts(), &self.honest_cores()).or_else(|| self.lacks_dates())
     }
 
     fn check_end(&mut self) {

@@ -5,7 +5,7 @@ use jurat::{
     core::{
         Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
         StateToStore, Versions,
-        internal::{Echo, Extension as _, RollCall, RoundTrips},
+        internal::{Checkpoints, Echo, Extension as _, Muster, Renewal, RollCall, RoundTrips, Sizes},
     },
 };
 use jurat_crypto::{Digest, Signature};
@@ -45,10 +45,14 @@ pub(super) fn frame(input: &[u8]) -> Option<()> {
         link.hear(echo, 1_000);
         assert!(link.millis() <= Some(1_000) && link.echo(2_000).is_some());
     }
-    if let Frame::Bulletins(message) = frame
-        && let Some(call) = RollCall::unwrap_from(&message)
-    {
-        assert_eq!(call.wrap(), message);
+    if let Frame::Bulletins(message) = frame {
+        let rewritten = [
+            RollCall::unwrap_from(&message).map(|call| call.wrap()),
+            Muster::unwrap_from(&message).map(|muster| muster.wrap()),
+            Renewal::unwrap_from(&message).map(|renewal| renewal.wrap()),
+            Checkpoints::unwrap_from(&message).map(|checkpoints| checkpoints.wrap()),
+        ];
+        assert!(rewritten.iter().flatten().all(|rewritten| *rewritten == message));
     }
     Some(())
 }
@@ -84,6 +88,9 @@ pub(super) fn frame_seeds() -> Vec<Seed> {
         ("fetch_entries", Frame::FetchEntries(vec![Digest::of(b"a"), Digest::of(b"b")])),
         ("signatures", Frame::Signatures(signatures)),
         ("roll_call", Frame::Bulletins(RollCall::Question(Sequence(7)).wrap())),
+        ("muster", Frame::Bulletins(Muster::Notice { stands_in: true }.wrap())),
+        ("renewal", Frame::Bulletins(Renewal(EntryBytes([0; 12].into())).wrap())),
+        ("checkpoints", Frame::Bulletins(Checkpoints::Request(Sizes { after: 1, through: 9 }).wrap())),
         ("fetch_checkpoint", Frame::FetchCheckpoint(7)),
         ("fetch_batches", Frame::FetchBatches(Sequence(1), Sequence(9))),
         ("checkpoint", Frame::Checkpoint(fixtures::receipt().checkpoint().into())),

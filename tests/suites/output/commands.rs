@@ -17,6 +17,7 @@ manual man-{n}
 keygen --name x -o key-{n}
 vkey ana.key
 use
+passphrase sealed.key --passphrase-file report.txt --new-passphrase-file report.txt
 init alone-{n} --name alone
 council new council-{n}
 council policy council
@@ -38,6 +39,7 @@ status --node {node}
 pack report.txt --node {node} -o pack-{n}.zip
 page --policy council/policy -o page-{n}.html
 doctor council/node-1
+backup council/node-1 backup-{n}
 log tail --node {node}
 log entry 0 --log {node}
 log prove 0 --log {node}
@@ -133,6 +135,7 @@ pub(crate) const RUNS: u8 = 3;
 
 /// The setup for [`COMMANDS`]. `{n}` is 1 to [`RUNS`].
 const BEFORE: &str = "\
+keygen --name x -o sealed.key
 council new four
 council new five --members 5
 council join signs --name node-5 --council four/node-1

@@ -177,3 +177,39 @@ fn a_disaster_is_declared_after_ordinary_rejoins_have_begun() {
     let prepared = run(&council, &format!("council rejoin council/node-4 {flags}")).success().json();
     assert_eq!(prepared["minimum_size"], 1);
 }
+
+#[test]
+fn a_named_stand_in_continues_without_a_member_that_is_gone() {
+    let council = Council::start();
+    attest(&council, 2, "first");
+    lose_disk(&council, 0);
+    lose_disk(&council, 1);
+    let rejoin = "council rejoin council/node-2 --lost node-1,node-2 --reach first.jurat --accept-risk";
+    assert!(run(&council, rejoin).success().stdout.contains("stand-ins  node-1;"));
+
+    // A member that has copied nothing does not claim that the log is empty.
+    (2..4).for_each(|survivor| _ = council.stop(survivor));
+    start(&council, 1);
+    for route in ["/checkpoint", "/api/v1/attestations", "/api/v1/federations"] {
+        let answer = council.http(1).get(route).unwrap();
+        assert!(answer.status == 503 && answer.text().contains("still copying"), "{route}");
+    }
+
+    (2..4).for_each(|survivor| start(&council, survivor));
+    until_true("a survivor to count the votes", || {
+        run(&council, "status council/node-3")
+            .stdout
+            .contains("3 of 4 connected, 2 with a vote, 3 needed: NO QUORUM")
+    });
+    assert_eq!(council.metric(2, "jurat_has_quorum"), 0);
+    until_true("the way out", || council.log(1).contains("name others with"));
+
+    council.stop(1);
+    for wrong in ["node-1,node-2", "node-3", "node-2,node-2"] {
+        assert_refused(&council, &format!("{rejoin} --stand-ins {wrong}"), "exactly 1 of");
+    }
+    run(&council, &format!("{rejoin} --stand-ins node-2")).success();
+    start(&council, 1);
+    until_epoch(&council, 1);
+    attest(&council, 2, "later");
+}

@@ -84,10 +84,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let (path, dir) = (names::shown(&arguments.genesis), names::shown(&arguments.dir));
         return Err(Failure::False(format!("{path} is not accepted; nothing in {dir} was changed")));
     }
+    let is_new = config.read_genesis().ok().is_none_or(|known| known != genesis);
     let moves = DataMoves::plan(&config, &genesis, &own)?;
 
     let policy = complete(&arguments.dir, &config, &genesis, &members)?;
     let put_aside = moves.apply()?;
+    if is_new && !config.data.join("format").exists() {
+        super::node_files::create_solo_data(&arguments.dir, &genesis)?;
+    }
     let agreement = Agreement::new(&genesis, &members).map_err(|error| Failure::False(error.to_string()))?;
     let (dir, name) = (arguments.dir.clone(), own.name.to_string());
     let accepted = Accepted { dir, name, policy, put_aside, agreement };

@@ -15,7 +15,7 @@ use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
 use super::{
-    node_files::{genesis_json, new_seed, node_toml, write_key},
+    node_files::{create_solo_data, genesis_json, new_seed, node_toml, write_key},
     typed_places,
     work::WorkArguments,
 };
@@ -237,6 +237,7 @@ fn write_council(
             .collect();
         let config = node_toml(&member.name, *http, *peer, &others);
         files::write_whole(&member_dir.join("node.toml"), config.as_bytes())?;
+        create_solo_data(&member_dir, genesis)?;
         members.push(FoundedMember {
             name: member.name.to_string(),
             dir: member_dir,

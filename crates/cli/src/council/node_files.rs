@@ -5,12 +5,14 @@ use std::{
     fs,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
+    sync::Arc,
 };
 
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_member::{Genesis, HttpUrl, MemberName};
-use jurat_server::Config;
+use jurat_server::{Config, internal::LaterSettings};
+use jurat_store::{DataDir, StdFs};
 use zeroize::Zeroizing;
 
 use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
@@ -52,9 +54,27 @@ pub(super) fn reuse_seed(
         .map_err(Failure::unreachable)?;
     if passphrase.is_some() && !key_file::is_sealed(&config.key) {
         let key = names::shown(&config.key);
-        output.complain(&format!("{key} stays unsealed: a passphrase only seals the key of a new directory"));
+        output.complain(&format!("{key} stays unsealed: 'jurat passphrase' seals an existing key"));
     }
     Ok(seed)
+}
+
+/// Creates the data directory of a new solo log, and makes the node refuse to start without it.
+pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Failure> {
+    let [member] = genesis.members() else { return Ok(()) };
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
+        .map_err(Failure::unreachable)?;
+    if LaterSettings::read(dir).map_err(Failure::unreachable)?.needs_data {
+        return Ok(());
+    }
+
+    let path = dir.join("node.toml");
+    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
+    let setting =
+        "# A solo log that starts without its data would sign a second history.\nneeds_data = true\n\n";
+    let start = text.find("# The node's name").unwrap_or(0);
+    files::write_whole(&path, [&text[..start], setting, &text[start..]].concat().as_bytes())
 }
 
 pub(super) fn genesis_json(genesis: &Genesis) -> Result<String, Failure> {

@@ -4,17 +4,21 @@ use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 use jurat_member::{CouncilHistory, MemberName};
-use jurat_server::{Config, NodeFiles, internal::Salvage};
+use jurat_server::{
+    Config, NodeFiles,
+    internal::{Restored, Salvage},
+};
 use serde::Serialize;
 
 use super::leave;
 use crate::{
     Failure,
+    backup::{self, losses},
     confirmation::confirm,
     files,
     history::read_history,
     names,
-    node_data::{denied_access, other_owner},
+    node_data::denied_access,
     output::Output,
     passphrase::PassphraseArguments,
     remains::{Remains, describe_rejoin, kept_history},
@@ -39,6 +43,10 @@ pub(crate) struct Arguments {
     /// All members that lost their data, if the others are no quorum
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     lost: Vec<String>,
+    /// The lost members that complete the survivors' quorum; each needs its key [default: the first in the council's
+    /// order]
+    #[arg(long, value_delimiter = ',', value_name = "NAMES", requires = "lost")]
+    stand_ins: Vec<String>,
     /// Receipts, checkpoints, mirrors and backups that the log must reach; a solo log also takes entries from them
     #[arg(long, num_args = 1.., value_name = "FILE|URL|DIR")]
     reach: Vec<OsString>,
@@ -50,12 +58,14 @@ pub(crate) struct Arguments {
 }
 
 /// The result, as `--json` prints it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 struct Prepared {
     /// The member's name.
     name: String,
     /// True with `--lost`, and for a solo log.
     disaster: bool,
+    /// The lost members that complete the survivors' quorum; empty without `--lost`.
+    stand_ins: Vec<String>,
     /// The size of the largest checkpoint that the log must reach.
     minimum_size: u64,
     /// The number of entries with which a solo log continues; null in a council.
@@ -66,17 +76,31 @@ struct Prepared {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
-    let foreign =
-        other_owner(&config).map(|owner| format!("the data belongs to user {owner}: run this as that user"));
-    if let Some(obstacle) = denied_access(&config).or(foreign) {
+    if let Some(obstacle) = denied_access(&config) {
         return Err(Failure::Unreachable(obstacle));
     }
+    let restored = Restored::of(&config);
+    if let Some(restored) = &restored {
+        losses::tell(restored, &arguments.dir, &config, output)?;
+        if config.follow.is_some() {
+            return resume_follower(restored, &config, output);
+        }
+    }
+
     let history = newest_history(arguments, &config, output)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
 
     let lost = lost_members(arguments, &files, &history)?;
     let mut remains = Remains::open(&arguments.reach, &history)?;
+    let tiles = Some(arguments.dir.join(backup::TILES)).filter(|tiles| restored.is_some() && tiles.exists());
+    if let Some(tiles) = &tiles {
+        output
+            .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
+        // The log must reach the backup's checkpoint, even if its tiles are damaged.
+        remains.add(&tiles.join("checkpoint"), &history)?;
+        remains.add_own(tiles, &history, output);
+    }
     if lost.is_empty() {
         confirm(&describe_rejoin(config.name.as_str(), false))?;
     } else {
@@ -91,7 +115,21 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let prepared =
         prepare(&config, &files, &history, lost, &mut remains, output).map_err(Failure::unreachable)?;
+    restored.as_ref().map_or(Ok(()), losses::accept)?;
+    if let Some(tiles) = tiles {
+        // The log has these entries again, and later erasures would not reach this copy.
+        std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
+    }
     output.result(&prepared, || describe(&prepared));
+    Ok(())
+}
+
+/// Lets a restored follower start. It has no vote, and copies the log by itself.
+fn resume_follower(restored: &Restored, config: &Config, output: Output) -> Result<(), Failure> {
+    let act = format!("{} copies the log again when you start it", config.name);
+    confirm(&act)?;
+    losses::accept(restored)?;
+    output.result(&Prepared { name: config.name.to_string(), ..Prepared::default() }, || act.clone());
     Ok(())
 }
 
@@ -104,6 +142,8 @@ fn prepare(
     output: Output,
 ) -> Result<Prepared, jurat_server::RunError> {
     let disaster = !lost.is_empty();
+    let stand_ins =
+        lost.iter().take(stand_ins_needed(history, lost.len())).map(ToString::to_string).collect();
     let is_sound = Salvage::is_sound(config, files)?;
     let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
 
@@ -124,6 +164,7 @@ fn prepare(
     Ok(Prepared {
         name: config.name.to_string(),
         disaster,
+        stand_ins,
         minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
         restored_size,
         set_aside: salvage.finish()?.map(|aside| names::shown(&aside)),
@@ -159,7 +200,7 @@ fn newest_history(arguments: &Arguments, config: &Config, output: Output) -> Res
     }
 }
 
-/// Returns the members that a disaster has hit, or none for an ordinary rejoin.
+/// Returns the members that a disaster has hit, with the stand-ins first, or none for an ordinary rejoin.
 fn lost_members(
     arguments: &Arguments,
     files: &NodeFiles,
@@ -186,9 +227,35 @@ fn lost_members(
         _ if !lost.contains(own) => "--lost does not name this member: a survivor only has to run",
         0 => "no member has survived: found a log with a new origin: docs/recovery.md, \"A new origin\"",
         survivors if survivors >= council.quorum() => "the other members are a quorum: rejoin without --lost",
-        _ => return Ok(lost),
+        _ => return stand_ins_first(lost, &arguments.stand_ins, history),
     };
     Err(Failure::Usage(mistake.into()))
+}
+
+/// Returns the number of members that the survivors lack for a quorum.
+fn stand_ins_needed(history: &CouncilHistory, lost: usize) -> usize {
+    let survivors = history.council().size() - lost;
+    if survivors == 0 { 0 } else { history.council().quorum().saturating_sub(survivors) }
+}
+
+/// Moves the named stand-ins to the front of the lost members.
+fn stand_ins_first(
+    mut lost: Vec<MemberName>,
+    named: &[String],
+    history: &CouncilHistory,
+) -> Result<Vec<MemberName>, Failure> {
+    let is_named = |member: &MemberName| named.iter().any(|name| name == member.as_str());
+    let needed = stand_ins_needed(history, lost.len());
+    if !named.is_empty()
+        && (named.len() != needed || lost.iter().filter(|member| is_named(member)).count() != needed)
+    {
+        return Err(Failure::Usage(format!(
+            "--stand-ins must name exactly {needed} of the members in --lost: fewer are no quorum, and more could decide \
+             without a survivor"
+        )));
+    }
+    lost.sort_by_key(|member| !is_named(member));
+    Ok(lost)
 }
 
 fn describe(prepared: &Prepared) -> String {
@@ -199,6 +266,12 @@ fn describe(prepared: &Prepared) -> String {
         }
         None => describe_rejoin(name, prepared.disaster),
     };
+    if !prepared.stand_ins.is_empty() {
+        let names = prepared.stand_ins.join(", ");
+        text += &format!(
+            "\n  stand-ins  {names}; if the key of one is gone, run this again and name others with --stand-ins"
+        );
+    }
     if prepared.minimum_size > 0 {
         text += &format!("\n  minimum    {} entries", prepared.minimum_size);
     }

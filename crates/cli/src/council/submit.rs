@@ -80,7 +80,9 @@ async fn review(
     output: Output,
 ) -> Result<(), Failure> {
     // Only the node knows whether a proposal was approved for it.
-    change.follow(history).map_err(|refusal| refused(&refusal, change, history))?;
+    if change.epoch() == history.epoch() || !change.is_renewable(history) {
+        change.follow(history).map_err(|refusal| refused(&refusal, change, history))?;
+    }
     let fourth = RulesVersion::FOURTH.number();
     if change.kept_name(history).is_some()
         && registry::rules_at(client).await.is_some_and(|rules| rules < fourth)
@@ -172,12 +174,13 @@ fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, 
     Ok(change)
 }
 
-/// Returns true if the history has the change, and an error if its epoch ended with another one.
+/// Returns true if the history has the change, and an error if another one came first. Members renew a change by
+/// proposal after a rejoin.
 fn is_executed(change: &CouncilChange, history: &CouncilHistory) -> Result<bool, Failure> {
-    let step = usize::try_from(change.epoch().0).ok().and_then(|epoch| history.steps().get(epoch));
-    match step {
+    let mut steps = history.steps().iter().filter(|step| step.change.epoch() >= change.epoch());
+    match steps.find(|step| change.proposal().is_none() || step.change.rejoin().is_none()) {
         None => Ok(false),
-        Some(step) if step.change.change() == change.change() => Ok(true),
+        Some(step) if step.change.has_effect_of(change) => Ok(true),
         Some(_) => Err(Failure::False(format!(
             "epoch {} has ended with another change, the council is in epoch {}: make a new request with the command \
              that made this one",

@@ -95,7 +95,17 @@ fn ask_member(config: &Config) -> Result<Vec<Finding>, Failure> {
         let upkeep = upkeep.into_iter().map(|(found, advice)| Finding::warning("registry", found, advice));
         let writers = crate::writers::fetch(&client).await;
         let writers = writers.map(|policy| Finding::ok("writers", crate::writers::describe(policy)));
-        Ok(reports::readiness(&client).await.into_iter().chain(upkeep).chain(writers).collect())
+        let recovery =
+            status::fetch_whole(&client).await.map(|whole| status::recovery_notes(&whole.recovery));
+        let recovery =
+            recovery.into_iter().flatten().map(|(found, advice)| Finding::warning("recovery", found, advice));
+        Ok(reports::readiness(&client)
+            .await
+            .into_iter()
+            .chain(recovery)
+            .chain(upkeep)
+            .chain(writers)
+            .collect())
     })
 }
 

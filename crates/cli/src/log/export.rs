@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
 
 /// The copy, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Exported {
+pub(crate) struct Exported {
     /// The new directory.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
@@ -68,7 +68,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure> {
+/// Writes a log into a directory of tiles, and checks every entry.
+pub(crate) fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure> {
     let bar = output.progress(log.bundles(), "copying");
     let mut edge = RightEdge::new();
     for index in 0..log.bundles() {

@@ -84,26 +84,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(denied) = denied_access(&config) {
         return Err(Failure::Unreachable(denied));
     }
-    if let Some(owner) = other_owner(&config).filter(|_| arguments.repair) {
-        return Err(Failure::Unreachable(format!(
-            "the data belongs to user {owner}, who could not use files that root repairs: run this as that user"
-        )));
-    }
+    let is_rehearsal = !arguments.repair && other_owner(&config).is_some();
     if arguments.repair {
         crate::remains::rebuild_lost_index(&config, &arguments.from, output)?;
     }
-    let mut dir = if other_owner(&config).is_some() {
-        open(Arc::new(ScratchFs::default()))
-    } else {
-        open(Arc::new(StdFs))
-    }?;
+    let mut dir = if is_rehearsal { open(Arc::new(ScratchFs::default())) } else { open(Arc::new(StdFs)) }?;
     let old_index = jurat_server::losses(&config).into_iter().find(|loss| matches!(loss, Loss::Index(_)));
     if let Some(loss) = &old_index {
         output.complain(&format!("warning: {loss}"));
     }
     let verified = LogStore::check_index(&config.data);
     if verified.is_ok()
-        && other_owner(&config).is_none()
+        && !is_rehearsal
         && let Some(notice) = LogStore::conversion_notice(&config.data)
     {
         output.complain(&format!("warning: {notice}"));

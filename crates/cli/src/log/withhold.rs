@@ -66,8 +66,12 @@ fn reason(text: &str) -> Result<String, String> {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, index, reason, undo } = arguments;
-    let path = Withheld::path(&Config::read(dir).map_err(Failure::unreachable)?);
-    if !undo {
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let path = Withheld::path(&config);
+    // A restored node must withhold an entry before it has copied it, or it would serve it for a moment.
+    if !undo && !config.data.join("log").exists() {
+        output.complain(&format!("warning: the node has no log yet, so entry {index} can't be checked"));
+    } else if !undo {
         check_entry(dir, index.value())?;
     }
 

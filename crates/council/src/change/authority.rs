@@ -54,7 +54,7 @@ impl CouncilChange {
 
     /// Checks that the registry has executed these proposals for exactly these nodes, and has not undone
     /// that.
-    fn check_proposals(
+    pub(super) fn check_proposals(
         &self,
         history: &CouncilHistory,
         registry: &Registry,
@@ -109,6 +109,11 @@ impl CouncilChange {
         if let Some(rejoin) = self.rejoin() {
             return rejoin.check(history);
         }
+        self.check_members(history)
+    }
+
+    /// Checks that the joining node can join the last council, and that the leaving member can leave it.
+    pub(super) fn check_members(&self, history: &CouncilHistory) -> Result<Change, ChangeRefusal> {
         let council = history.council();
         if let Some(newcomer) = self.change.joins() {
             self.check_newcomer(history, newcomer)?;

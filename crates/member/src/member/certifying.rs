@@ -19,11 +19,7 @@ impl<L: Ledger> Core<L> {
         if self.genesis().registry_rules() >= RegistryRules::Second {
             checkpoint = checkpoint.with_all_digests();
         }
-        let electorate = if stamp.epoch == self.history.council().epoch().0 {
-            self.electorate.clone()
-        } else {
-            self.electorate_of(stamp.epoch)?
-        };
+        let electorate = self.electorate_for(stamp.epoch)?;
         let is_mine = electorate.member(self.replica.id()).is_some()
             && !self.was_absent_after(Sequence(stamp.sequence));
         let early = self.cosigning.expect(&checkpoint, electorate);

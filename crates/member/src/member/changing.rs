@@ -70,6 +70,9 @@ impl<L: Ledger> Core<L> {
             self.counters.ineffective_changes += u64::from(authorised.is_none());
             made = made.or(authorised);
         }
+        if made.as_ref().is_some_and(|(change, _)| change.rejoin().is_some()) {
+            self.overtake_changes(entries);
+        }
         made
     }
 
@@ -130,6 +133,11 @@ impl<L: Ledger> Core<L> {
         self.electorate = self.electorate_of(self.history.council().epoch().0)?;
         self.effects.council = Some(self.history.clone());
         Ok(())
+    }
+
+    /// Like [`electorate_of`](Self::electorate_of), without computing that of the present epoch again.
+    pub(super) fn electorate_for(&self, epoch: u64) -> Result<Arc<Electorate>, Halt> {
+        if epoch == self.history.epoch().0 { Ok(self.electorate.clone()) } else { self.electorate_of(epoch) }
     }
 
     /// Returns the members that certify the checkpoints of an epoch.

@@ -23,6 +23,31 @@ const ANSWER_BYTES: usize = 1 << 20;
 const BATCH_BYTES: usize = 8 << 20;
 
 impl<L: Ledger> Core<L> {
+    /// Returns true while this node lacks so much of the log that it can't tell what the log contains.
+    #[doc(hidden)]
+    pub fn is_copying(&self) -> bool {
+        let is_far = self.replica.reached() > self.replica.executed().plus(FAR);
+        // A voting member that falls behind under load keeps answering.
+        if self.replica.is_following() {
+            is_far || !self.has_caught_up
+        } else {
+            is_far && !self.has_caught_up
+        }
+    }
+
+    /// Notes the first moment at which this node has all that its neighbours have reported.
+    pub(super) fn note_progress(&mut self) {
+        if self.has_caught_up {
+            return;
+        }
+        let reported: Vec<_> =
+            self.roll.answers.keys().filter_map(|id| Some(self.survivor(*id)?.executed)).collect();
+        // The first neighbour may be behind too, or lie.
+        let needed = self.replica.council().max_faulty() + 1;
+        self.has_caught_up =
+            reported.len() >= needed && reported.iter().all(|executed| *executed <= self.replica.executed());
+    }
+
     /// Requests the entries together with the decisions if this node is far behind.
     pub(super) fn with_entries(&self, (to, frame): (Recipient, Frame)) -> (Recipient, Frame) {
         match (to, frame) {

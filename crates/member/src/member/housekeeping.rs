@@ -59,8 +59,11 @@ impl<L: Ledger> Core<L> {
         self.effects.frames.push((Recipient::All, Frame::Clock(self.now.wall.0)));
         self.compare_clocks();
         self.repeat_roll_call();
+        self.watch_quorum();
         self.pursue_rejoin();
+        self.renew_changes();
         self.review_changes();
+        self.look_for_gaps();
         self.settle_loans();
         self.sweep_admission();
         self.refresh_cosignature();

@@ -1,18 +1,18 @@
 //! A member without its journal copies the log, signs nothing, and asks for an epoch with a new voting key.
 //!
-//! If too few members are left to order that request, just enough of the lost ones *stand in* with their old keys.
-//! Every quorum then includes all survivors. `docs/architecture.md`, "Rejoining", has the argument.
+//! `docs/architecture.md`, "Rejoining", has the argument.
 
-use jurat_council::internal::{MAX_REJOINS, voting_key};
+use jurat_council::internal::MAX_REJOINS;
 use jurat_crypto::{Digest, KeyUse, Seed, VerifyingKey};
-use jurat_log::{TreeSize, leaf_hash};
-use jurat_pbft::{Epoch, Recipient, ReplicaId, Sequence, Status};
+use jurat_log::TreeSize;
+use jurat_pbft::{Epoch, Recipient, Sequence};
 use jurat_trust::RulesVersion;
 
-use super::Core;
+use super::{Core, disaster::Muster, renewal::entry_of};
 use crate::{
-    CheckedEntry, CouncilChange, EntryBytes, Event, Frame, Ledger, Sealed, Seat,
-    incarnation::{Incarnation, OldKey, renews},
+    CouncilChange, Frame, Ledger, Sealed, Seat,
+    incarnation::{Incarnation, renews},
+    internal::Extension as _,
     state_digest,
 };
 
@@ -52,6 +52,26 @@ pub enum Absence {
         "recovery from a disaster needs every survivor with its journal and its whole log: waiting for {0}"
     )]
     Survivors(String),
+    /// After a disaster, these stand-ins don't vote yet.
+    #[error(
+        "this member lost its journal in a disaster, and waits for the stand-ins {0}, which must all run with the same \
+         --lost and --stand-ins. If the key of one is gone, name others with 'jurat council rejoin --stand-ins'"
+    )]
+    StandIns(String),
+    /// A survivor has accepted another roster in this epoch.
+    #[error(
+        "a survivor's journal has other stand-ins for this epoch: if this member is one of them, run 'jurat council \
+         rejoin' again with --lost {lost} --stand-ins {stand_ins}; otherwise wait for them"
+    )]
+    OtherRoster {
+        /// The members that the roster takes for lost.
+        lost: String,
+        /// Its stand-ins.
+        stand_ins: String,
+    },
+    /// These members don't know rosters.
+    #[error("recovery from a disaster needs programs that journal the stand-ins: upgrade {0}")]
+    OldPrograms(String),
     /// The log does not contain the checkpoint of this size.
     #[error(
         "the entries of the checkpoint of size {0} can't be recovered, so continuing would fork the log: find a copy \
@@ -77,7 +97,7 @@ impl Absence {
 /// A member's keys and progress, as far as rejoining needs them.
 #[derive(Debug)]
 pub(crate) struct Return {
-    seed: Seed,
+    pub(super) seed: Seed,
     link: VerifyingKey,
     /// The journal's record, with the voting key that it names.
     life: Option<(Incarnation, VerifyingKey)>,
@@ -154,6 +174,7 @@ impl<L: Ledger> Core<L> {
 
         self.effects.records.push(incarnation.to_record());
         self.cosigning.take_postponed();
+        self.has_caught_up = false;
         self.replica.stand_down(incarnation.key(&self.rejoin.seed));
         self.rejoin.begin(incarnation);
         self.apply_output();
@@ -163,6 +184,8 @@ impl<L: Ledger> Core<L> {
     pub(super) fn pursue_rejoin(&mut self) {
         let Some(life) = self.rejoin.incarnation().filter(|_| self.is_rejoining()).cloned() else { return };
         self.rejoin.absence = self.try_to_ask(&life).err().unwrap_or(Absence::Asking);
+        let notice = Muster::Notice { stands_in: self.is_rejoining_with_old_key() };
+        self.effects.frames.push((Recipient::All, Frame::Bulletins(notice.wrap())));
     }
 
     fn try_to_ask(&mut self, life: &Incarnation) -> Result<(), Absence> {
@@ -196,7 +219,7 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Compares the log with the operator's checkpoints. `is_whole` says that nobody has more entries.
-    fn check_minimum(&self, life: &Incarnation, is_whole: bool) -> Result<(), Absence> {
+    pub(super) fn check_minimum(&self, life: &Incarnation, is_whole: bool) -> Result<(), Absence> {
         for (size, root) in &life.minimum {
             match TreeSize::new(*size).ok().and_then(|size| self.ledger.root_at(size)) {
                 Some(own) if own == *root => {}
@@ -207,10 +230,8 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
-    fn request(&self, seat: &Seat, nonce: Digest, is_disaster: bool) -> Option<(Digest, EntryBytes)> {
-        let change = CouncilChange::to_rejoin(&self.history, seat, &self.rejoin.seed, nonce, is_disaster);
-        let entry = change.to_entry().ok()?.encode();
-        Some((leaf_hash(&entry), EntryBytes(entry.into())))
+    fn request(&self, seat: &Seat, nonce: Digest, is_disaster: bool) -> CouncilChange {
+        CouncilChange::to_rejoin(&self.history, seat, &self.rejoin.seed, nonce, is_disaster)
     }
 
     fn ask_to_rejoin(&mut self, life: &Incarnation, seat: &Seat) {
@@ -219,62 +240,15 @@ impl<L: Ledger> Core<L> {
         {
             return;
         }
-        let Some((leaf, entry)) = self.request(seat, life.nonce, !life.lost.is_empty()) else { return };
+        let request = self.request(seat, life.nonce, !life.lost.is_empty());
+        let Some((_, entry)) = entry_of(&request) else { return };
         self.rejoin.asked = Some((epoch, self.now.elapsed));
 
         // The nonce must be durable before the council can adopt its key.
-        self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Entries(vec![entry.clone()])));
-        let network = self.genesis().network();
-        if !self.replica.is_following()
-            && let Ok(entry) = CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors)
-        {
-            self.effects.sealed.push(Sealed::Back(Event::Submitted(vec![entry])));
+        self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Entries(vec![entry])));
+        if !self.replica.is_following() {
+            self.submit_change(&request);
         }
-    }
-}
-
-/// Disasters.
-impl<L: Ledger> Core<L> {
-    /// Returns the status of a connected member that has its journal.
-    fn survivor(&self, id: ReplicaId) -> Option<&Status> {
-        let is_here = self.replica.is_connected(id) && self.roll.answers.get(&id) == Some(&true);
-        self.replica.status_of(id).filter(|_| is_here)
-    }
-
-    fn others_suffice(&self) -> bool {
-        let council = self.history.council();
-        council.members().filter_map(|id| self.survivor(id)).count() >= council.quorum()
-    }
-
-    /// Waits for the logs of all survivors. Then stands in, if this member is one of the first that complete a quorum.
-    fn recover_from_disaster(&mut self, life: &Incarnation, own: ReplicaId) -> Result<(), Absence> {
-        let epoch = self.history.epoch();
-        let (lost, survivors): (Vec<&Seat>, Vec<&Seat>) =
-            self.history.members_of(epoch).partition(|seat| life.lost.contains(&seat.member.name));
-        let is_copied = |status: &Status| status.epoch <= epoch && status.executed <= self.replica.executed();
-        let awaited = survivors.iter().filter(|seat| !self.survivor(seat.id).is_some_and(is_copied));
-        let awaited: Vec<&str> = awaited.map(|seat| seat.member.name.as_str()).collect();
-        if !awaited.is_empty() {
-            return Err(Absence::Survivors(awaited.join(", ")));
-        }
-
-        let statuses = survivors.iter().filter_map(|seat| self.survivor(seat.id));
-        let view = statuses.filter(|status| status.epoch == epoch).map(|status| status.view).max();
-        let view = view.ok_or(Absence::Copying)?;
-        self.check_minimum(life, true)?;
-
-        let needed = self.history.council().quorum().saturating_sub(survivors.len());
-        if lost.iter().take(needed).any(|seat| seat.id == own) {
-            let old = self.history.last_nonce(&self.rejoin.seed);
-            self.replica.stand_in(self.now, voting_key(&self.rejoin.seed, old), view.next());
-            self.apply_output();
-
-            // This record follows the call for the view. Without the call, a restart would vote in view 0.
-            let life = Incarnation { stands_in: Some(OldKey(own, old)), ..life.clone() };
-            self.effects.records.push(life.to_record());
-            self.rejoin.begin(life);
-        }
-        Ok(())
     }
 
     /// Logs that a council of one was restored, with a request to rejoin that ends no epoch. Returns false if that
@@ -282,7 +256,9 @@ impl<L: Ledger> Core<L> {
     #[doc(hidden)]
     pub fn record_restoration(&mut self, nonce: Digest) -> bool {
         let seat = self.history.seat_with_link(&self.rejoin.link);
-        let Some((leaf, entry)) = seat.and_then(|seat| self.request(seat, nonce, true)) else { return false };
+        let Some((leaf, entry)) = seat.and_then(|seat| entry_of(&self.request(seat, nonce, true))) else {
+            return false;
+        };
         self.apply_output();
         self.execute_decisions(usize::MAX);
 

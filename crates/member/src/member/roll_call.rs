@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_pbft::{Epoch, Message, Phase, Recipient, ReplicaId, Sequence, Signed, Vote};
+use jurat_pbft::{Epoch, Message, Phase, Recipient, ReplicaId, Sequence, Signed, Status, Vote};
 use serde::{Deserialize, Serialize};
 
 use super::Core;
@@ -43,6 +43,8 @@ pub(crate) struct Roll {
     pub(crate) entropy: Option<Digest>,
     /// The members that have answered over their present links, and whether they have their journals.
     pub(super) answers: BTreeMap<ReplicaId, bool>,
+    /// The members that have announced a rejoin since they last had a journal, and whether they stand in.
+    pub(super) rejoining: BTreeMap<ReplicaId, bool>,
     /// The latest vote from each member. It is not verified, since it only goes back to its sender.
     latest: BTreeMap<ReplicaId, Signed<Vote>>,
 }
@@ -59,16 +61,45 @@ impl Roll {
 }
 
 impl<L: Ledger> Core<L> {
+    /// Returns false if another member is known to have no vote: it is rejoining, or has not reached its first epoch.
+    #[doc(hidden)]
+    pub fn has_vote(&self, id: ReplicaId) -> bool {
+        let joined = self.history.seat(id).map(|seat| seat.joined);
+        let has_arrived = self.replica.status_of(id).is_none_or(|status| Some(status.epoch) >= joined);
+        has_arrived && self.roll.rejoining.get(&id).or(self.roll.answers.get(&id)) != Some(&false)
+    }
+
+    /// Returns true if this member and the connected ones with a vote form a quorum.
+    pub(super) fn has_quorum(&self) -> bool {
+        let council = self.replica.council();
+        let voters = council.members().filter(|id| self.replica.is_connected(*id) && self.has_vote(*id));
+        self.replica.has_quorum() && voters.count() + 1 >= council.quorum()
+    }
+
+    /// Returns true if a member has a vote, and has answered over its present link.
+    pub(super) fn is_known_voter(&self, id: ReplicaId) -> bool {
+        self.replica.is_connected(id) && self.roll.answers.contains_key(&id) && self.has_vote(id)
+    }
+
+    /// Returns the status of a connected member that has its journal.
+    pub(super) fn survivor(&self, id: ReplicaId) -> Option<&Status> {
+        let is_here = self.replica.is_connected(id) && self.roll.answers.get(&id) == Some(&true);
+        self.replica.status_of(id).filter(|_| is_here)
+    }
+
     /// Asks a member whose link has come up.
     pub(super) fn call_roll(&mut self, member: ReplicaId) {
         self.roll.answers.remove(&member);
+        self.roll.rejoining.entry(member).and_modify(|stands_in| *stands_in = false);
         self.ask_for_votes(member);
     }
 
-    /// Asks again where an answer was lost. A member that rejoins keeps asking who has a journal.
+    /// Asks again where an answer was lost or may change: a member rejoins, or this one waits for survivors.
     pub(super) fn repeat_roll_call(&mut self) {
         for member in self.replica.council().members() {
-            let is_due = !self.roll.answers.contains_key(&member) || self.awaits_survivors();
+            let is_due = self.roll.answers.get(&member) != Some(&true)
+                || self.roll.rejoining.contains_key(&member)
+                || self.awaits_survivors();
             if is_due && self.replica.is_connected(member) {
                 self.ask_for_votes(member);
             }
@@ -106,6 +137,9 @@ impl<L: Ledger> Core<L> {
                     self.give_up_key();
                 }
                 self.roll.answers.insert(from, has_journal);
+                if has_journal {
+                    self.roll.rejoining.remove(&from);
+                }
                 self.release_if_answered();
             }
         }

@@ -45,8 +45,7 @@ impl WaitingChange {
     /// Returns the joining node, if there is one.
     fn learner(&self) -> Option<Learner> {
         let (change, next) = self.possible.as_ref()?;
-        let node = change.change().joins().filter(|_| change.rejoin().is_none())?;
-        Some(Learner { id: next.id_of(node.vote())?, node: node.clone() })
+        Learner::of(change, next)
     }
 }
 
@@ -59,19 +58,38 @@ pub struct Learner {
     pub node: Newcomer,
 }
 
+impl Learner {
+    /// Returns the node that a change adds to the next council.
+    pub(super) fn of(change: &CouncilChange, next: &Council) -> Option<Self> {
+        let node = change.change().joins().filter(|_| change.rejoin().is_none())?;
+        Some(Self { id: next.id_of(node.vote())?, node: node.clone() })
+    }
+}
+
 impl<L: Ledger> Core<L> {
     /// Returns the node that is catching up before it joins, if there is one.
     #[must_use]
     pub fn learner(&self) -> Option<Learner> {
-        self.changes.get(self.learner.as_ref()?)?.learner()
+        self.learner_of(self.learner.as_ref()?)
+    }
+
+    fn learner_of(&self, leaf: &Digest) -> Option<Learner> {
+        let waiting = self.changes.get(leaf).and_then(WaitingChange::learner);
+        waiting.or_else(|| self.overtaken.get(leaf)?.learner.clone())
+    }
+
+    /// Returns the waiting changes that the council would make.
+    pub(super) fn possible_changes(&self) -> impl Iterator<Item = &CouncilChange> {
+        self.changes.values().filter_map(|waiting| Some(&waiting.possible.as_ref()?.0))
     }
 
     /// Chooses the node that catches up. There is only one at a time, because all would get the next id.
     /// Several nodes may want to join, and a node may apply twice if its first address was wrong.
     /// Unresponsive ones therefore take turns, which change at the same time at all members.
     fn choose_learner(&mut self) {
+        let leaves = self.changes.keys().chain(self.overtaken.keys());
         let joins: Vec<(&Digest, ReplicaId)> =
-            self.changes.iter().filter_map(|(leaf, waiting)| Some((leaf, waiting.learner()?.id))).collect();
+            leaves.filter_map(|leaf| Some((leaf, self.learner_of(leaf)?.id))).collect();
         let is_here = |(leaf, id): &&(&Digest, ReplicaId)| {
             Some(**leaf) == self.learner && self.replica.is_connected(*id)
         };
@@ -166,6 +184,10 @@ impl<L: Ledger> Core<L> {
             return None;
         }
         let change = entry.council_change()?;
+        if change.epoch() < self.history.epoch() {
+            self.keep_for_renewal(change);
+            return None;
+        }
         let is_same = |waiting: &WaitingChange| {
             let Some((waiting, _)) = &waiting.possible else { return false };
             // A member can sign any number of rejoins, and backups would not judge a batch of them in time.
@@ -202,7 +224,10 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Restores the waiting changes from the journal.
-    pub(crate) fn resume_changes(&mut self) {
+    pub(crate) fn resume_changes(&mut self, overtaken: Vec<CouncilChange>) {
+        for change in overtaken {
+            self.keep_for_renewal(change);
+        }
         let waiting: Vec<_> =
             self.pool.entries().filter_map(|e| Some((*e.leaf(), e.council_change()?))).collect();
         for (leaf, change) in waiting {
@@ -267,11 +292,14 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if enough members of a council are connected to decide. The joining node counts only if
-    /// it has caught up.
+    /// it has caught up, and a member that is rejoining only with its new key.
     fn could_decide(&self, next: &Council, has_caught_up: bool) -> bool {
         let is_here = |id: &ReplicaId| {
-            let is_member = self.replica.council().contains(*id);
-            *id == self.replica.id() || (self.replica.is_connected(*id) && (is_member || has_caught_up))
+            let will_vote = match self.replica.council().key(*id) {
+                Some(key) => self.has_vote(*id) || next.key(*id) != Some(key),
+                None => has_caught_up,
+            };
+            *id == self.replica.id() || (self.replica.is_connected(*id) && will_vote)
         };
         next.members().filter(is_here).count() >= next.quorum()
     }
@@ -322,7 +350,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns the state on which a judgement depends: the epoch, and the number of operations applied to the
     /// registry.
-    fn time_of_judgement(&self) -> (Epoch, u64) {
+    pub(super) fn time_of_judgement(&self) -> (Epoch, u64) {
         (self.history.epoch(), self.counters.applied_operations)
     }
 
@@ -331,7 +359,8 @@ impl<L: Ledger> Core<L> {
         self.changes.get(leaf).is_some_and(|waiting| !waiting.is_offered)
     }
 
-    /// Returns true if a submitted entry is waiting or logged. A change also counts if it waits with other signatures.
+    /// Returns true if a submitted entry is waiting or logged. A change also counts if it waits with other signatures,
+    /// or for its renewal.
     #[doc(hidden)]
     #[must_use]
     pub fn keeps(&self, entry: &crate::EntryBytes) -> bool {
@@ -343,9 +372,11 @@ impl<L: Ledger> Core<L> {
         let Ok(jurat_log::Entry::CouncilChange(bytes)) = jurat_log::Entry::decode(&entry.0) else {
             return false;
         };
-        let mut waiting = self.changes.values().filter_map(|waiting| waiting.possible.as_ref());
         CouncilChange::decode(bytes.as_bytes()).is_ok_and(|new| {
-            waiting.any(|(old, _)| (old.epoch(), old.change()) == (new.epoch(), new.change()))
+            let is_renewable = new.is_renewable(&self.history);
+            let is_same =
+                |old: &CouncilChange| (is_renewable || old.epoch() == new.epoch()) && old.has_effect_of(&new);
+            self.possible_changes().any(is_same) || (is_renewable && self.will_renew(&new))
         })
     }
 

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, SigningKey};
-use jurat_pbft::{Record as Promise, Sequence};
+use jurat_pbft::{Record as Promise, Sequence, internal::Roster};
 
-use crate::{CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation::Incarnation};
+use crate::{
+    CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation::Incarnation,
+    internal::Renewal, record::Labelled as _,
+};
 
 /// The content of a journal.
 #[derive(Default)]
@@ -17,6 +20,10 @@ pub(super) struct Replay {
     /// Size, root and date of each cosignature.
     pub(super) marks: Vec<(u64, Digest, u64)>,
     pub(super) incarnation: Option<Incarnation>,
+    /// The last roster that this member accepted after a disaster.
+    pub(super) roster: Option<Roster>,
+    /// Changes that waited for their renewal.
+    pub(super) overtaken: Vec<CouncilChange>,
 }
 
 impl FromIterator<Record> for Replay {
@@ -24,11 +31,14 @@ impl FromIterator<Record> for Replay {
         let mut replay = Self::default();
         let mut records = records.into_iter().peekable();
         while let Some(record) = records.next() {
-            if let Some(incarnation) = Incarnation::of_record(&record) {
-                replay.incarnation = Some(incarnation);
-                continue;
-            }
             match record {
+                _ if let Some(incarnation) = Incarnation::of_record(&record) => {
+                    replay.incarnation = Some(incarnation);
+                }
+                _ if let Some(roster) = Roster::of_record(&record) => replay.roster = Some(roster),
+                _ if let Some(renewal) = Renewal::of_record(&record) => {
+                    replay.overtaken.extend(renewal.change());
+                }
                 Record::Entries(new) => {
                     let is_own = records.next_if_eq(&super::FOREIGN).is_none();
                     for (leaf, entry) in jurat_log::leaf_hashes(&new).into_iter().zip(new) {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::{Entry, Frontier, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{Entry, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
 use jurat_trust::{KeyBytes, OrderedTime, SignedOperation, internal::Notice};
 
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryLedger {
-    tree: Frontier,
+    tree: Tree,
     entries: BTreeMap<Digest, (LeafIndex, EntryBytes)>,
     records: Vec<Vec<u8>>,
     pub(crate) notes: BTreeMap<TreeSize, String>,
@@ -23,7 +23,7 @@ impl MemoryLedger {
     pub(crate) fn new() -> Self {
         let (entries, notes) = (BTreeMap::new(), BTreeMap::new());
         Self {
-            tree: Frontier::new(),
+            tree: Tree::new(),
             entries,
             records: Vec::new(),
             notes,
@@ -37,6 +37,10 @@ impl MemoryLedger {
 impl Ledger for MemoryLedger {
     fn head(&self) -> (TreeSize, Digest) {
         (self.tree.size(), self.tree.root())
+    }
+
+    fn root_at(&self, size: TreeSize) -> Option<Digest> {
+        self.tree.root_at(size).ok()
     }
 
     fn subjects(&self) -> SubjectRoot {

@@ -16,6 +16,7 @@ mod cosignatures;
 mod evasive;
 mod ledger;
 mod loopholes;
+mod losses;
 mod net;
 mod ordering;
 mod overload;

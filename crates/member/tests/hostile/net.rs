@@ -7,7 +7,8 @@ use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{
     CheckedEntry, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Ledger as _, Limits, Record, Sealed,
-    check_entries, internal::entries_in,
+    check_entries,
+    internal::{Start, entries_in},
 };
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Council, Message, NewView, Now, Phase, Recipient, ReplicaId,
@@ -120,6 +121,37 @@ impl Net {
         for other in (0..self.size).filter(|other| *other != 1) {
             self.push(0, 1, Event::Up(ReplicaId(other)));
             self.push(0, other, Event::Up(ReplicaId(1)));
+        }
+    }
+
+    /// Starts a member that calls the roll, with this journal and an empty log.
+    pub(crate) fn start(&mut self, id: u16, journal: Vec<Record>) {
+        let genesis = self.cores.values().next().unwrap().genesis().clone();
+        let keys = Keys { seed: support::seed(id as u8 + 1) };
+        let now = Now { elapsed: self.now, wall: BatchTime(START + self.now) };
+        let start = Start { now, entropy: Some(Digest::of(b"entropy")) };
+        let core =
+            Core::recover_with(genesis, Limits::default(), &keys, MemoryLedger::new(), None, journal, start);
+        self.resume(id, core.unwrap());
+    }
+
+    /// Takes a member out of the network.
+    pub(crate) fn stop(&mut self, id: u16) -> Core<MemoryLedger> {
+        let core = self.cores.remove(&id).unwrap();
+        (0..self.size).for_each(|other| self.step(other, Event::Down(ReplicaId(id))));
+        core
+    }
+
+    /// Gives a member new links to all that run. The frames of its old ones are lost.
+    pub(crate) fn resume(&mut self, id: u16, core: Core<MemoryLedger>) {
+        self.events
+            .retain(|_, (to, event)| !matches!(event, Event::Frame(from, _) if *to == id || from.0 == id));
+        self.cores.insert(id, core);
+        for other in (0..self.size).filter(|other| *other != id) {
+            if self.cores.contains_key(&other) || other == self.played {
+                self.push(0, id, Event::Up(ReplicaId(other)));
+                self.push(0, other, Event::Up(ReplicaId(id)));
+            }
         }
     }
 

@@ -99,6 +99,11 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
         ("jurat council sign", vec![sign]),
         ("jurat council leave", vec![jurat(dir, "council leave --member node-2 --council five -o x --json")]),
         ("jurat council rejoin", vec![jurat(dir, "council rejoin five/node-3 --json")]),
+        ("jurat backup", vec![jurat(dir, "backup five/node-1 node-1.backup --json")]),
+        (
+            "jurat passphrase",
+            vec![jurat(dir, "passphrase five/node-1 --new-passphrase-file other.txt --json")],
+        ),
         ("jurat council show", vec![jurat(dir, "council show four --json")]),
         ("jurat witness trust` and `list", vec![witness]),
         ("jurat witness keys", vec![jurat(dir, "witness keys council/node-1 --json")]),

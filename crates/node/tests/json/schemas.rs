@@ -15,7 +15,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("Found", "api::SearchAnswer"),
     ("FoundAttestation", "api::FoundAttestation"),
     ("Problem", "http::Problem"),
-    ("Status", "api::Status"),
+    ("Status", "api::NodeStatus"),
     ("Publishing", "api::PublishingStatus"),
     ("MemberStatus", "api::MemberStatus"),
     ("Mirrors", "server::MirrorsShown"),

@@ -12,12 +12,16 @@
 
 #![expect(clippy::print_stdout, reason = "the check prints its findings")]
 
-use jurat_pbft::Change;
-use stateright::Checker as _;
+use jurat_pbft::{Change, internal::Roster};
+use stateright::{Checker as _, Model as _};
 
 use crate::{
-    forge::{id, key},
-    model::{Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore, walk},
+    forge::{council, id, key},
+    model::{
+        Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore,
+        rosters::{Disaster, Flaw, NO_DEAD_END, ONE_QUORUM, RECOVERED},
+        walk,
+    },
 };
 
 /// A council of four members with these traitors.
@@ -248,16 +252,22 @@ fn agreement_holds_while_a_member_rejoins_beside_its_old_process() {
     }
 }
 
-/// Members 0 and 3 lose their disks after 3 has decided A. Of the survivors, only member 2 has prepared it.
 #[test]
 fn a_disaster_loses_no_decision_unless_too_many_stand_in() {
+    check_disaster([0, 3]);
+    check_disaster([3, 0]);
+}
+
+/// Members 0 and 3 lose their disks after 3 has decided A, and the first of `lost` stands in. Of the survivors, only
+/// member 2 has prepared A.
+fn check_disaster(lost: [usize; 2]) {
     let script =
         [told(&[2, 3], "PrePrepare A"), told(&[0, 2, 3], "Prepare A"), told(&[3], "Commit A")].concat();
     let before = four(&[]).play_all(&script);
     assert!(before.decided_sequences(1));
 
     let called = |standing_in| {
-        before.clone().lose_disks(&[0, 3], standing_in).play(&["1 loses patience", "2 loses patience"])
+        before.clone().lose_disks(&lost, standing_in).play(&["1 loses patience", "2 loses patience"])
     };
     assert_eq!(counterexample(&explore(called(1), 3)), None);
     assert_eq!(counterexample(&walk(called(1), 1_000)), None);
@@ -277,4 +287,32 @@ fn a_disaster_loses_no_decision_unless_too_many_stand_in() {
     assert_eq!(counterexample(&recovered), None);
     assert!(recovered.discovery(DECIDED_IN[1]).is_some());
     assert!(counterexample(&explore(called(2).play_all(&begun), 1)).is_some());
+}
+
+/// The search is exhaustive. Two of four members are lost; or four of seven, of which the first has no key.
+#[test]
+fn whatever_operators_name_one_quorum_votes_and_none_is_blocked() {
+    let findings = |size, orders: &[&[usize]], returning: &[usize], flaw| {
+        let ids = |members: &[usize]| members.iter().copied().map(id).collect::<Vec<_>>();
+        let rosters: Vec<_> = orders.iter().map(|lost| Roster::new(&council(size), &ids(lost))).collect();
+        assert!(rosters.iter().all(|roster| roster.fits(&council(size))));
+
+        let report = Disaster { rosters, returning: ids(returning), flaw }.checker().spawn_bfs().join();
+        println!("{size} members, {flaw:?}: {} states", report.unique_state_count());
+        assert!(report.discovery(RECOVERED).is_some());
+        [ONE_QUORUM, NO_DEAD_END]
+            .into_iter()
+            .filter(|name| report.discovery(name).is_some())
+            .collect::<Vec<_>>()
+    };
+
+    let of_four = |flaw| findings(4, &[&[0, 3], &[3, 0]], &[0, 3], flaw);
+    assert_eq!(of_four(None), [""; 0]);
+    assert!(of_four(Some(Flaw::Forgetful)).contains(&ONE_QUORUM));
+    assert_eq!(of_four(Some(Flaw::Unordered)), [NO_DEAD_END]);
+
+    let of_seven =
+        |flaw| findings(7, &[&[0, 1, 2, 3], &[1, 2, 0, 3], &[1, 3, 0, 2], &[2, 3, 0, 1]], &[1, 2, 3], flaw);
+    assert_eq!(of_seven(None), [""; 0]);
+    assert_eq!(of_seven(Some(Flaw::Hasty)), [NO_DEAD_END]);
 }

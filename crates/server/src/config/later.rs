@@ -8,9 +8,9 @@ use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::{Config, ConfigError};
-use crate::RunError;
+use crate::{RunError, on_disk::is_unused};
 
-/// The section and the name of each field of [`LaterSettings`].
+/// The section and the name of each field of [`LaterSettings`] that is in a section.
 const KEYS: &[(&str, &str)] = &[
     ("mail", "file_mib"),
     ("outgoing", "private_only"),
@@ -22,6 +22,7 @@ const KEYS: &[(&str, &str)] = &[
 /// The settings beside those of [`Config`].
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a key of the file")]
 pub struct LaterSettings {
     /// Maximum size of a file in a message, post or answer, in MiB.
     pub file_mib: Option<std::num::NonZeroU32>,
@@ -33,6 +34,8 @@ pub struct LaterSettings {
     pub without_log: bool,
     /// Time within which the primary must order some waiting entry, in seconds.
     pub timeout: Option<u64>,
+    /// True if the data directory was created with the node, so that an empty one is never a first start.
+    pub needs_data: bool,
 }
 
 impl LaterSettings {
@@ -40,6 +43,22 @@ impl LaterSettings {
     pub(crate) fn limits(&self) -> Limits {
         let usual = Limits::default();
         self.timeout.map_or(usual, |seconds| usual.with_timeout(seconds.saturating_mul(1_000)))
+    }
+
+    /// Refuses a solo log without its data: nobody could tell it that it has signed before.
+    ///
+    /// Unused data that was created in `dir` counts too, since a first start may name another place.
+    pub fn check_data(&self, dir: &Path, config: &Config) -> Result<(), RunError> {
+        crate::restored::Restored::check(config)?;
+        let is_new = |data: &Path| is_unused(data) && data.join("format").exists();
+        if !self.needs_data || !is_unused(&config.data) || is_new(&config.data) || is_new(&dir.join("data")) {
+            return Ok(());
+        }
+        Err(RunError::Stopped(format!(
+            "{} has no data, and this is a solo log: don't start it without its data, or its key contradicts itself. \
+             Mount the volume, or see docs/recovery.md, \"A solo log\"",
+            config.data.display()
+        )))
     }
 
     /// Reads them from `node.toml` in a node's directory.
@@ -74,6 +93,7 @@ pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigEr
 fn parse(text: &str) -> Result<(Config, LaterSettings), toml::de::Error> {
     let mut file = DeTable::parse(text)?;
     let mut later = DeTable::parse("")?;
+    later.get_mut().extend(file.get_mut().remove_entry("needs_data"));
     for (section, key) in KEYS {
         if let Some(DeValue::Table(section)) = file.get_mut().get_mut(*section).map(toml::Spanned::get_mut) {
             later.get_mut().extend(section.remove_entry(*key));

@@ -14,7 +14,7 @@ use jurat_http::{
     Problem,
     internal::{Lane, Reads},
 };
-use jurat_member::{CouncilChange, CouncilHistory};
+use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory};
 
 use super::{
     read::{BRIEF, JSON},
@@ -45,8 +45,18 @@ pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<B
         let (history, registry) = (shared.member.history.borrow().clone(), shared.member.registry.clone());
         // Refuse changes that would be logged without effect. Reading the registry may wait for other
         // readers.
-        let authorised =
-            tokio::task::spawn_blocking(move || change.authorise(&history, &registry.read().registry));
+        let authorised = tokio::task::spawn_blocking(move || {
+            let registry = &registry.read().registry;
+            // The members renew a change that only rejoins have overtaken.
+            match change.authorise(&history, registry) {
+                Err(ChangeRefusal::OtherEpoch { .. })
+                    if change.council_if_renewed(&history, registry).is_some() =>
+                {
+                    Ok(())
+                }
+                authorised => authorised.map(drop),
+            }
+        });
         authorised.await.map_err(|error| Problem::internal(&error))?.map_err(|refusal| {
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "not authorised", refusal.to_string())
                 .field("change")

@@ -101,7 +101,7 @@ impl Collector for NodeMetrics {
             ("sequence", "Last executed sequence", status.sequence),
             ("stable_sequence", "Last stable checkpoint", status.stable_sequence),
             ("high_watermark", "Highest sequence that is voted on", status.high_watermark),
-            ("has_quorum", "Whether enough members are connected", status.has_quorum.into()),
+            ("has_quorum", "Whether enough members with a vote are connected", status.has_quorum.into()),
             ("waiting_entries", "Entries that wait to be ordered", status.waiting_entries as u64),
             ("waiting_bytes", "Bytes of entries that wait to be ordered", detail.waiting_bytes as u64),
             (
@@ -161,6 +161,11 @@ impl Collector for NodeMetrics {
             ),
             ("bad_signatures", "Checkpoint signatures that did not hold", counters.bad_signatures),
             ("bad_checkpoints", "Checkpoints from members that were not usable", counters.bad_checkpoints),
+            (
+                "dropped_date_gaps",
+                "Gaps between checkpoints that wait for the next start",
+                detail.dropped_date_gaps,
+            ),
             ("view_changes", "View changes called for", status.view_changes),
             ("complaints", "Views in which the primary missed this node's timeout", detail.complaints),
             ("witness_forks", "Requests that proved a fork of another log", shared.witness.forks()),
@@ -260,6 +265,11 @@ impl Collector for NodeMetrics {
         let connected =
             status.members.iter().map(|member| (member.name.clone(), u64::from(member.connected)));
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;
+        let history = shared.member.history.borrow().clone();
+        let rejoins = history
+            .members_of(history.epoch())
+            .map(|seat| (seat.member.name.to_string(), history.rejoins_of(seat.id) as u64));
+        labelled_gauge(&mut encoder, "member_rejoins", "Times that a member has rejoined", rejoins)?;
         let lag = status.members.iter().filter_map(|member| Some((member.name.clone(), member.lag?)));
         labelled_gauge(&mut encoder, "member_lag", "Batches that a member is behind", lag)?;
         let help = "Always zero";

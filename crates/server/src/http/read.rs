@@ -8,6 +8,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_api::internal::NodeStatus;
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::Problem;
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
@@ -63,14 +64,15 @@ pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQ
 
 /// `GET /status`: the state of the node.
 pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
-    let mut status = shared.member.detail().status.clone();
+    let detail = shared.member.detail();
+    let mut status = detail.status.clone();
     // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry
     // counted.
     let head = shared.member.reader.head();
     (status.log_size, status.root) = (head.size.value(), head.root.to_string());
     status.alarms = alarms(&shared);
     status.publishing = shared.publishing.as_ref().map(|publishing| publishing.report().status);
-    Json(status).into_response()
+    Json(NodeStatus { status, recovery: detail.recovery.clone() }).into_response()
 }
 
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.

@@ -27,6 +27,8 @@ pub(super) struct Memory {
     pub(super) flush: Flush,
     /// A stored checkpoint with later cosignatures. It is never flushed.
     pub(super) refreshed: Option<(TreeSize, Arc<str>)>,
+    /// Number of checkpoints that were stored after a larger or equal one.
+    pub(super) backfilled: u64,
 }
 
 /// Everything appended between two flushes.
@@ -97,7 +99,7 @@ impl Memory {
     /// Creates the state after opening a log, when everything is on disk.
     pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Bundle) -> Self {
         let growing = Generation::new(flushed, NewEntries::after(flushed.size.value(), open_bundle, 0));
-        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle, refreshed: None }
+        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle, refreshed: None, backfilled: 0 }
     }
 
     pub(super) fn head(&self) -> LogHead {

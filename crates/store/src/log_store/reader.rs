@@ -235,6 +235,21 @@ impl LogReader {
         self.0.memory_mut().put_checkpoint(size, note)
     }
 
+    /// Like [`put_checkpoint`](Self::put_checkpoint), for a size that a stored checkpoint covers already.
+    #[doc(hidden)]
+    pub fn backfill_checkpoint(&self, size: TreeSize, note: &str) -> Result<(), LogError> {
+        self.put_checkpoint(size, note)?;
+        self.0.memory_mut().backfilled += 1;
+        Ok(())
+    }
+
+    /// Returns a number that grows whenever an entry may have got an earlier [covering](Self::checkpoint_covering)
+    /// checkpoint.
+    #[doc(hidden)]
+    pub fn backfilled(&self) -> u64 {
+        self.0.memory().backfilled
+    }
+
     /// Replaces the [latest checkpoint](Self::latest_checkpoint) in memory by one with later cosignatures.
     #[doc(hidden)]
     pub fn refresh_checkpoint(&self, size: TreeSize, note: &str) {

@@ -1,6 +1,7 @@
 //! A model of a small council for `stateright`. Honest members are the shipped replicas; traitors send
 //! everything that they can sign or have received.
 
+pub(crate) mod rosters;
 mod search;
 mod traitor;
 mod world;

@@ -1,0 +1,47 @@
+//! The parts of a member's status that [`Status`] has no fields for.
+
+use serde::{Deserialize, Serialize};
+
+use crate::status_json::Status;
+
+/// The answer to `GET /status`, and the output of `jurat status --json`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct NodeStatus {
+    /// The fields of every release.
+    #[serde(flatten)]
+    pub status: Status,
+    /// The state of recoveries.
+    #[serde(flatten)]
+    pub recovery: RecoveryStatus,
+}
+
+/// The state of recoveries in a council.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct RecoveryStatus {
+    /// Connected members that can't vote until they have rejoined or caught up, if there are any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub without_vote: Vec<String>,
+    /// The stand-ins that this node has accepted in this epoch, if it has survived a disaster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stand_ins: Vec<String>,
+    /// Only while the node catches up: `entries`, and then `dates` while its receipts may prove later times than
+    /// those of other members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copying: Option<String>,
+    /// The rejoins of the last 30 days, if there were any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejoins: Vec<RejoinShown>,
+}
+
+/// A member's return with a new voting key.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RejoinShown {
+    /// The member's name.
+    pub member: String,
+    /// The epoch that began with the rejoin.
+    pub epoch: u64,
+    /// Time of the rejoin, in RFC 3339.
+    pub time: String,
+    /// True if the member's operator declared a disaster.
+    pub disaster: bool,
+}

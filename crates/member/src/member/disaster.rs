@@ -1,0 +1,223 @@
+//! If too few members are left to order a request to rejoin, just enough of the lost ones *stand in* with their old keys.
+//!
+//! Every survivor first journals their [`Roster`], so every quorum includes all survivors. `docs/architecture.md`,
+//! "Disasters", has the argument.
+
+use std::collections::BTreeMap;
+
+use jurat_council::internal::voting_key;
+use jurat_pbft::{
+    Recipient, ReplicaId, Status, View,
+    internal::{Consent, Roster},
+};
+use serde::{Deserialize, Serialize};
+
+use super::{Core, Standing, rejoin::Absence};
+use crate::{
+    Frame, Ledger, MemberName, ProtocolVersion, Sealed,
+    incarnation::{Incarnation, OldKey},
+    internal::Extension,
+    record::Labelled,
+};
+
+/// Number of timeouts for which a survivor must have seen no quorum. After a start, its links come up one by one.
+const OUTAGE: u64 = 5;
+
+/// A frame about a lost journal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Muster {
+    /// The sender is rejoining.
+    Notice {
+        /// True if it votes with its old key meanwhile.
+        stands_in: bool,
+    },
+    /// The sender is ready to stand in.
+    Request(Roster),
+    /// The sender has journaled this roster.
+    Accepted(Roster),
+}
+
+impl Extension for Muster {
+    const KIND: u8 = 1;
+}
+
+impl Labelled for Roster {
+    const LABEL: &[u8] = b"\xffroster";
+}
+
+/// The state of the agreement on a roster.
+#[derive(Debug, Default)]
+pub(crate) struct Rosters {
+    /// The last roster that this member has accepted as a survivor.
+    pub(crate) journaled: Option<Roster>,
+    /// Time since which too few members are known to vote.
+    outage_since: Option<u64>,
+    /// The request of each stand-in over its present link.
+    requested: BTreeMap<ReplicaId, Roster>,
+    /// The answer of each survivor over its present link.
+    accepted: BTreeMap<ReplicaId, Roster>,
+}
+
+impl Rosters {
+    /// Forgets the frames of a link that has ended. The member's operator may have named other stand-ins since.
+    pub(super) fn forget(&mut self, member: ReplicaId) {
+        self.requested.remove(&member);
+        self.accepted.remove(&member);
+    }
+}
+
+impl<L: Ledger> Core<L> {
+    pub(super) fn on_muster(&mut self, from: ReplicaId, muster: Muster) {
+        let now = self.now.elapsed;
+        if !self.allowance(from).may_muster(now) {
+            self.counters.refused_fetches += 1;
+            return;
+        }
+
+        match muster {
+            Muster::Notice { stands_in } => {
+                self.roll.rejoining.insert(from, stands_in);
+            }
+            Muster::Request(roster) | Muster::Accepted(roster) if !roster.fits(self.history.council()) => {
+                self.counters.refused_changes += 1;
+            }
+            Muster::Request(roster) => self.on_roster(from, roster),
+            Muster::Accepted(roster) => {
+                self.rosters.accepted.insert(from, roster);
+            }
+        }
+    }
+
+    /// Journals the first possible roster of the epoch, and answers with the journaled one.
+    fn on_roster(&mut self, from: ReplicaId, roster: Roster) {
+        let is_survivor = self.standing() == Standing::Member && !self.is_rejoining();
+        if !is_survivor || !roster.survivors.contains(&self.replica.id()) || !roster.stand_ins.contains(&from)
+        {
+            self.counters.refused_changes += 1;
+            return;
+        }
+        self.rosters.requested.insert(from, roster.clone());
+
+        // A stand-in of an earlier epoch votes already, and doesn't ask again.
+        let is_ready = |id| self.rosters.requested.get(&id) == Some(&roster) || self.is_known_voter(id);
+        if self.sees_disaster(&roster) && roster.may_be_accepted(self.rosters.journaled.as_ref(), is_ready) {
+            self.effects.records.push(roster.labelled());
+            self.rosters.journaled = Some(roster);
+        }
+
+        if let Some(journaled) = self.accepted_roster() {
+            let answer = Frame::Bulletins(Muster::Accepted(journaled.clone()).wrap());
+            self.effects.sealed.push(Sealed::Send(Recipient::One(from), answer));
+        }
+    }
+
+    /// Returns true if a roster's survivors are here, and have lacked a quorum for a while. In a working council, a
+    /// faulty member must not use up the epoch's only roster.
+    fn sees_disaster(&self, roster: &Roster) -> bool {
+        let outage = OUTAGE.saturating_mul(self.limits.consensus.view_change_timeout);
+        !self.has_quorum()
+            && self.rosters.outage_since.is_some_and(|since| self.now.elapsed.saturating_sub(since) >= outage)
+            && roster.survivors.iter().all(|id| *id == self.replica.id() || self.is_known_voter(*id))
+    }
+
+    /// Notes the time at which the quorum was lost.
+    pub(super) fn watch_quorum(&mut self) {
+        let since = self.rosters.outage_since.unwrap_or(self.now.elapsed);
+        self.rosters.outage_since =
+            (self.known_voters() + 1 < self.history.council().quorum()).then_some(since);
+    }
+
+    fn known_voters(&self) -> usize {
+        self.history.council().members().filter(|id| self.is_known_voter(*id)).count()
+    }
+
+    /// Returns the roster that this member has accepted in the present epoch.
+    #[doc(hidden)]
+    pub fn accepted_roster(&self) -> Option<&Roster> {
+        self.rosters.journaled.as_ref().filter(|roster| roster.epoch == self.history.epoch())
+    }
+
+    /// Returns true if the other members can order this one's request.
+    pub(super) fn others_suffice(&self) -> bool {
+        self.known_voters() >= self.history.council().quorum()
+    }
+
+    /// Stands in, if this member is named for that, has the logs of all survivors, and has their consent.
+    pub(super) fn recover_from_disaster(
+        &mut self,
+        life: &Incarnation,
+        own: ReplicaId,
+    ) -> Result<(), Absence> {
+        let seat_of = |name: &MemberName| {
+            self.history.members_of(self.history.epoch()).find(|seat| seat.member.name == *name)
+        };
+        let lost: Vec<_> = life.lost.iter().filter_map(seat_of).map(|seat| seat.id).collect();
+        let roster = Roster::new(self.history.council(), &lost);
+
+        let view = self.last_view_of(&roster.survivors)?;
+        self.check_minimum(life, true)?;
+        if !roster.stand_ins.contains(&own) {
+            return Err(Absence::StandIns(self.names_of(roster.stand_ins)));
+        }
+        self.seek_consent(roster)?;
+
+        let old = self.history.last_nonce(&self.rejoin.seed);
+        self.replica.stand_in(self.now, voting_key(&self.rejoin.seed, old), view.next());
+        self.apply_output();
+
+        // This record follows the call for the view. Without the call, a restart would vote in view 0.
+        let life = Incarnation { stands_in: Some(OldKey(own, old)), ..life.clone() };
+        self.effects.records.push(life.to_record());
+        self.rejoin.begin(life);
+        Ok(())
+    }
+
+    /// Returns the highest view of the survivors, once this member has executed as much as each of them.
+    fn last_view_of(&self, survivors: &[ReplicaId]) -> Result<View, Absence> {
+        let epoch = self.history.epoch();
+        let is_copied = |status: &Status| status.epoch <= epoch && status.executed <= self.replica.executed();
+        let awaited = survivors.iter().copied().filter(|id| !self.survivor(*id).is_some_and(is_copied));
+        let awaited = self.names_of(awaited);
+        if !awaited.is_empty() {
+            return Err(Absence::Survivors(awaited));
+        }
+
+        let statuses = survivors.iter().filter_map(|id| self.survivor(*id));
+        statuses
+            .filter(|status| status.epoch == epoch)
+            .map(|status| status.view)
+            .max()
+            .ok_or(Absence::Copying)
+    }
+
+    fn seek_consent(&mut self, roster: Roster) -> Result<(), Absence> {
+        // An older survivor can't journal a roster, and an older lost member would stand in without one.
+        let is_old =
+            |id: &ReplicaId| self.replica.is_connected(*id) && self.version_of(*id) < ProtocolVersion::FIFTH;
+        let old = self.names_of(self.history.council().members().filter(is_old));
+        if !old.is_empty() {
+            return Err(Absence::OldPrograms(old));
+        }
+
+        match roster.consent(|id| self.rosters.accepted.get(&id)) {
+            Consent::Given => Ok(()),
+            Consent::Refused(other) => Err(Absence::OtherRoster {
+                lost: self
+                    .names_of(self.history.council().members().filter(|id| !other.survivors.contains(id))),
+                stand_ins: self.names_of(other.stand_ins.iter().copied()),
+            }),
+            Consent::Awaited(survivor) => {
+                let absence = Absence::StandIns(self.names_of(roster.stand_ins.iter().copied()));
+                let request = Frame::Bulletins(Muster::Request(roster).wrap());
+                self.effects.frames.push((Recipient::One(survivor), request));
+                Err(absence)
+            }
+        }
+    }
+
+    /// Returns the names of members as an operator types them.
+    fn names_of(&self, ids: impl IntoIterator<Item = ReplicaId>) -> String {
+        let names = ids.into_iter().filter_map(|id| Some(self.history.seat(id)?.member.name.as_str()));
+        names.collect::<Vec<_>>().join(",")
+    }
+}

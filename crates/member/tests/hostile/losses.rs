@@ -1,0 +1,183 @@
+//! Members that lose their disks: the dates that they copy, and the stand-ins of a disaster.
+
+use jurat_crypto::Digest;
+use jurat_log::TreeSize;
+use jurat_member::{
+    EntryBytes, Event, Frame, Limits, ProtocolVersion, Record,
+    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Sizes},
+};
+use jurat_pbft::{ReplicaId, internal::Roster};
+use jurat_trust::RulesVersion;
+
+use crate::hostile::{
+    net::{Net, commitment},
+    support,
+};
+
+/// The played member of a council in which all are honest.
+const NOBODY: u16 = 99;
+
+/// Returns a council whose members call the roll, with one entry in each of these batches.
+fn council(played: u16, batches: u64) -> Net {
+    let genesis = support::genesis(4).with_rules_version(RulesVersion::LATEST);
+    let mut net = Net::with_genesis(&genesis, played, 1, Limits::default());
+    (0..4).filter(|id| *id != played).for_each(|id| net.start(id, Vec::new()));
+    net.run(600);
+    for number in 0..batches {
+        assert!(orders(&mut net, 1, number, 60));
+    }
+    net
+}
+
+fn orders(net: &mut Net, member: u16, number: u64, within: u64) -> bool {
+    net.submit(member, &commitment(number));
+    net.run(within);
+    net.is_logged(&commitment(number))
+}
+
+/// Returns the journal that `jurat council rejoin` writes.
+fn new_journal(net: &Net, lost: &[u8]) -> Vec<Record> {
+    let mut life = Incarnation::new(Digest::of(&net.now.to_be_bytes()));
+    life.lost = lost.iter().map(|id| support::name(id + 1)).collect();
+    vec![life.to_record()]
+}
+
+fn notes(net: &Net, member: u16, count: usize) -> Vec<String> {
+    net.cores[&member].ledger().notes.values().take(count).cloned().collect()
+}
+
+fn tell(net: &mut Net, from: u16, to: u16, frame: &impl Extension) {
+    net.step(to, Event::Frame(ReplicaId(from), Frame::Bulletins(frame.wrap())));
+}
+
+#[test]
+fn every_checkpoint_outlasts_the_loss_of_each_disk() {
+    let mut net = council(NOBODY, 40);
+    let original = notes(&net, 0, 40);
+    for member in 0..4 {
+        net.start(member, new_journal(&net, &[]));
+        assert!(net.cores[&member].is_copying());
+        net.run(5_000);
+
+        let core = &net.cores[&member];
+        assert!(core.absence().is_none() && !core.is_copying() && !core.is_copying_dates());
+        assert_eq!(notes(&net, member, 40), original);
+    }
+}
+
+#[test]
+fn one_member_with_the_dates_is_enough_even_if_it_returns_later() {
+    let mut net = council(NOBODY, 6);
+    net.run(600);
+    let original = notes(&net, 0, 6);
+    for (member, kept) in [(0, [2, 6]), (2, [4, 6])] {
+        net.cores.get_mut(&member).unwrap().ledger_mut().notes.retain(|size, _| kept.contains(&size.value()));
+    }
+    let away = net.stop(3);
+    net.start(1, new_journal(&net, &[]));
+    net.run(3_000);
+    assert_eq!(notes(&net, 1, 6), [1, 3, 5].map(|place| original[place].clone()));
+
+    net.resume(3, away);
+    net.run(3_000);
+    assert_eq!(notes(&net, 1, 6), original);
+}
+
+#[test]
+fn a_liar_can_neither_forge_nor_delay_a_date() {
+    let mut net = council(3, 1);
+    net.run(302_000);
+    let late = net.cores[&0].ledger().refreshed.clone().unwrap();
+    assert!(orders(&mut net, 1, 1, 60));
+    let original = notes(&net, 0, 2);
+    let uncertified: String =
+        original[0].split_inclusive('\n').filter(|line| !line.contains("/node-1")).collect();
+    let mut other = council(3, 0);
+    assert!(orders(&mut other, 1, 7, 60));
+
+    for (lie, is_taken) in [(uncertified, false), (notes(&other, 0, 1).remove(0), false), (late, true)] {
+        // At first only the liar can be asked.
+        let speak = |net: &mut Net, version| {
+            for honest in [0, 2] {
+                net.step(1, Event::Speaks(ReplicaId(honest), version));
+            }
+        };
+        net.start(1, new_journal(&net, &[]));
+        speak(&mut net, ProtocolVersion::EXTENSIONS);
+        tell(&mut net, 3, 1, &Muster::Notice { stands_in: false });
+        net.run(3_000);
+
+        let answer =
+            Checkpoints::Answer(Sizes { after: 0, through: 1 }, vec![EntryBytes(lie.as_bytes().into())]);
+        tell(&mut net, 3, 1, &answer);
+        assert_eq!(net.cores[&1].ledger().notes.contains_key(&TreeSize::new(1).unwrap()), is_taken);
+        assert_ne!(notes(&net, 1, 2), original);
+
+        speak(&mut net, ProtocolVersion::FIFTH);
+        net.run(2_000);
+        assert_eq!(notes(&net, 1, 2), original);
+    }
+}
+
+#[test]
+fn a_member_whose_key_is_gone_does_not_block_a_disaster() {
+    let mut net = council(NOBODY, 2);
+    net.stop(0);
+    net.start(1, new_journal(&net, &[0, 1]));
+    assert!(!orders(&mut net, 2, 2, 3_000));
+    assert_eq!(net.cores[&1].absence(), Some(Absence::StandIns("node-1".into())));
+    assert!(!net.cores[&2].view().has_quorum && net.cores[&2].accepted_roster().is_none());
+
+    net.start(1, new_journal(&net, &[1, 0]));
+    net.step(1, Event::Speaks(ReplicaId(3), ProtocolVersion::EXTENSIONS));
+    assert!(!orders(&mut net, 2, 2, 3_000));
+    assert_eq!(net.cores[&1].absence(), Some(Absence::OldPrograms("node-4".into())));
+
+    net.step(1, Event::Speaks(ReplicaId(3), ProtocolVersion::FIFTH));
+    assert!(orders(&mut net, 2, 2, 15_000), "{}", net.describe());
+    assert!(net.cores[&1].absence().is_none() && net.cores[&2].view().has_quorum);
+}
+
+#[test]
+fn of_two_members_that_name_themselves_only_one_stands_in() {
+    let mut net = council(NOBODY, 2);
+    net.start(0, new_journal(&net, &[0, 3]));
+    net.start(3, new_journal(&net, &[3, 0]));
+    for _ in 0..20_000 {
+        net.run(1);
+        let votes = |id| !net.cores[id].replica().is_following() && net.cores[id].history().epoch().0 == 0;
+        assert!(!votes(&0) || !votes(&3));
+    }
+    assert!(net.cores.values().all(|core| core.absence().is_none()), "{}", net.describe());
+}
+
+#[test]
+fn a_survivor_journals_one_roster_and_only_without_a_quorum() {
+    let mut net = council(NOBODY, 0);
+    let roster = |lost: [u16; 2]| Roster::new(&support::genesis(4).council().unwrap(), &lost.map(ReplicaId));
+    let ask = |net: &mut Net, roster: Roster| {
+        let from = roster.stand_ins[0].0;
+        tell(net, from, 1, &Muster::Notice { stands_in: false });
+        tell(net, from, 1, &Muster::Request(roster));
+        net.cores[&1].accepted_roster().cloned()
+    };
+    net.run(6_000);
+    assert_eq!(ask(&mut net, roster([0, 3])), None);
+
+    net.stop(0);
+    net.stop(3);
+    assert_eq!(ask(&mut net, roster([0, 3])), None, "links may still come up");
+    net.run(6_000);
+    assert_eq!(ask(&mut net, roster([0, 2])), None, "a survivor is missing");
+    assert_eq!(ask(&mut net, Roster { stand_ins: [0, 3].map(ReplicaId).into(), ..roster([0, 3]) }), None);
+    assert_eq!(ask(&mut net, roster([3, 0])), Some(roster([3, 0])));
+
+    for journal in [net.journal.clone(), net.cores[&1].live_records()] {
+        net.start(1, journal);
+        net.run(6_000);
+        assert_eq!(ask(&mut net, roster([0, 3])), Some(roster([3, 0])));
+    }
+    net.start(0, new_journal(&net, &[0, 3]));
+    net.run(3_000);
+    assert!(net.cores[&0].absence().unwrap().to_string().contains("--lost node-1,node-4 --stand-ins node-4"));
+}

@@ -1,0 +1,40 @@
+//! The mark in a backup, which keeps a node that is restored from it from starting.
+//!
+//! Such a node has forgotten its votes, the checkpoints that it witnessed since, and the entries that its operator
+//! withheld since. The operator removes the mark with `jurat council rejoin`, which lists these losses.
+
+use std::path::PathBuf;
+
+use crate::{Config, RunError, config::read_bounded};
+
+/// A node's directory that comes from a backup.
+#[derive(Debug)]
+pub struct Restored {
+    /// The file that marks it.
+    pub mark: PathBuf,
+    /// Time of the backup, as the mark's first line states it.
+    pub time: String,
+}
+
+impl Restored {
+    /// Name of the mark's file.
+    pub const MARK: &str = "from-backup";
+
+    /// Returns the mark of a node, if it has one. It lies beside the one file that no flag can move.
+    #[must_use]
+    pub fn of(config: &Config) -> Option<Self> {
+        let mark = Some(config.council.with_file_name(Self::MARK)).filter(|mark| mark.exists())?;
+        let text = read_bounded(&mark).unwrap_or_default();
+        let time = text.into_iter().take_while(u8::is_ascii_graphic).map(char::from).collect();
+        Some(Self { mark, time })
+    }
+
+    /// Refuses a restored node whose operator has not started its recovery.
+    pub fn check(config: &Config) -> Result<(), RunError> {
+        let Some(Self { time, .. }) = Self::of(config) else { return Ok(()) };
+        Err(RunError::Stopped(format!(
+            "this node was restored from a backup of {time}, and has forgotten what it signed and withheld since: make \
+             sure that the old node never runs again, then run 'jurat council rejoin'; docs/recovery.md"
+        )))
+    }
+}

@@ -1,0 +1,176 @@
+//! Backups, the nodes that are restored from them, and their keys.
+
+use std::{
+    fs,
+    os::unix::fs::{MetadataExt as _, chown, symlink},
+    path::Path,
+};
+
+use jurat_tests::{Council, Place, until_true};
+
+use super::{assert_refused, attest, copy, run, start, until_epoch};
+
+fn names(dir: &Path) -> Vec<String> {
+    let mut names: Vec<_> =
+        fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+/// Replaces the directory of the first member by the backup `saved`.
+fn restore(council: &Council) {
+    fs::remove_dir_all(&council.members()[0].dir).unwrap();
+    copy(&council.dir().join("saved"), &council.members()[0].dir);
+}
+
+#[test]
+fn a_restored_member_waits_for_its_operator_and_proves_the_old_dates() {
+    let council = Council::start();
+    for file in ["first", "second", "third"] {
+        attest(&council, 0, file);
+    }
+    let entry = run(&council, &format!("log entry 0 --log {} --json", council.url(0))).success().json();
+    let receipt = format!("/api/v1/receipts/{}", entry["leaf_hash"].as_str().unwrap());
+    let time = || council.http(0).get(&receipt).unwrap().json()["batch_time"].clone();
+    let original = time();
+    assert!(original.is_string());
+
+    let other_log = run(&council, "vkey ana.key").success().stdout.clone();
+    run(&council, &format!("witness trust council/node-1 {other_log}")).success();
+    run(&council, "log withhold council/node-1 1 --reason order").success();
+    run(&council, "backup council/node-1 saved").success();
+    assert_refused(&council, "backup council/node-2 saved", "is there already");
+    assert_refused(&council, "backup council/node-1 council/node-1/data/log/saved", "keeps or publishes");
+    let saved = council.dir().join("saved");
+    assert_eq!(
+        names(&saved),
+        ["from-backup", "genesis.json", "node.key", "node.toml", "policy", "withheld", "witness"]
+    );
+    assert_eq!(saved.metadata().unwrap().mode() & 0o077, 0);
+
+    council.kill(0);
+    restore(&council);
+    for command in ["run council/node-1", "run council/node-1 --check", "backup council/node-1 again"] {
+        assert_refused(&council, command, "restored from a backup");
+    }
+    let told = run(&council, "council rejoin council/node-1").success().stderr.clone();
+    assert!(told.contains("later withholdings") && told.contains("has witnessed"), "{told}");
+    run(&council, "log withhold council/node-1 2 --reason later").success();
+
+    start(&council, 0);
+    until_epoch(&council, 1);
+    until_true("the original date", || time() == original);
+    let withheld = council.http(0).get("/api/v1/redactions").unwrap();
+    assert!(withheld.text().contains("order") && withheld.text().contains("later"));
+    assert!(run(&council, "witness list council/node-1").success().stdout.contains("ana.example"));
+
+    // The other operators learn of it.
+    for command in ["status council/node-2", "doctor council/node-2"] {
+        assert!(run(&council, command).stdout.contains("node-1 rejoined at"));
+    }
+    assert!(council.log(1).contains("a member has rejoined"));
+    assert_eq!(council.metric(1, "jurat_member_rejoins{member=\"node-1\"}"), 1);
+
+    // Data that has survived on another volume stays.
+    council.stop(0);
+    copy(&saved, &council.members()[0].dir);
+    assert!(run(&council, "council rejoin council/node-1 --json").success().json()["set_aside"].is_null());
+}
+
+#[test]
+fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
+    let solo = Council::found_at(vec![Place::default()]);
+    let dir = &solo.members()[0].dir;
+    copy(dir, &solo.dir().join("by-hand"));
+    fs::remove_dir_all(solo.dir().join("by-hand/data")).unwrap();
+    assert_refused(&solo, "run by-hand", "this is a solo log");
+    assert_eq!(run(&solo, "doctor by-hand").code, Some(1));
+
+    // The backup gathers files from wherever the configuration has them.
+    fs::rename(dir.join("node.key"), solo.dir().join("elsewhere.key")).unwrap();
+    let config = fs::read_to_string(dir.join("node.toml")).unwrap();
+    fs::write(dir.join("node.toml"), config.replace("\"node.key\"", "'../../elsewhere.key'")).unwrap();
+    start(&solo, 0);
+    attest(&solo, 0, "first");
+    until_true("the entry to be stored", || dir.join("data/log/checkpoint").exists());
+    assert_eq!(run(&solo, "backup council/node-1 saved --json").success().json()["log_size"], 1);
+    assert_eq!(fs::read_to_string(solo.dir().join("saved/node.toml")).unwrap(), config);
+
+    solo.kill(0);
+    restore(&solo);
+    assert_refused(&solo, "council rejoin council/node-1", "--accept-risk");
+    assert_refused(&solo, "run council/node-1", "restored from a backup");
+    run(&solo, "council rejoin council/node-1 --accept-risk").success();
+    assert!(!dir.join("backup-log").exists());
+    start(&solo, 0);
+    attest(&solo, 0, "second");
+    run(&solo, &format!("log entry 0 --log {} --checkpoint first.jurat", solo.url(0))).success();
+
+    // A follower keeps the settings of its mirror.
+    run(&solo, &format!("init reader --name lib --follow {} --policy council/policy", solo.url(0))).success();
+    run(&solo, "backup reader restored").success();
+    assert_refused(&solo, "run restored", "restored from a backup");
+    assert!(run(&solo, "council rejoin restored").success().stderr.contains("later withholdings"));
+    run(&solo, "run restored --check").success();
+}
+
+#[test]
+fn a_key_is_sealed_and_its_passphrase_changed() {
+    let solo = Council::found_at(vec![Place::default()]);
+    start(&solo, 0);
+    solo.stop(0);
+    for name in ["one", "two"] {
+        fs::write(solo.dir().join(name), name).unwrap();
+    }
+    assert_refused(&solo, "passphrase council/node-1", "--new-passphrase-file");
+    run(&solo, "passphrase council/node-1 --new-passphrase-file one").success();
+    assert_refused(&solo, "run council/node-1 --check", "passphrase");
+
+    symlink("council/node-1/node.key", solo.dir().join("link")).unwrap();
+    assert_refused(&solo, "passphrase link --passphrase-file two --new-passphrase-file two", "passphrase");
+    run(&solo, "passphrase link --passphrase-file one --new-passphrase-file two").success();
+    run(&solo, "run council/node-1 --check --passphrase-file two").success();
+}
+
+#[test]
+fn root_leaves_files_that_the_service_can_open_and_gives_it_no_others() {
+    fn assert_owned(path: &Path, user: u32) {
+        assert_eq!(path.metadata().unwrap().uid(), user, "{}", path.display());
+        fs::read_dir(path).into_iter().flatten().for_each(|entry| assert_owned(&entry.unwrap().path(), user));
+    }
+    // Only root can give files away. Anybody else plays both parts.
+    let operator = rustix::process::geteuid().as_raw();
+    let service = if operator == 0 { 65_534 } else { operator };
+
+    let council = Council::found();
+    let place = |name: &str| council.dir().join(name);
+    fs::create_dir(place("jurat")).unwrap();
+    chown(place("jurat"), Some(service), None).unwrap();
+    fs::write(place("secret"), "secret").unwrap();
+    for command in [
+        "backup council/node-1 jurat/node",
+        "council rejoin jurat/node",
+        "log withhold jurat/node 0 --reason order",
+        "log fsck jurat/node --repair",
+        "passphrase jurat/node --new-passphrase-file secret",
+    ] {
+        run(&council, command).success();
+    }
+    for name in ["data", "node.key", "genesis.json", "withheld", "withheld.lock"] {
+        assert_owned(&place("jurat/node").join(name), service);
+    }
+
+    fs::rename(place("jurat/node/data"), place("volume")).unwrap();
+    symlink(place("volume"), place("jurat/node/data")).unwrap();
+    run(&council, "council rejoin jurat/node --passphrase-file secret").success();
+    assert_owned(&place("volume"), service);
+
+    fs::hard_link(place("secret"), place("jurat/node/data/linked")).unwrap();
+    symlink(place("council"), place("jurat/node/mirrors")).unwrap();
+    let config = fs::read_to_string(place("jurat/node/node.toml")).unwrap();
+    fs::write(place("jurat/node/node.toml"), config.replace("\"witness\"", "'../../council'")).unwrap();
+    run(&council, "log fsck jurat/node --repair").success();
+    for name in ["secret", "council", "council/policy"] {
+        assert_eq!(place(name).metadata().unwrap().uid(), operator, "{name}");
+    }
+}
