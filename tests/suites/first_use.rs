@@ -131,6 +131,7 @@ fn the_readme_shows_a_tested_program_and_every_crate() {
 fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     let (user, council) = (User::new(), solo());
     let relay = Relay::before(council.members()[0].http);
+    user.is_refused("verify note", 2, "'jurat use URL'");
     assert!(user.json("use")["network"].is_null() && !user.path("config").exists());
     let settings = user.json(&format!("use {} --key own.key", relay.url.replace("//", "//me:secret@")));
     assert_eq!((&settings["nodes"], &settings), (&json!([relay.url]), &user.json("use")));
@@ -153,12 +154,14 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     fs::remove_file(user.path("desk.pub")).unwrap();
     user.run("verify note photo --strict").success();
     assert_eq!((relay.asked(), relay.rounds()), asked);
+    user.run("verify note --online --strict").success();
 
     for line in
         ["find note", "pack note", "page", "log tail", "registry show", "withdraw note --reason wrong"]
     {
         user.run(line).success();
     }
+    user.run("federation enrol fed:node-1").success();
     until_true("the withdrawal", || user.run("verify note --online --json").json()["outcome"] == "withdrawn");
 }
 

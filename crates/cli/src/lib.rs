@@ -75,7 +75,10 @@ use std::{
     process::ExitCode,
 };
 
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{
+    CommandFactory, FromArgMatches, Parser, Subcommand,
+    error::{ContextKind, ContextValue, ErrorKind},
+};
 use jurat_verify::{
     Failure,
     internal::{checksums, evidence::sidecar, manifest, names, statement, threads},
@@ -253,7 +256,14 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
     network::use_typed_proxy(&typed)?;
     let refresh = defaults.complete(&mut typed);
     let words = network::join_nodes(typed.command, typed.words);
-    let matches = command.try_get_matches_from(words)?;
+    let is_first_use = matches!(&*typed.path, "attest" | "verify") && defaults.council.is_none();
+    let matches = command.try_get_matches_from(words).map_err(|mut error| {
+        if is_first_use && error.kind() == ErrorKind::MissingRequiredArgument {
+            let tip = "'jurat use URL' remembers a council and its node, and 'jurat use --key FILE' your key";
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        }
+        error
+    })?;
     network::use_proxy(&matches)?;
     network::use_known_nodes(&matches, &defaults);
     confirmation::use_flag(&matches);

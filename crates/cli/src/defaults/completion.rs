@@ -75,7 +75,7 @@ impl Defaults {
     }
 
     fn add_identity(&self, typed: &mut Typed<'_>, dirs: &[NodeDir]) {
-        if matches!(&*typed.path, "attest" | "withdraw") && !typed.has("dsse") {
+        if matches!(&*typed.path, "attest" | "withdraw" | "federation enrol") && !typed.has("dsse") {
             typed.add("key", self.attestor_key.as_ref());
         }
 
@@ -116,6 +116,7 @@ fn wants_node(typed: &Typed<'_>) -> bool {
         path if WORK_OFFLINE.contains(&path) => !typed.has("online"),
         // It parses as it is if it has a URL or a directory.
         "status" => crate::command().try_get_matches_from(&typed.words).is_ok(),
+        "federation enrol" => typed.has("council"),
         // These flags need `--log`. A default node would conflict with them, and be blamed in the message.
         _ if queries_registry(typed) => typed.has_any(&["policy", "council", "network", "checkpoint", "at"]),
         _ => typed.has("print-dsse") || (typed.has("sign-only") && typed.has("council")),
@@ -227,6 +228,8 @@ mod tests {
             ("jurat registry show --log copy -c council.json", ""),
             ("jurat attest a.pdf", " --node NODE --key KEY"),
             ("jurat attest --dsse a.dsse", " --node NODE"),
+            ("jurat federation enrol fed:x", " --node NODE --key KEY"),
+            ("jurat federation enrol fed:x -c X", " --key KEY"),
             ("jurat run node-1", ""),
             ("jurat log tail", " --node NODE"),
             ("jurat log prove 3", " --node NODE"),
