@@ -143,7 +143,7 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     user.run("attest photo --key desk.key").success();
     let asked = (relay.asked(), relay.rounds());
     assert_eq!(user.json("verify note")["outcome"], "trusted");
-    assert_eq!(user.run("verify photo").code, Some(1));
+    user.is_refused("verify photo", 1, "'jurat use --attestor'");
     assert_eq!(user.run("verify note --attestor desk.pub").code, Some(1));
     assert_eq!(
         user.json(&format!("verify photo -p {}", path(council.policy_path())))["outcome"],
@@ -173,6 +173,7 @@ fn another_network_is_refused_until_it_is_named() {
     user.is_refused("use --federation fed:node-1", 2, "one network");
     user.run(&format!("use {url} --key own.key --federation fed:node-1")).success();
     let config = user.read(CONFIG);
+    user.is_refused("use --federation fed:typo", 1, "fed:typo");
     user.is_refused(&format!("use {other}"), 1, "--network");
     user.is_refused(&format!("use {other} --network {}", ours.network()), 1, "not of");
     user.is_refused(&format!("use {other} --network {} --attestor note", theirs.network()), 2, "public key");
@@ -190,6 +191,8 @@ fn another_network_is_refused_until_it_is_named() {
     assert_eq!(user.run("verify note").code, Some(1));
     let changed = user.json(&format!("use {other} --network {}", theirs.network()));
     assert_eq!(changed["trusted_federations"], json!([]));
+    let mut files = fs::read_dir(user.path("config/jurat")).unwrap();
+    assert!(files.any(|file| fs::read_to_string(file.unwrap().path()).unwrap() == config));
     user.run("verify note --strict").success();
 }
 
@@ -276,6 +279,19 @@ fn a_directory_implies_its_url_and_federation() {
     );
     assert_eq!(user.run("verify note --json").json()["outcome"], "unchecked");
     assert_eq!(user.json(&format!("verify note --registry {}", council.url(0)))["outcome"], "trusted");
+
+    user.write("forged", "lies");
+    for line in
+        ["keygen --name eve", "attest forged -k eve.key", "pack forged", "verify note --online --strict"]
+    {
+        user.run(line).success();
+    }
+    let codes = ["forged", "--pack evidence.zip", "forged --online"]
+        .map(|what| user.run(&format!("verify {what}")).code);
+    assert_eq!(codes, [Some(3), Some(3), Some(1)]);
+    for line in ["use --key own.key", "attest note -k eve.key", "verify note"] {
+        user.run(line).success();
+    }
 
     // Only the registry knows the federation of a node that is no founder.
     let guest =

@@ -6,11 +6,15 @@ use std::{
     ffi::OsString,
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_client::internal::is_url;
+use jurat_client::{
+    internal::is_url,
+    registry_json::{FederationShown, Query, Summary},
+};
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_member::CouncilHistory;
 use jurat_trust::FederationId;
@@ -18,6 +22,7 @@ use jurat_trust::FederationId;
 use crate::{
     Failure,
     attest::Attestor,
+    client::Client,
     defaults::{ConfigText, Defaults, config_path},
     files,
     history::{TypedNetwork, anchor, read_history, read_pinned_history},
@@ -27,8 +32,11 @@ use crate::{
     output::Output,
     passphrase::PassphraseArguments,
     public_key::PublicKey,
+    registry::ask_node,
     verify::public_key,
 };
+
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Remember a council, your key and the signers that you trust; alone, show them
 #[derive(Debug, Args)]
@@ -37,7 +45,7 @@ use crate::{
     The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names. To stop\n\
     trusting a signer, delete its line there. --proxy is not remembered: set ALL_PROXY for that.")]
 pub(super) struct Arguments {
-    /// The URLs or directories of the nodes, in the order in which to ask them; or council.json, to stay offline
+    /// The URLs or directories of the nodes, in the order in which to ask them, members first; or council.json, to stay offline
     #[arg(value_name = "URL|DIR|FILE")]
     sources: Vec<OsString>,
     /// Refuse any network but this one: its id, or its words in quotes. Required to change to another network
@@ -88,16 +96,44 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
         return Err(Failure::Usage("a federation belongs to one network: name a node's URL too".into()));
     }
 
-    let note = pin(&sources, arguments.network.is_some(), path, &known, &mut text)?;
+    let node = if sources.is_empty() {
+        known.node.as_deref()
+    } else {
+        sources.iter().find_map(|source| source.url.as_deref())
+    };
+    let mut notes: Vec<String> =
+        arguments.federation.iter().map(|id| look_up(id, node)).collect::<Result<_, _>>()?;
+    notes.extend(pin(&sources, arguments.network.is_some(), path, &known, &mut text)?);
     if let Some((file, vkey)) = &own {
+        if known.attestor_key.as_deref().is_some_and(|former| former != Path::new(file)) {
+            notes.push("the keys that you trusted stay trusted: if your former key was stolen, delete its line in the settings".into());
+        }
         text.set("attestor_key", Some(file))?;
         text.add("trusted_keys", &vkey.to_string())?;
     }
     trusted.iter().try_for_each(|key| text.add("trusted_keys", key))?;
     arguments.federation.iter().try_for_each(|id| text.add("trusted_federations", &id.to_string()))?;
     text.write(path)?;
-    output.complain_of(note);
+    output.complain_of(notes);
     Ok(())
+}
+
+/// Describes a federation that the user wants to trust. An unknown id is refused, since anyone could register it.
+fn look_up(id: &FederationId, node: Option<&str>) -> Result<String, Failure> {
+    let client = node.and_then(|node| Client::new(node, TIMEOUT).ok());
+    let Some(member) = client.filter(|client| ask_node::<Summary>(client, &Query::Summary).is_ok()) else {
+        return Ok(format!(
+            "no member could be asked about {id}: check its spelling, since anyone can register an unused id"
+        ));
+    };
+
+    let known = ask_node::<FederationShown>(&member, &Query::Federation(id.clone()))?.answer;
+    let seat = if known.on_council {
+        "a seat on the council"
+    } else {
+        "no seat on the council; anyone can choose such a name"
+    };
+    Ok(format!("{id} calls itself \"{}\", and has {seat}", known.name))
 }
 
 /// A place that the user named, with the facts that were learned there.
@@ -160,15 +196,22 @@ fn pin(
         // The history of this network was lost.
         Some((pinned, _)) if *pinned == file => {}
         Some(_) => {
+            let copy = files::aside_path(path, &files::digest(path)?);
+            text.write(&copy)?;
             // Anyone could register a trusted federation's id in the other network.
             for key in ["node", "federation", "team", "trusted_federations"] {
                 text.set(key, None)?;
             }
-            note = Some("the nodes and federations of the former network are forgotten; your keys stay");
+            note = Some(format!(
+                "your keys stay, but the nodes and federations of the former network don't; to go back, restore the settings from {}",
+                names::shown(&copy)
+            ));
         }
         None if !is_network_named && sources.iter().any(|source| source.url.is_some()) => {
-            note =
-                Some("the network is pinned on the node's word: compare its id or its words with a member's");
+            note = Some(
+                "the network is pinned on the node's word: compare its id or its words with a member's"
+                    .into(),
+            );
         }
         None => {}
     }
@@ -186,7 +229,7 @@ fn pin(
     if let Some(federation) = sources.iter().find_map(|source| source.federation.as_deref()) {
         text.set("federation", Some(federation))?;
     }
-    Ok(note.map(Into::into))
+    Ok(note)
 }
 
 /// Returns the absolute path of a key that can attest, and its public half.

@@ -134,6 +134,8 @@ pub(super) struct Arguments {
     /// Like --node, with the nodes that 'jurat use' remembers
     #[arg(long, group = "asked")]
     online: bool,
+    #[arg(skip)]
+    has_remembered_signers: bool,
 }
 
 impl Arguments {
@@ -142,6 +144,7 @@ impl Arguments {
         let is_pinned = self.council.is_some() && self.council == defaults.council;
         let is_default = is_pinned || (self.policy.is_some() && self.policy == defaults.policy);
         if is_default && self.attestor.is_empty() && self.federation.is_empty() {
+            self.has_remembered_signers = true;
             self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
             // The same id may be a stranger's in the network of a policy.
             self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };

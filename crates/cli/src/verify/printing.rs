@@ -25,6 +25,8 @@ use crate::{
 
 const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json";
 
+const NOT_REMEMBERED: &str = "the receipt is genuine, but your settings don't trust its signer; if you know the key from its owner, add it with 'jurat use --attestor'";
+
 /// Prints verdicts, and counts them for the exit code.
 pub(super) struct Printer<'a> {
     arguments: &'a Arguments,
@@ -69,11 +71,17 @@ impl<'a> Printer<'a> {
         }
 
         let mut lines = verdict.lines();
+        if self.log.is_none() && !self.arguments.federation.is_empty() {
+            leave_unpinned_open(&mut lines);
+        }
         for Assessment { report, source, .. } in &mut lines {
             if matches!(report.failed, Some("subject" | "attestation"))
                 && let Some(reason) = indirect::explain(&report.file, source)
             {
                 report.fail("receipt", reason, false);
+            }
+            if report.failed == Some("attestor") && self.arguments.has_remembered_signers {
+                tell_once(NOT_REMEMBERED);
             }
             add_advice(report);
         }
@@ -102,6 +110,19 @@ impl<'a> Printer<'a> {
             return Err(Failure::Unreachable("there is no file to check".into()));
         }
         if self.arguments.strict { self.refused.outcome() } else { self.tally.outcome() }
+    }
+}
+
+/// Keeps the receipts of unpinned keys from passing. Offline, a trusted federation's attestor looks like any stranger.
+fn leave_unpinned_open(lines: &mut Vec<Assessment>) {
+    let is_open = |line: &Assessment| line.report.valid && !line.report.pinned;
+    if lines.iter().any(|line| line.report.valid && line.report.pinned) {
+        lines.retain(|line| !is_open(line));
+    }
+    for line in lines.iter_mut().filter(|line| is_open(line)) {
+        let reason =
+            "only the log can tell whether its signer belongs to a federation that you trust: add --online";
+        line.report.fail("registry", reason.into(), false);
     }
 }
 
