@@ -431,7 +431,7 @@ async function replacements(council) {
     });
   }
 
-  council.write("desk.key", await keys.desk.export());
+  writeFileSync(council.path("desk.key"), await keys.desk.export(), { mode: 0o600 });
   council.submit(`federation add-attestors ${keys.desk.vkey} --as fed:lab --key council/lab --key desk.key`);
   for (const file of ["old", "old-debunked"]) await say(file);
   const signers = ["paper", "archive", "university"];
