@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -374,8 +374,10 @@ async function adoption(log) {
   log.write("log/genesis.json", JSON.stringify({ ...JSON.parse(log.read("log/genesis.json")), registry_rules: 4 }));
   await log.start();
   files["older.json"] = log.anchor;
-  await log.say("older-unenrolled", "desk");
+  for (const file of ["older-unenrolled", "older-annexed"]) await log.say(file, "desk");
+  await log.say("older-annexed.finding", "desk", FINDING);
   await log.found();
+  await log.retract("older-annexed.finding", "admin");
   for (const file of ["older", "older-overruled"]) await log.say(file, "desk");
   await log.retract("older-overruled", "admin");
   for (const name of ["phone", "loner", "hermit"]) await log.say(`older-by-${name}`, name);
@@ -396,6 +398,8 @@ async function adoption(log) {
 
   await log.erase([]);
   log.submit("proposal create --adopt-rules 5 --description rules --team board --key board.key --as fed:lab --key log");
+  await log.say("older.finding", "desk", FINDING);
+  await log.retract("older.finding", "admin");
   keepSource("adopted", await answersOf(log.url, Object.values(log.receipts)));
 }
 
@@ -457,3 +461,12 @@ for (const [story, Stage] of [
 files["forged.jurat"] = files["real.jurat"].replace(/index \d+/, "index 0");
 files["cut.jurat"] = files["real.jurat"].slice(0, 200);
 writeFileSync(new URL("recorded.json.gz", import.meta.url), gzipSync(JSON.stringify(recorded, null, 1), { level: 9 }));
+
+// A further manifest is named after its digest, which depends on the new keys.
+const path = new URL("situations.json", import.meta.url);
+let table = readFileSync(path, "utf8");
+for (const name of ["dist-1", "dist-2", "dist-3"]) {
+  const id = RegExp(`(?!20250131)[0-9a-f]{8}(?=\\.jurat\\.json[.a-z]*": "${name})`, "g");
+  table = table.replace(id, (await digest(files[name])).slice(0, 8));
+}
+writeFileSync(path, table);

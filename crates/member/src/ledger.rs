@@ -13,7 +13,7 @@ use super::{CheckedEntry, EntryBytes, LedgerError};
 /// Otherwise the core halts when a member proposes an erasure, since a guess could set its log apart from the others.
 ///
 /// Under the fifth rules, it must implement [`entries_with`](Self::entries_with) or, better,
-/// [`last_about`](Self::last_about). Otherwise it logs other records about keys than the members that do.
+/// [`last_about`](Self::last_about). Otherwise the core halts at the first operation.
 pub trait Ledger {
     /// Size and root of the log.
     fn head(&self) -> (TreeSize, Digest);

@@ -172,12 +172,15 @@ impl Registry {
     }
 
     /// Returns true if an operation is of the kind that may follow its key's dated revocation of itself: one without a
-    /// date. A thief who came first with a late date would otherwise have the last word.
+    /// date. A thief who came first with a late date would otherwise have the last word. A registered key's federation can
+    /// correct the date instead, and if that is the thief's, only the key's own date outweighs it.
     #[doc(hidden)]
     #[must_use]
     pub fn may_revoke_again(&self, operation: &Operation) -> bool {
         self.rules.are_fifth()
-            && operation.as_self_revocation().is_some_and(|(_, terms)| terms.stolen_since.is_none())
+            && operation.as_self_revocation().is_some_and(|(key, terms)| {
+                terms.stolen_since.is_none() && self.keys.find(&key.into()).is_none()
+            })
     }
 
     /// Returns true if an operation [removes the date](Self::may_revoke_again) from its key's own notice.

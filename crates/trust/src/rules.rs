@@ -91,7 +91,7 @@ impl RulesVersion {
     /// - A lasting [request](crate::EnrolmentRequest) can stand in for a new attestor's signature, and names its key.
     /// - Only dealings with federations that have a seat or were admitted lower a pair's share in the collusion check.
     /// - A key's standing can be proven without the whole log.
-    /// - A key that revoked itself with a date of theft can do so once more, without one.
+    /// - An unregistered key that revoked itself with a date of theft can do so once more, without one.
     pub const FIFTH: Self = Self(5);
     /// The version with which new networks should begin.
     pub const LATEST: Self = Self::FIFTH;

@@ -118,6 +118,11 @@ impl Replayed {
         self.standings.term(key)
     }
 
+    /// Returns the index of the first record of standing.
+    pub(crate) const fn start_index(&self) -> Option<u64> {
+        self.standings.start
+    }
+
     /// The digest of the rebuilt registry.
     pub fn digest(&self) -> Digest {
         self.registry.digest()

@@ -117,8 +117,8 @@ class Inquiry {
 
     for (const [at, claim] of this.claims.entries()) {
       if (!isGenuine(claim)) continue;
-      const first = this.firsts.get(claim.signed.id) ?? claim.signed.index;
-      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), at < claims.length, first);
+      const context = { first: this.firsts.get(claim.signed.id) ?? claim.signed.index, federations: this.pins.ids };
+      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), at < claims.length, context);
     }
   }
 

@@ -7,6 +7,7 @@ import { Failure, reportOf } from "./failure.js";
 import { isSuspect, withStanding } from "./identity.js";
 import { fieldsOf, valueOrText } from "./json.js";
 import { Keys, Listing } from "./lookup.js";
+import { topics } from "./records.js";
 import { unusable } from "./source.js";
 import { signedMessage } from "./statement.js";
 
@@ -15,6 +16,11 @@ import { signedMessage } from "./statement.js";
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
 /** @import { Claim, Genuine } from "./claim.js" */
 /** @import { Vkey } from "./vkey.js" */
+/**
+ * @typedef {object} Context
+ * @property {number} first The index at which the statement was first logged.
+ * @property {Set<string>} federations The ids that the reader trusts.
+ */
 
 export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
 /** The reason for "unknown" if a published log shows no withdrawal at all. */
@@ -39,10 +45,10 @@ export async function mayWithdraw(roleOf, key, signer, standing) {
  * @param {Lookup} lookup
  * @param {Genuine} claim
  * @param {boolean} isAtHand False if the source supplied the receipt, which then can't refute the file.
- * @param {number} first The index at which the statement was first logged.
+ * @param {Context} context
  * @returns {Promise<Claim>}
  */
-export async function consult(lookup, claim, isAtHand, first) {
+export async function consult(lookup, claim, isAtHand, context) {
   const { id, attestation, checkpoint } = claim.signed;
   let known = claim;
   try {
@@ -51,7 +57,7 @@ export async function consult(lookup, claim, isAtHand, first) {
     const keys = new Keys(lookup, search);
     const standing = credible(await keys.standing(attestation.attestor), claim.verdict.attestor_key);
     known = { ...claim, verdict: withStanding(claim.verdict, standing) };
-    const found = await findWithdrawal(keys, known, first, standing);
+    const found = await findWithdrawal(keys, known, context, standing);
     return { ...found, areKeysProven: keys.areProven && standing !== undefined };
   } catch (error) {
     const report = reportOf(error);
@@ -98,11 +104,11 @@ export async function checkHistory({ checkpoint, tiles }, { origin, size, root }
 /**
  * @param {Keys} keys
  * @param {Genuine} claim
- * @param {number} first
+ * @param {Context} context
  * @param {api.Standing} [standing] of the signer
  * @returns {Promise<Genuine>}
  */
-async function findWithdrawal(keys, claim, first, standing) {
+async function findWithdrawal(keys, claim, context, standing) {
   const { lookup, search } = keys;
   const signer = claim.signed.attestation.attestor;
   const known = { ...BLANK, as_of: search.proven.as_of, log_size: search.proven.log_size };
@@ -134,7 +140,7 @@ async function findWithdrawal(keys, claim, first, standing) {
     if (!claim.verdict.finding) return withdrawn;
 
     // A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
-    const hasAuthority = isOwn || (standing?.enrolled_index ?? -1) < first;
+    const hasAuthority = isOwn || (await wasEnrolled(search, context, standing));
     const withdrawer = isOwn ? standing : await keys.standing(attestor);
     const { verdict } = await checkLogged(lookup, search, entry, {});
     const isClean = withdrawer && !isSuspect(withdrawer, verdict.no_later_than, Number(entry.index));
@@ -150,6 +156,20 @@ async function findWithdrawal(keys, claim, first, standing) {
   if (listing.isBroken) throw unusable("the list of withdrawals is incomplete");
   if (!listing.isComplete) throw unusable(ONLY_A_COPY);
   return withWithdrawal(claim, { ...known, status: "not-withdrawn", ignored });
+}
+
+/**
+ * Whether a key was in its federation before a statement. A key that is older than the records counts from the log's start
+ * only in a federation that the reader or the council knows.
+ * @param {Search} search
+ * @param {Context} context
+ * @param {api.Standing} [standing]
+ */
+async function wasEnrolled({ records }, { first, federations }, standing) {
+  const { enrolled_index: enrolled, federation } = standing ?? {};
+  if (enrolled !== 0) return (enrolled ?? -1) < first;
+  if (federation && (federation.admitted || federations.has(federation.id))) return true;
+  return ((await records?.last(topics.start))?.index ?? Infinity) < first;
 }
 
 /**

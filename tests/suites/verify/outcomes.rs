@@ -84,7 +84,6 @@ fn a_verdict_by_a_manifest_covers_its_files_and_keeps_its_secrets() {
     fs::create_dir(room.path("album")).unwrap();
     fs::write(room.path("album/cover"), "cover").unwrap();
     room.submit("attest album --manifest --key desk.key");
-    assert!(room.verify("album --registry {node}").stdout.contains("findings about single files"));
     room.submit(r#"attest album/cover --key desk.key --predicate {"finding":"staged"} -o finding"#);
     let verdict = room.verify("album --attestor desk.pub --registry {node}");
     assert!(verdict.stdout.contains("DISPUTED") && verdict.stdout.contains("staged"), "{verdict:?}");

@@ -33,6 +33,10 @@ fn a_member_that_rebuilds_its_index_and_catches_up_proves_the_same_terms() {
     }
     assert_eq!(outcome(&verify("foreign", &node)), "1 attestor");
 
+    // The records start after the photo, a time and the enrolment.
+    room.run("log withhold {admin} 3 --reason order").success();
+    assert_eq!(verify("enrolled", "--node {node}").json()["outcome"], "trusted");
+
     let start = StandingEntry::subject_of(&Topic::Start.encode());
     assert!(council.http(3).get(&format!("/api/v1/subjects/{start}/proof")).unwrap().body.len() < 4096);
     let refused = room.run(&format!("attest sha256:{start} --key namesake.key -o squat --node {{node}}"));

@@ -12,10 +12,16 @@ use jurat_council::internal::{
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
-use jurat_trust::{CheckedOperation, KeyBytes, OrderedTime, Registry, internal::Notice};
+use jurat_trust::{
+    CheckedOperation, KeyBytes, OrderedTime, Registry, RulesVersion,
+    internal::{Notice, Topic},
+};
 
 use super::Core;
-use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, judge_evidence, validation::Content};
+use crate::{
+    CheckedEntry, CouncilHistory, Halt, Ledger, LedgerError, OrderRefusal, judge_evidence,
+    validation::Content,
+};
 
 /// Result of executing a batch's entries.
 #[derive(Default)]
@@ -126,6 +132,16 @@ impl<L: Ledger> Core<L> {
             self.halt(error);
         }
         entries.into_iter().map(CheckedEntry::derived).collect()
+    }
+
+    /// Checks that the ledger finds the records of standing once they have started. Otherwise they would start again.
+    pub(super) fn require_records(&self) -> Result<(), LedgerError> {
+        if self.registry.version() >= RulesVersion::FIFTH
+            && self.ledger.last_about(&standing_subject(&Topic::Start))?.is_none()
+        {
+            return Err(LedgerError("this ledger can't find entries by subject, which rules 5 need".into()));
+        }
+        Ok(())
     }
 
     /// Advances the registry to the time of a batch, then applies the batch's entries in order.

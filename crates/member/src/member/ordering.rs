@@ -150,6 +150,9 @@ impl<L: Ledger> Core<L> {
         let change = self.change_in(&logged);
         let leaves: Vec<Digest> = logged.iter().map(|entry| *entry.leaf()).collect();
         let appended = self.ledger.append(sequence.0, time, executed.to_record(), logged)?;
+        if !operations.is_empty() {
+            self.require_records()?;
+        }
         self.update_terms(sequence, time, !operations.is_empty());
         self.unstored.insert(sequence, executed);
         self.effects.refused.extend(refused);

@@ -18,22 +18,26 @@ use super::state::LogView;
 use crate::redactions::Withheld;
 
 impl LogView {
-    /// Completes the proof about a subject. This reads the subject's rows once more, so it costs about as much.
+    /// Completes the proof about a subject. Returns `None` if that would read more than `rows` rows of the map.
     pub(super) fn with_standing(
         &self,
         subject: &Digest,
         proven: ProvenSubject,
-    ) -> Result<SubjectAnswer, Problem> {
+        rows: u64,
+    ) -> Result<Option<SubjectAnswer>, Problem> {
         if !StandingEntry::reserves(subject) {
-            return Ok(SubjectAnswer { proven, last: None, registry: None });
+            return Ok(Some(SubjectAnswer { proven, last: None, registry: None }));
+        }
+        if proven.entries > rows {
+            return Ok(None);
         }
 
         let size = TreeSize::new(proven.log_size).map_err(|error| Problem::internal(&error))?;
         let last =
             self.last_entry(subject, size, &*self.withheld()?).map_err(|error| Problem::internal(&error))?;
-        let has_no_start = last.is_none() && *subject == StandingEntry::subject_of(&Topic::Start.encode());
+        let has_no_start = last.is_none() && is_start(subject);
         let registry = has_no_start.then(|| self.unchanged_registry(&proven)).flatten();
-        Ok(SubjectAnswer { proven, last, registry })
+        Ok(Some(SubjectAnswer { proven, last, registry }))
     }
 
     /// Serves a record even below the minimum index: it is the present standing, however old it is.
@@ -56,8 +60,9 @@ impl LogView {
         };
 
         let entry = self.reader.entry(index)?;
+        // The start has no text, and every verdict needs it.
         let is_served = StandingEntry::decode(&entry).is_some()
-            && withheld.redaction(&self.reader, index, &entry).is_none();
+            && (is_start(subject) || withheld.redaction(&self.reader, index, &entry).is_none());
         Ok(Some(LastEntry {
             index: index.value(),
             earlier: earlier.to_string(),
@@ -83,4 +88,8 @@ impl LogView {
         let input = registry.digest_input();
         (Digest::of(&input) == stamp.registry).then(|| BASE64.encode(&input))
     }
+}
+
+fn is_start(subject: &Digest) -> bool {
+    *subject == StandingEntry::subject_of(&Topic::Start.encode())
 }

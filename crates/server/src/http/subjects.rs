@@ -41,7 +41,7 @@ pub(crate) async fn proof(
         let attempt = seat.run(move |is_wanted| {
             let proven =
                 prove_within(&log.reader, &sha256, size, rows, is_wanted).map_err(|error| problem(&error))?;
-            proven.map(|proven| log.with_standing(&sha256, proven)).transpose()
+            proven.map_or(Ok(None), |proven| log.with_standing(&sha256, proven, rows))
         });
         if let Some(proven) = attempt.await? {
             return Ok(Json(proven));

@@ -121,7 +121,7 @@ fn a_retirement_hides_no_revocation_by_the_key_itself() {
 }
 
 #[test]
-fn under_the_fifth_rules_a_key_can_take_its_date_back_but_never_move_it() {
+fn under_the_fifth_rules_only_an_unregistered_key_can_take_its_date_back_but_never_move_it() {
     let mut world = World::under(RulesVersion::FIFTH);
     revoke_itself(&mut world, "ana", THEFT).unwrap();
     let first = report(&world, "ana").standing;
@@ -134,4 +134,8 @@ fn under_the_fifth_rules_a_key_can_take_its_date_back_but_never_move_it() {
     for since in [THEFT, None] {
         assert!(revoke_itself(&mut world, "ana", since).is_err());
     }
+
+    vouch(&mut world, "e", "ben").unwrap();
+    revoke_itself(&mut world, "ben", THEFT).unwrap();
+    assert!(revoke_itself(&mut world, "ben", None).is_err());
 }

@@ -9,7 +9,7 @@ use jurat_log::UnixMillis;
 use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, internal::Term};
 
 use super::{AttestorKey, Lookup};
-use crate::{Failure, Statement, advice::Advice};
+use crate::{Failure, Statement, advice::Advice, replay::Replayed};
 
 /// A key's proven place in a federation.
 pub(crate) struct Membership {
@@ -70,6 +70,21 @@ impl Lookup {
             None => shown.revoked_by == Some(Revoker::Itself),
         };
         Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft })
+    }
+
+    /// Returns false if a statement may be older than its key's enrolment. A key that is older than the records counts from
+    /// the log's start only in a federation that the reader or the council knows.
+    pub(crate) fn was_enrolled(&self, statement: &Statement, trusted: &[FederationId]) -> bool {
+        let key = statement.attestor().key();
+        let enrolled = self.membership(&key.into()).and_then(|known| known.term.enrolled);
+        if enrolled != Some(0) {
+            return enrolled < Some(statement.index);
+        }
+        let start =
+            self.replayed().map_or_else(|| self.records.as_ref()?.start_index(), Replayed::start_index);
+        let federation = self.key(key).and_then(|record| record.answer.federation);
+        start < Some(statement.index)
+            || federation.is_some_and(|known| known.admitted || trusted.contains(&known.id))
     }
 
     /// Returns true if a statement may have been logged after its key was rotated or revoked.

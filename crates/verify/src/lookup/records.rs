@@ -89,6 +89,10 @@ impl Records {
         BatchStamp::of(&self.checkpoint).ok()?
     }
 
+    pub(super) fn start_index(&self) -> Option<u64> {
+        Some(self.start()?.index)
+    }
+
     fn start(&self) -> Option<Start> {
         *self.start.get_or_init(|| match self.last(Topic::Start)? {
             // Under these rules, a log without records has accepted no operation.

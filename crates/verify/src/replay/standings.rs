@@ -16,6 +16,8 @@ pub(super) struct Standings {
     unlogged: Recorder,
     /// The entries that have to come next.
     pub(super) due: VecDeque<Vec<u8>>,
+    /// The index of the first record.
+    pub(super) start: Option<u64>,
     epoch: Option<Epoch>,
 }
 
@@ -42,6 +44,8 @@ impl Standings {
     pub(super) fn after_operation(&mut self, registry: &Registry, operation: &Operation, occasion: Occasion) {
         if registry.version() < RulesVersion::FIFTH {
             self.unlogged.record(registry, registry.changed_topics(operation), occasion, &|_| None);
+        } else {
+            self.start.get_or_insert(occasion.index + 1);
         }
         self.due.extend(self.logged.after_operation(registry, operation, occasion, &|_| None));
     }

@@ -369,15 +369,13 @@ impl Inquiry<'_> {
     /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Offline, any withdrawal will do.
     fn is_cleared(&self, finding: &Statement) -> bool {
         let Some(lookup) = self.lookup else { return true };
-        let enrolled =
-            lookup.membership(&finding.attestor().key().into()).and_then(|known| known.term.enrolled);
+        let was_enrolled = lookup.was_enrolled(finding, &self.case.verifier.federations);
 
         let is_clean = |index| {
             let Ok(attestation) = lookup.attestation(index) else { return false };
             let mut withdrawal = Statement::of_entry(index, attestation);
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
-            let has_authority = withdrawal.attestor().key() == finding.attestor().key()
-                || enrolled.is_none_or(|enrolled| enrolled < finding.index);
+            let has_authority = withdrawal.attestor().key() == finding.attestor().key() || was_enrolled;
             has_authority
                 && self.may_be_by_thief(&mut withdrawal) == Some(false)
                 && !lookup.was_in_grace(&withdrawal)

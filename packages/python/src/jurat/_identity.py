@@ -87,10 +87,10 @@ class Pins:
     ) -> None:
         lists = [pin for pin in federations or () if not isinstance(pin, str)]
         # The federations whose keys the log decides, if it is asked.
-        self._ids = {pin for pin in federations or () if isinstance(pin, str)}
-        self._needs_log = bool(self._ids)
+        self.ids = {pin for pin in federations or () if isinstance(pin, str)}
+        self._needs_log = bool(self.ids)
         # A list of bare keys may have any label as its id, which a stranger could register.
-        self._ids |= {pin.id for pin in lists if any(isinstance(key, Standing) for key in pin.keys)}
+        self.ids |= {pin.id for pin in lists if any(isinstance(key, Standing) for key in pin.keys)}
         self._proven: dict[str | None, Standing] = {}
 
         pins = [*(key for federation in lists for key in federation.keys), *(attestors or ())]
@@ -105,7 +105,7 @@ class Pins:
 
     def asks_about(self, signer: str | None) -> bool:
         """Whether the trust in a key depends on its federation."""
-        return bool(self._ids) and signer not in self._for_ever
+        return bool(self.ids) and signer not in self._for_ever
 
     def is_open(self, signer: str | None, is_asked: bool) -> bool:
         """Whether only a proof that is missing could tell if a key is trusted."""
@@ -121,7 +121,7 @@ class Pins:
         proven = self._proven.get(signer)
         if not proven:
             return self.standing(signer)
-        return proven if proven.federation and proven.federation.id in self._ids and proven.role == "attestor" else None
+        return proven if proven.federation and proven.federation.id in self.ids and proven.role == "attestor" else None
 
     def trusts(self, signer: str | None, index: int) -> bool:
         """Whether a key is trusted for an entry, as far as its term is known."""

@@ -78,7 +78,7 @@ class Inquiry:
         if not isinstance(claim, Genuine):
             return claim
         pinned = Checker(lookup.anchor, self._pins, self._type).with_pins(claim)
-        return consult(lookup, pinned, self._firsts[claim.id], is_at_hand=is_at_hand)
+        return consult(lookup, pinned, self._firsts[claim.id], self._pins, is_at_hand=is_at_hand)
 
     def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
         """Looks for findings against the files of a folder."""

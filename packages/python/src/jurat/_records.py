@@ -111,6 +111,10 @@ class Records:
             retired_index=record.retired,
         )
 
+    def started_before(self, index: int) -> bool:
+        start = self._last(START)
+        return start is not None and start.index < index
+
     def _key(self, key: bytes, start: _Last) -> _KeyRecord | None:
         last = self._last(KEY + key)
         if not last:

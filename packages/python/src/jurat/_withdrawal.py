@@ -6,7 +6,7 @@ from dataclasses import replace
 from ._checkpoint import Checkpoint
 from ._claim import Checker, Claim, Genuine, failed
 from ._ed25519 import holds
-from ._identity import Standing, is_suspect
+from ._identity import Pins, Standing, is_suspect
 from ._json import fields_of, value_or_text
 from ._lookup import Entry, Keys, Listing, Lookup, Search
 from ._redaction import redaction_about
@@ -35,7 +35,7 @@ def may_withdraw(
     return other.role == "admin" and other.federation is not None and other.federation.id == standing.federation.id
 
 
-def consult(lookup: Lookup, claim: Genuine, first: int, *, is_at_hand: bool) -> Claim:
+def consult(lookup: Lookup, claim: Genuine, first: int, pins: Pins, *, is_at_hand: bool) -> Claim:
     """`first` is the index at which the statement was first logged.
 
     A receipt that is not at hand was supplied by the source, and so can't refute the file.
@@ -48,7 +48,7 @@ def consult(lookup: Lookup, claim: Genuine, first: int, *, is_at_hand: bool) -> 
         keys = Keys(search)
         standing = _credible(keys.standing(claim.attestation.attestor.key), verdict.attestor_key)
         known = replace(claim, verdict=with_standing(verdict, standing))
-        found = _find_withdrawal(keys, known, first, standing)
+        found = _find_withdrawal(keys, known, standing, _was_enrolled(search, standing, first, pins))
         return replace(found, are_keys_proven=keys.are_proven and standing is not None)
     except Failure as failure:
         if failure.check == "history" and is_at_hand:
@@ -56,6 +56,20 @@ def consult(lookup: Lookup, claim: Genuine, first: int, *, is_at_hand: bool) -> 
         reason = f"can't tell whether the statement was withdrawn: {failure}"
         verdict = replace(known.verdict, withdrawal=Withdrawal(status="unknown", reason=str(failure)))
         return replace(known, verdict=replace(verdict, valid=False, checked=False, failed="withdrawal", reason=reason))
+
+
+def _was_enrolled(search: Search, standing: Standing | None, index: int, pins: Pins) -> bool:
+    """Whether a key was in its federation before an entry.
+
+    A key that is older than the records counts from the log's start only in a federation that the reader or the council
+    knows.
+    """
+    if not standing or not standing.federation or standing.enrolled_index is None:
+        return True
+    if standing.enrolled_index > 0:
+        return standing.enrolled_index < index
+    is_known = standing.federation.admitted or standing.federation.id in pins.ids
+    return is_known or search.lookup.records(search.checkpoint).started_before(index)
 
 
 def _erased_by(search: Search, index: int | None, attestation: Attestation) -> int | None:
@@ -90,7 +104,7 @@ def check_history(search: Search, receipt: Checkpoint) -> None:
         raise Failure("history", f"the log has another root at size {size}: keep the receipt as evidence of a fork")
 
 
-def _find_withdrawal(keys: Keys, claim: Genuine, first: int, standing: Standing | None) -> Genuine:
+def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_enrolled: bool) -> Genuine:
     search = keys.search
     signer = claim.attestation.attestor
     known = Withdrawal(status="not-withdrawn", as_of=search.proven.as_of, log_size=search.proven.log_size)
@@ -116,8 +130,7 @@ def _find_withdrawal(keys: Keys, claim: Genuine, first: int, standing: Standing 
             return withdrawn
 
         # A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
-        enrolled = standing.enrolled_index if standing else None
-        has_authority = key == signer.key or enrolled is None or enrolled < first
+        has_authority = key == signer.key or was_enrolled
         withdrawer = standing if key == signer.key else keys.standing(key)
         time = Checker(search.lookup.anchor).logged(search, entry).verdict.no_later_than
         if has_authority and withdrawer and not is_suspect(withdrawer, time, entry.index):

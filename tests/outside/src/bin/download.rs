@@ -8,7 +8,7 @@ pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, file, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give FILE VKEY LOG")? };
     let anchor = Anchor::parse(fs::read("council.json")?)?;
     let mut verifier = Verifier::new(anchor).trust(key.parse::<Vkey>()?.key());
-    let log = verifier.replay(Location::new(log)?);
+    let log = verifier.ask(Location::new(log)?);
 
     let verdict = verifier.verify_path(file)?; // offline: receipts and manifests
     let verdict = verifier.confirm(verdict, &log, SystemTime::now()); // withdrawals, findings, thefts
