@@ -126,7 +126,10 @@ fn reservation(report: &Report) -> Option<&str> {
 
 fn signer(report: &Report, verified: &Verified) -> String {
     let attestor = &verified.attestor;
-    let identity = if report.pinned {
+    let is_enrolled = report.attestor_key.as_ref().is_some_and(|key| key.shown.federation.is_some());
+    let identity = if report.pinned && is_enrolled {
+        "a key that you pinned, by itself or by its federation".into()
+    } else if report.pinned {
         "a key that you pinned".into()
     } else {
         format!("NOT CHECKED: a key that calls itself {}; --attestor pins one", attestor.name())

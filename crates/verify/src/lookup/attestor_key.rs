@@ -47,6 +47,15 @@ impl AttestorKey {
         if self.proven { "" } else { NODES_WORD }
     }
 
+    /// Names the kind of revocation, as it bears on the attestation.
+    const fn label(&self) -> &'static str {
+        match (self.signed_after_theft, self.shown.stolen_since.is_some()) {
+            (true, _) => "STOLEN KEY",
+            (false, true) => "REVOKED KEY",
+            (false, false) => "RETIRED KEY",
+        }
+    }
+
     /// Describes the standing in lines of a verdict, each with its label.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         let source = self.source();
@@ -57,10 +66,10 @@ impl AttestorKey {
         let standing = match self.shown.revocation_in_words() {
             None => ("key", format!("not revoked {known}")),
             Some(words) if self.signed_after_theft => {
-                ("STOLEN KEY", format!("{words}; a thief may have signed this; {known}"))
+                (self.label(), format!("{words}; a thief may have signed this; {known}"))
             }
             Some(words) => {
-                ("RETIRED KEY", format!("{words}; ordered before that, so it stays valid; {known}"))
+                (self.label(), format!("{words}; ordered before that, so it stays valid; {known}"))
             }
         };
         vec![("vouched by", format!("{voucher}{source}")), standing]
@@ -68,7 +77,7 @@ impl AttestorKey {
 
     /// Describes the standing in notes for a row of a list.
     pub fn notes(&self) -> impl Iterator<Item = String> {
-        let label = if self.signed_after_theft { "STOLEN KEY" } else { "RETIRED KEY" };
+        let label = self.label();
         let revocation =
             self.shown.revocation_in_words().map(|words| format!("{label}: {}", printable(&words)));
         let source = self.source();
