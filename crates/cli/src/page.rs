@@ -41,7 +41,8 @@ use super::{
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
     shows green for this key alone. A page shows any key that it doesn't know in amber.\n\n\
-    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo.")]
+    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo. Add --lookup, so that \
+    it shows withdrawals and findings.")]
 pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
@@ -106,6 +107,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     if settings.attestors.is_empty() && settings.federations.is_empty() {
         output.say("no key is pinned, so every signer is shown as unknown; see --attestor and --federation");
+    }
+    if settings.log.is_none() {
+        output.say("the page has no log to ask about withdrawals and findings; see --lookup");
     }
 
     let page = settings.verify_page();

@@ -30,6 +30,8 @@ after(async () => {
 });
 
 async function ask(page, ...names) {
+  // A click on the field empties it, so that the same files count as a new choice.
+  await page.getByLabel("Choose files").setInputFiles([]);
   await page.getByLabel("Choose files").setInputFiles(names.map(council.path));
   await page.getByRole("button", { name: "Ask the log" }).click();
 }
@@ -42,6 +44,10 @@ async function lie(page, paths, change) {
     await route.fulfill(typeof changed === "number" ? { status: changed } : { json: changed });
   });
 }
+
+/** Without its proofs about keys, a node gives only its word, as one under older rules does. */
+const hideKeyProofs = (page) =>
+  page.route(RegExp(Buffer.from("standing").toString("hex")), (route) => route.fulfill({ status: 404 }));
 
 test("a node that holds back a finding gets no green", async () => {
   const [{ leaf_hash }] = council.submit(`attest debunked --key desk.key --predicate '{"finding":"fake"}' -o finding`);
@@ -67,6 +73,7 @@ test("a withdrawal by an admin gets no green where the registry is missing or de
     [/registry/, (key) => ({ ...key, federation: null })],
   ]) {
     await lie(page, paths, change);
+    await hideKeyProofs(page);
     await ask(page, "overruled");
     await expectVerdict(page, "unchecked", /whose key signed a withdrawal/);
   }
@@ -76,6 +83,9 @@ test("the headline says what is only the node's word, unproven or old", async ()
   const { page } = await open(browser, url, PHONE);
   const headline = () => page.locator(".verdict > header").innerText();
   await lie(page, /registry/, (key) => ({ ...key, role: "attestor" }));
+  await ask(page, "overruled");
+  await expectVerdict(page, "withdrawn", /Staged/);
+  await hideKeyProofs(page);
   await ask(page, "overruled");
   assert.match(await headline(), /Another key signed a withdrawal/);
   await picture(page, "phone-disputed", false);

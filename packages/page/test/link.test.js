@@ -6,7 +6,7 @@ import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { expectVerdict, launch, open, picture } from "./browser.js";
-import { Council } from "./council.js";
+import { Council, inProject } from "./council.js";
 
 const PHONE = { width: 375, height: 667 };
 const CAPTION = "Falcon 9 on the pad at Cape Canaveral, before the launch of DSCOVR.";
@@ -26,6 +26,8 @@ async function serve() {
     response.setHeader("access-control-allow-origin", "*").setHeader("set-cookie", "subscriber=1");
     if (path === "/moved") response.writeHead(302, { location: searchParams.get("to") }).end();
     else if (path === "/film") response.writeHead(200, { "content-length": 2 ** 30 }).write("a beginning");
+    else if (searchParams.has("width") && path.endsWith(".jpg")) response.end(photo);
+    else if (path === "/council.json.jurat") response.writeHead(503).end();
     else if (existsSync(council.path(path))) response.end(council.read(path));
     else response.writeHead(404).end();
   });
@@ -159,6 +161,25 @@ test("the log supplies a missing receipt, and another photo's receipt doesn't re
   await follow({ file, receipt: "real/launch.jpg.jurat" });
   await expectVerdict(page, "good");
   await page.getByText("The link's receipt was not used").waitFor();
+});
+
+test("a query that resizes a photo doesn't get it called changed", async () => {
+  await follow({ file: "real/launch.jpg?width=800" });
+  await expectVerdict(page, "unchecked", /resized copy is another file/);
+});
+
+test("a receipt that fails to load is told from a missing one", async () => {
+  await follow({ file: "council.json" });
+  await page.getByText(/receipt beside the file can't be loaded.*503/).waitFor();
+});
+
+test("a link's receipt counts beside one of another log", async () => {
+  const { files, receipts } = JSON.parse(readFileSync(inProject("packages/receipts/sources.json")));
+  council.write("report.txt", files.one);
+  council.submit("attest report.txt --key desk.key -o report.txt.abcdef01.jurat");
+  council.write("report.txt.jurat", receipts.one);
+  await follow({ file: "report.txt", receipt: "report.txt.abcdef01.jurat" });
+  await expectVerdict(page, "good");
 });
 
 test("a link names the receipt of a folder, or one that is kept elsewhere", async () => {

@@ -79,6 +79,8 @@ function draw({ federations, trust }) {
   return svg("svg", { viewBox: `0 0 ${SIZE} ${SIZE}`, role: "img", "aria-label": description }, svg("defs", {}, tip), ...arrows, ...dots);
 }
 
+const votesOf = ({ needed, seats }) => `${needed} approvals of the council, and has ${seats.filter(({ stance }) => stance === "approved").length}`;
+
 async function showProposals() {
   const { proposals = [], next, error } = await ask("api/v1/proposals?limit=100").catch((error) => ({ error }));
   if (error) return byId("proposals").replaceChildren(element("li", {}, `The proposals can't be shown: ${error.message}`));
@@ -87,8 +89,8 @@ async function showProposals() {
     pending.slice(0, MOST_PROPOSALS).map(async ({ id, proposer, action, description, expires_at: expires }) => {
       const needs = await ask(`api/v1/proposals/${id}/requirements`).catch(() => ({ missing: [] }));
       const witness = needs.external_witness_needed && !needs.external_witness_present ? ["a witness"] : [];
-      const waits = [...needs.missing, ...witness].join(", ") || "nobody";
-      return element("li", {}, element("strong", {}, action), ` by ${proposer}: `, isolated(description), `. Waits for ${waits}, until `, localTime(expires));
+      const waits = needs.vote ? votesOf(needs.vote) : [...needs.missing, ...witness].join(", ") || "nobody";
+      return element("li", {}, element("strong", {}, action), ` by ${proposer}: `, isolated(description), `. Waits for ${waits}. Open until `, localTime(expires));
     }),
   );
   const notes = [

@@ -24,7 +24,8 @@ export async function showStatus() {
   byId("status").replaceChildren(
     ...facts.filter(([, value]) => value).map(([term, value]) => element("div", {}, element("dt", {}, term), element("dd", {}, value))),
   );
-  fill(byId("members"), status.members, (members) => members.map(member));
+  const members = status.members.map((one) => ({ ...one, votes: !status.without_vote?.includes(one.name) }));
+  fill(byId("members"), members, () => members.map(member));
   return status;
 }
 
@@ -34,8 +35,9 @@ function council({ members, has_quorum: hasQuorum, quorum, waiting_for: waitingF
   return hasQuorum ? `at work${missing}` : `stands still: ${quorum} members must be connected${missing}`;
 }
 
-function member({ name, connected }) {
-  return element("li", { className: connected ? "up" : "down" }, isolated(name), " ", element("span", {}, connected ? "up" : "down"));
+function member({ name, connected, votes }) {
+  const state = votes ? "up" : "without a vote";
+  return element("li", { className: connected && votes ? "up" : "down" }, isolated(name), " ", element("span", {}, connected ? state : "down"));
 }
 
 const showAlarms = (alarms) =>

@@ -1,6 +1,7 @@
 // Loading the file and the receipt that a link names. Anyone can write a link, so it never decides whom the page trusts.
 
 import { parseManifest, unedited } from "../../../js/src/manifest.js";
+import { messageOf } from "../dom.js";
 import { baseName, MIB } from "../files.js";
 import { settings } from "../trust.js";
 import { beginning, classify, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./selection.js";
@@ -15,6 +16,8 @@ const MAX_SILENCE_MS = 30_000;
 
 const FOREIGN = "This link leads to a site that this page doesn't load from. Save the file, and choose it below.";
 const UNUSED = "The link's receipt was not used: it can't be loaded, is private, or is about other content.";
+
+class Missing extends Error {}
 
 /**
  * @param {URLSearchParams} link
@@ -34,13 +37,23 @@ export async function loadLinked(link, task, signal) {
   /** @type {Chosen} */
   const file = { ...hashed, picture, kind: "document" };
 
-  const own = await loadReceipt(withPath(address, `${address.pathname}.jurat`), load).catch(() => null);
-  // Many sites answer with a page of their own where a file is missing.
-  if (own?.receipt?.type) return { chosen: [file, own] };
-  if (!receiptAddress) return { chosen: [file] };
+  const sha256 = hashed.sha256 ?? "";
+  const beside = withPath(address, `${address.pathname}.jurat`);
+  /** @type {string | undefined} */
+  let remark;
+  const own = await loadReceipt(beside, load).catch((error) => {
+    if (!(error instanceof Missing)) remark = `The receipt beside the file can't be loaded: ${messageOf(error)}`;
+    return null;
+  });
 
-  const named = await loadEvidence(receiptAddress, hashed.sha256 ?? "", load).catch(() => []);
-  return { chosen: [file, ...named], remark: named.length === 0 ? UNUSED : undefined };
+  const chosen = [file];
+  if (own?.receipt?.digests.includes(sha256)) chosen.push(own);
+  // Many sites send a page in place of a missing receipt, and a query can make an image server change the file.
+  else if (own?.receipt?.type && !address.search) return { chosen: [file, own] };
+  if (!receiptAddress || receiptAddress.href === beside.href) return { chosen, remark };
+
+  const named = await loadEvidence(receiptAddress, sha256, load).catch(() => []);
+  return { chosen: [...chosen, ...named], remark: named.length === 0 ? UNUSED : undefined };
 }
 
 /** @param {URL} url @param {Load} load */
@@ -99,6 +112,7 @@ async function download(url, signal, progress) {
     const response = await inTime(fetch(url, { credentials: "omit", signal: control.signal }));
     // The content security policy stops other redirects, but has to allow the log's origin.
     const { host } = allowed(response.url);
+    if (response.status === 404) throw new Missing(`${host} doesn't have the file (error 404).`);
     if (!response.ok || !response.body) throw new Error(`${host} doesn't give the file (error ${response.status}).`);
 
     const announced = Number(response.headers.get("content-length")) || 0;
