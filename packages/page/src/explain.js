@@ -107,7 +107,7 @@ function confirmation(verdict, path, sha256) {
       ["Federation", !signer.outside && federation(signer)],
       ["Statement", withdrawalStatus(verdict)],
       ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked: this log doesn't say."],
-      ["Log kept by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
+      ["Recorded by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
     ]),
   ];
 }

@@ -57,13 +57,13 @@ export function showPicture(card, { content, host }, tone) {
     // Anyone can put a genuine link under another picture.
     host && element("small", {}, `From ${host}. Is this the picture that you saw?`),
   );
-  card.classList.add("pictured");
+  card.dataset.pictured = "";
   card.firstElementChild?.after(frame);
 
   image.onload = () => URL.revokeObjectURL(image.src);
   image.onerror = () => {
     URL.revokeObjectURL(image.src);
-    card.classList.remove("pictured");
+    delete card.dataset.pictured;
     frame.remove();
   };
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { expectVerdict, launch, open, picture } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
@@ -71,6 +71,7 @@ before(async () => {
   council.submit("withdraw withdrawn/launch.jpg --reason 'We published it with the wrong date.' --key desk.key");
 });
 
+afterEach(() => page.unrouteAll());
 after(async () => {
   await browser?.close();
   for (const server of servers) server.close().closeAllConnections();
