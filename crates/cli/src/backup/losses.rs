@@ -14,7 +14,10 @@ pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Out
     let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?.0.len();
     let dir = names::shown(dir);
 
-    output.complain(&format!("{dir} is restored from a backup of {}", restored.time));
+    output.complain(&format!(
+        "{dir} is restored from a backup of {}. It becomes the node, so it must be a copy of that backup",
+        restored.time
+    ));
     output.complain(&format!(
         "lost: later withholdings. The backup withholds {withheld} entries, and the node will serve all others: repeat \
          'jurat log withhold {dir} INDEX' before you start it"

@@ -97,6 +97,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(tiles) = &tiles {
         output
             .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
+        output.complain(
+            "lost: the dates that only `data` had. Existing receipts keep theirs; new ones prove later times",
+        );
         // The log must reach the backup's checkpoint, even if its tiles are damaged.
         remains.add(&tiles.join("checkpoint"), &history)?;
         remains.add_own(tiles, &history, output);

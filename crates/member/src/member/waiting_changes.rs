@@ -296,7 +296,10 @@ impl<L: Ledger> Core<L> {
     fn could_decide(&self, next: &Council, has_caught_up: bool) -> bool {
         let is_here = |id: &ReplicaId| {
             let will_vote = match self.replica.council().key(*id) {
-                Some(key) => self.has_vote(*id) || next.key(*id) != Some(key),
+                Some(key) if next.key(*id) != Some(key) => true,
+                // A new link doesn't show yet whether the member has its journal.
+                Some(_) if self.roll.entropy.is_some() => self.is_known_voter(*id),
+                Some(_) => self.has_vote(*id),
                 None => has_caught_up,
             };
             *id == self.replica.id() || (self.replica.is_connected(*id) && will_vote)

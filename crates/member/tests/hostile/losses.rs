@@ -10,7 +10,7 @@ use jurat_pbft::{ReplicaId, internal::Roster};
 use jurat_trust::RulesVersion;
 
 use crate::hostile::{
-    net::{Net, commitment},
+    net::{Net, check, commitment},
     support,
 };
 
@@ -180,4 +180,20 @@ fn a_survivor_journals_one_roster_and_only_without_a_quorum() {
     net.start(0, new_journal(&net, &[0, 3]));
     net.run(3_000);
     assert!(net.cores[&0].absence().unwrap().to_string().contains("--lost node-1,node-4 --stand-ins node-4"));
+}
+
+#[test]
+fn a_change_does_not_count_on_a_member_that_is_rejoining() {
+    let mut net = council(NOBODY, 1);
+    net.stop(2);
+    let history = net.cores[&1].history().clone();
+    let change = support::signed(&history, support::replace(&history, 3, 5), 3);
+    net.submit(1, &check(vec![EntryBytes(change.to_entry().unwrap().encode().into())])[0]);
+    net.run(20_000);
+    assert_eq!(net.cores[&1].view().waiting_entries, 1);
+
+    // The newcomer never appears, so the change would leave two voters.
+    net.start(2, new_journal(&net, &[]));
+    net.run(5_000);
+    assert!(net.cores[&1].history().steps()[0].change.rejoin().is_some());
 }
