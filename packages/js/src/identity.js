@@ -116,7 +116,9 @@ export class Pins {
     const refusal = this.isOpen(signer, false)
       ? unusable(`nothing proves the federation of the key that calls itself ${name} (${signer})`)
       : new Failure("attestor", reason);
-    const unwanted = !pinned && this.refusesStrangers ? refusal : undefined;
+    // As in the program, the receipt of a proven attestor stays valid outside its term. Only the outcome tells.
+    const isAttestor = this.proven.has(signer) && this.keys.has(signer);
+    const unwanted = !pinned && !isAttestor && this.refusesStrangers ? refusal : undefined;
     return { pinned, standing: this.keys.get(signer)?.standing, unwanted };
   }
 }

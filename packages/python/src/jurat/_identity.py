@@ -139,7 +139,9 @@ class Pins:
 
     def refusal(self, vkey: Vkey, index: int) -> Failure | None:
         signer = fingerprint_of(vkey.key)
-        if self.trusts(signer, index) or not self._refuses_strangers:
+        # As in the program, the receipt of a proven attestor stays valid outside its term. Only the outcome tells.
+        is_attestor = signer in self._proven and self._enrolment(signer)
+        if self.trusts(signer, index) or is_attestor or not self._refuses_strangers:
             return None
         key = f"a key that calls itself {vkey.name} ({signer})"
         if self.is_open(signer, is_asked=False):
