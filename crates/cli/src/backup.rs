@@ -225,7 +225,10 @@ fn unreadable(path: &Path, error: &io::Error) -> Failure {
 }
 
 fn describe(saved: &Saved) -> String {
-    let entries = saved.log_size.map(|size| format!(", with {size} entries")).unwrap_or_default();
+    let entries = saved
+        .log_size
+        .map(|size| format!(", with the {size} entries that were stored by then"))
+        .unwrap_or_default();
     let key = if saved.sealed {
         "its key is sealed: keep the passphrase in another place"
     } else {

@@ -26,6 +26,8 @@ const GREETINGS: (u64, u64) = (1, 8);
 const ROLL_CALLS: (u64, u64) = (5, 16);
 /// Frames about a lost journal that a member may send: per second, and as a burst.
 const MUSTERS: (u64, u64) = (10, 32);
+/// Empty answers that a member gets to its requests for batches: per second, and as a burst. It may ask again at once.
+const DECLINES: (u64, u64) = (10, 32);
 
 /// Remaining allowance of a member.
 #[derive(Debug)]
@@ -44,6 +46,7 @@ pub(super) struct Allowance {
     greetings: Budget,
     roll_calls: Budget,
     musters: Budget,
+    declines: Budget,
     /// Time at which this node, as a member, saw the member's last rejoin take effect.
     pub(super) rejoined_at: Option<u64>,
     /// Number and total bytes of the entries accepted from a node that has left the council.
@@ -69,6 +72,7 @@ impl Allowance {
             greetings: budget(GREETINGS, now),
             roll_calls: budget(ROLL_CALLS, now),
             musters: budget(MUSTERS, now),
+            declines: budget(DECLINES, now),
             rejoined_at: None,
             handed_over: (0, 0),
         }
@@ -152,6 +156,10 @@ impl Allowance {
 
     pub(super) fn may_muster(&mut self, now: u64) -> bool {
         takes(&mut self.musters, 1, now)
+    }
+
+    pub(super) fn may_be_declined(&mut self, now: u64) -> bool {
+        takes(&mut self.declines, 1, now)
     }
 
     pub(super) fn may_be_greeted(&mut self, now: u64) -> bool {

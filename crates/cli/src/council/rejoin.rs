@@ -213,7 +213,7 @@ fn lost_members(
     let own = &files.member.name;
     if history.seat_with_link(files.member.link.key()).is_none_or(|seat| seat.left.is_some()) {
         return Err(Failure::False(format!(
-            "this key of {own} is not a member's in epoch {}: if it joined later, name a newer history with --council",
+            "this key of {own} is not a member's in epoch {}: a removed member can't rejoin. If it joined later, name a newer history with --council",
             history.epoch()
         )));
     }

@@ -68,6 +68,12 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(super) fn on_fetch_batches(&mut self, from: ReplicaId, first: Sequence, last: Sequence) {
+        // A replica without a vote serves nothing. Its silence would cost another such node the time of a range.
+        let now = self.now.elapsed;
+        if self.replica.is_following() && self.allowance(from).may_be_declined(now) {
+            return self.effects.frames.push((Recipient::One(from), Frame::Batches(Vec::new())));
+        }
+
         // The replica decides which members may ask, and how often.
         self.replica.step(self.now, Input::Message(from, Message::FetchDecided(first, last)));
         let mut ready = self.replica.take_ready();

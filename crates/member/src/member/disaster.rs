@@ -179,7 +179,9 @@ impl<L: Ledger> Core<L> {
         let awaited = survivors.iter().copied().filter(|id| !self.survivor(*id).is_some_and(is_copied));
         let awaited = self.names_of(awaited);
         if !awaited.is_empty() {
-            return Err(Absence::Survivors(awaited));
+            // The members of an epoch that is still being copied may have left long ago.
+            let mut statuses = self.roll.answers.keys().filter_map(|id| self.survivor(*id));
+            return Err(if statuses.all(is_copied) { Absence::Survivors(awaited) } else { Absence::Copying });
         }
 
         let statuses = survivors.iter().filter_map(|id| self.survivor(*id));
@@ -207,7 +209,10 @@ impl<L: Ledger> Core<L> {
                 stand_ins: self.names_of(other.stand_ins.iter().copied()),
             }),
             Consent::Awaited(survivor) => {
-                let absence = Absence::StandIns(self.names_of(roster.stand_ins.iter().copied()));
+                let absence = Absence::Consent {
+                    survivor: self.names_of([survivor]),
+                    stand_ins: self.names_of(roster.stand_ins.iter().copied()),
+                };
                 let request = Frame::Bulletins(Muster::Request(roster).wrap());
                 self.effects.frames.push((Recipient::One(survivor), request));
                 Err(absence)

@@ -58,6 +58,17 @@ pub enum Absence {
          --lost and --stand-ins. If the key of one is gone, name others with 'jurat council rejoin --stand-ins'"
     )]
     StandIns(String),
+    /// This member is a stand-in, and a survivor has not accepted its roster yet.
+    #[error(
+        "this member waits for {survivor} to journal the stand-ins {stand_ins}. That takes some seconds, once all \
+         survivors are linked and all stand-ins run with the same --lost and --stand-ins"
+    )]
+    Consent {
+        /// The survivor.
+        survivor: String,
+        /// The stand-ins.
+        stand_ins: String,
+    },
     /// A survivor has accepted another roster in this epoch.
     #[error(
         "a survivor's journal has other stand-ins for this epoch: if this member is one of them, run 'jurat council \

@@ -6,7 +6,7 @@ use jurat_member::{
     EntryBytes, Event, Frame, Limits, ProtocolVersion, Record,
     internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Sizes},
 };
-use jurat_pbft::{ReplicaId, internal::Roster};
+use jurat_pbft::{Now, ReplicaId, Sequence, internal::Roster};
 use jurat_trust::RulesVersion;
 
 use crate::hostile::{
@@ -196,4 +196,13 @@ fn a_change_does_not_count_on_a_member_that_is_rejoining() {
     net.start(2, new_journal(&net, &[]));
     net.run(5_000);
     assert!(net.cores[&1].history().steps()[0].change.rejoin().is_some());
+}
+
+#[test]
+fn a_member_that_is_rejoining_declines_to_serve_at_once() {
+    let mut net = council(NOBODY, 0);
+    net.start(2, new_journal(&net, &[]));
+    let mut core = net.stop(2);
+    core.step(Now::default(), Event::Frame(ReplicaId(1), Frame::FetchBatches(Sequence(1), Sequence(1))));
+    assert!(core.take_effects().frames.iter().any(|(_, frame)| *frame == Frame::Batches(Vec::new())));
 }
