@@ -11,7 +11,10 @@ pub enum OrderRefusal {
     #[error(transparent)]
     Operation(#[from] Rejection),
     /// The attestor's key was rotated or revoked, and its grace period has ended.
-    #[error("the attestor's key {key} was rotated or revoked; it worked until {grace_until}")]
+    #[error(
+        "the attestor's key {} was retired, rotated or revoked; it worked until {grace_until}",
+        fingerprint_of(key)
+    )]
     RevokedKey {
         /// The attestor's key.
         key: KeyBytes,
@@ -21,6 +24,11 @@ pub enum OrderRefusal {
     /// A subject of the attestation could not be found in the log later.
     #[error(transparent)]
     Unfindable(#[from] StatementError),
+}
+
+fn fingerprint_of(key: &KeyBytes) -> String {
+    VerifyingKey::from_bytes(key.0)
+        .map_or_else(|_| key.to_string(), |key| jurat_log::internal::fingerprint(&key))
 }
 
 /// Checks whether attestations by this key take effect at the registry's current time.

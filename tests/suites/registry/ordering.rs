@@ -255,7 +255,7 @@ fn an_attestation_by_a_revoked_key_is_refused() {
         assert!([200, 422].contains(&answer.status), "{}", answer.text());
         answer.status == 422
     });
-    refused(&attest("after.txt"), 422, "was rotated or revoked; it worked until");
+    refused(&attest("after.txt"), 422, "was retired, rotated or revoked; it worked until");
     taken(&attest("before.txt"));
     // Anyone can find out from the log alone.
     // The log's time goes on when something is ordered.

@@ -32,6 +32,7 @@ fn requests_are_submitted_in_any_order_and_number_and_keys_are_told_apart() {
 
     let retired = office.read(&format!("federation retire-key {} {admin}", ana.replace(' ', "")));
     assert!(retired.contains("retires a key") && retired.contains(&ana), "{retired}");
+    office.refuses("attest ana.pub --key ana.key", &format!("{ana} was retired"));
     let start = &ben.replace(' ', "")[..12];
     let stolen = office.read(&format!("federation revoke-key {start} --stolen-since 2020-01-01 {admin}"));
     assert!(stolen.contains("revokes a stolen key"), "{stolen}");

@@ -40,6 +40,9 @@ fn any_three_of_four_decide_with_one_command_each_and_two_never() {
     });
     assert!(approve(&id, &operator(3)).contains("waits for 1 of"));
     assert!(approve(&id, "--key new").contains("approved and carried out"));
+    let lone = office.run(&format!("proposal create --writers open --description x --key new --node {node}"));
+    assert!(lone.stderr.contains("found no federation of this node"), "{lone:?}");
+    assert_eq!(office.run(&format!("federation enrol fed:node-1 --key new --node {node}")).code, Some(2));
     office.ask("federation register fed:new --name new --admin new --key new");
     let proposed = office.read("proposal create --writers open --description x --as fed:new --key new");
     assert!(proposed.contains("waits for 2 of"), "{proposed}");

@@ -117,7 +117,7 @@ fn strangers_get_neither_a_byte_nor_a_signature_check_by_any_route() {
 fn a_colleague_is_enrolled_and_another_federation_admitted() {
     let office = Office::with_writers("--writers known");
     let attest = office.attesting("photo", "ana");
-    office.refuses(&attest, "add-attestors");
+    office.refuses(&attest, "federation enrol");
     office.ask(&format!("federation add-attestors ana.pub --sign-only ana.enrol {}", office.admin()));
     office.ask("operation submit ana.enrol --sign ana.key");
     office.ask(&attest);

@@ -9,6 +9,7 @@ use super::{Defaults, Typed};
 use crate::{
     history::{anchor::Refresh, read_history},
     node_dir::NodeDir,
+    output::Output,
 };
 
 /// Commands that use a node if there is one, but must also work without a network.
@@ -17,6 +18,9 @@ const WORK_OFFLINE: &[&str] = &["verify", "operation sign", "operation show"];
 const NEED_ANCHOR: &[&str] = &["verify", "log export", "log import", "registry replay"];
 /// Commands that reach no node, and do more with a history.
 const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
+
+const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
+    but needs one for anything else: docs/registry.md, \"Who votes\"";
 
 impl Defaults {
     /// Adds the flags that follow from a node's directory and from the defaults. Returns the update of the pinned history
@@ -88,6 +92,9 @@ impl Defaults {
             let node = first_url(typed, "node");
             let implied = dirs.iter().find_map(|dir| dir.federation(node.as_deref()));
             typed.add("as", implied.or_else(|| self.federation.clone()));
+            if !dirs.is_empty() && !typed.has("as") && typed.arg("as").is_some_and(Arg::is_required_set) {
+                Output::new(false).complain(NO_FEDERATION);
+            }
         }
         if lacks_team {
             typed.add("team", self.team.as_ref());

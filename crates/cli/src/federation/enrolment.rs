@@ -73,7 +73,14 @@ pub(super) fn request(arguments: &RequestArguments, output: Output) -> Result<()
     let RequestArguments { federation, key: path, node, council, out, passphrase } = arguments;
     let (name, key) = named_key(path, passphrase)?;
     let client = client_of(node.as_deref())?;
-    let network = history_of(council.as_deref(), client.as_ref())?.genesis().network();
+    let history = history_of(council.as_deref(), client.as_ref())?;
+    if history.seats().any(|seat| *seat.member.link.key() == key.verifying_key()) {
+        return Err(Failure::Usage(
+            "a key has one role for ever, and this is a member's link key: make another with 'jurat keygen'"
+                .into(),
+        ));
+    }
+    let network = history.genesis().network();
     // A follower has no registry to ask.
     if let Some(client) = &client
         && let Some(rules) = crate::runtime()?.block_on(rules_at(client))

@@ -170,6 +170,9 @@ fn end_use(
     let node = arguments.ask.client()?.map(OpenRegistry::Node);
     let retirement =
         node.map(|node| Retirement::of(&node, federation, &key)).transpose()?.unwrap_or_default();
+    if let Some(name) = &retirement.name {
+        output.say(&format!("this key was enrolled as {name}"));
+    }
     if let Some(successor) = &retirement.successor {
         // A thief needs nobody's consent to rotate a key.
         let fate = if terms.is_some_and(|terms| terms.with_successors) {
@@ -202,9 +205,11 @@ fn end_use(
     ask(federation, act, &arguments.ask, output)
 }
 
-/// The remains of a key's earlier rotation or revocation.
+/// A key's name, and the remains of its earlier rotation or revocation.
 #[derive(Default)]
 struct Retirement {
+    /// The name under which it was enrolled.
+    name: Option<String>,
     /// The key in use that replaced it, hex.
     successor: Option<String>,
     /// End of its grace period, if that still runs.
@@ -215,7 +220,7 @@ impl Retirement {
     fn of(node: &OpenRegistry, federation: &FederationId, key: &VerifyingKey) -> Result<Self, Failure> {
         if let Some(shown) = if_offered(node.key(key))? {
             let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
-            return Ok(Self { successor: shown.successor, works_until });
+            return Ok(Self { name: shown.name, successor: shown.successor, works_until });
         }
 
         // Nodes with earlier programs report only the keys of admins and teams.
@@ -223,6 +228,7 @@ impl Retirement {
         let shown: FederationShown = node.ask(&Query::Federation(federation.clone()))?.answer;
         let retired = shown.retired_keys.into_iter().find(|retired| retired.key == key);
         Ok(retired.map_or_else(Self::default, |retired| Self {
+            name: None,
             successor: retired.successor,
             works_until: retired.works.then_some(retired.works_until),
         }))

@@ -418,6 +418,12 @@ fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
     if matches!(file.operation().act, Act::Propose(_)) && refusal.contains("is not registered") {
         refusal += "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\"";
     }
+    if matches!(file.operation().act, Act::AddAttestors { .. }) && refusal.contains("must sign too") {
+        refusal += ", or its holder sends you a request ('jurat federation enrol')";
+    }
+    if file.operation().as_ballot().is_some() {
+        refusal = refusal.replace("federation - ", "this member ");
+    }
     if refusal.contains("is not operational") {
         refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
     }

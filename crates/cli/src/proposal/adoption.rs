@@ -35,7 +35,7 @@ pub(super) fn check_members(rules: RulesVersion, ask: &AskArguments, output: Out
     let [older, silent] = unprepared(&members, rules);
     if !silent.is_empty() {
         output.complain(&format!(
-            "{} are not connected to this node: upgrade them before they connect again if their programs don't know \
+            "not connected to this node: {}; upgrade them before they connect again if their programs don't know \
              version {rules} of the rules, or they stop",
             silent.join(", ")
         ));

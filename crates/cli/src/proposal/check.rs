@@ -93,7 +93,7 @@ impl Checked {
     }
 
     /// Describes the seats that have this stance in a vote.
-    fn seats(&self, stance: Stance) -> Vec<String> {
+    pub(super) fn seats(&self, stance: Stance) -> Vec<String> {
         let seats = self.vote().into_iter().flat_map(|vote| &vote.seats).filter(|seat| seat.stance == stance);
         seats
             .map(|seat| {

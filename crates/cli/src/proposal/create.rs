@@ -10,7 +10,7 @@ use jurat_member::{CouncilChange, WorkJson};
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
     MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, RulesVersion,
-    TeamId, TextError, WitnessRule,
+    Stance, TeamId, TextError, WitnessRule,
     internal::{Motion, RECLAIM_VOTES, WriterMode, WriterSetting},
 };
 
@@ -365,6 +365,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "the members' operators vote with: jurat proposal approve {id} --key NODE-DIRECTORY"
         ));
     }
+    if checked.vote().is_some() && checked.seats(Stance::Approved).is_empty() {
+        output.say("pass this id to one of them: their nodes report a vote only once a seat has approved it");
+    }
     if checked.lacks_witness() && checked.witnesses().next().is_none() {
         output.complain(
             "nobody can witness this proposal, so it can't pass yet: the proposer has to trust a federation that it does \
@@ -373,7 +376,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     if checked.lacks_witness() && arguments.what.adopt_rules.is_some() {
         output.complain(
-            "to adopt the rules without a witness, run this command without --team: it prints the steps",
+            "to adopt the rules without a witness, take this back ('jurat proposal withdraw'), and run this command without --team: it prints the steps",
         );
     }
     Ok(())

@@ -1,5 +1,7 @@
 //! A federation's keys as people type them: whole, in a file, or by the beginning of a fingerprint or of the key.
 
+use std::path::Path;
+
 use jurat_client::registry_json::{AsOf, FederationShown, Query};
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
@@ -8,6 +10,7 @@ use super::{LEAST_DIGITS, OpenRegistry, ask_node, if_offered};
 use crate::{
     Failure,
     client::Client,
+    federation::RequestFile,
     key_names::{fingerprint_of, key_of_hex},
     operation_arguments::public_key,
 };
@@ -24,13 +27,17 @@ pub(crate) enum TypedKey {
 impl TypedKey {
     /// Parses an argument.
     pub(crate) fn new(text: &str) -> Result<Self, String> {
+        if let Some(file) = RequestFile::read(Path::new(text))? {
+            return Ok(Self::Whole(file.request.key));
+        }
+
         let digits = text.replace(' ', "").to_ascii_lowercase();
         let is_start =
             (LEAST_DIGITS..64).contains(&digits.len()) && digits.bytes().all(|c| c.is_ascii_hexdigit());
         match public_key(text) {
             Ok(key) => Ok(Self::Whole(key)),
             Err(_) if is_start => Ok(Self::Start(digits)),
-            Err(error) => Err(error),
+            Err(error) => Err(format!("{error}; 'jurat federation show' lists the fingerprints")),
         }
     }
 
