@@ -268,7 +268,7 @@ impl<L: Ledger> Core<L> {
         self.search(answered, &exhausted);
     }
 
-    /// Stores a checkpoint, unless this node proves an earlier time already. Returns its size if it is certified, of
+    /// Stores a checkpoint that was missing, or proves an earlier time. Returns its size if it is certified, of
     /// this log, and one of the wanted ones.
     fn adopt_checkpoint(&mut self, note: &[u8], wanted: Sizes) -> Option<u64> {
         let note = Note::parse(note).ok()?;
@@ -282,7 +282,9 @@ impl<L: Ledger> Core<L> {
         let note = self.electorate_for(self.history.epoch_of(&checkpoint).ok()?.0).ok()?.certified(&note)?;
 
         let (new, stored) = (self.date_of(&note)?, self.stored_date(size.value())?);
-        if (new.proven, new.size) < (stored.proven, stored.size) {
+        // With other signers and their clocks, a batch's own checkpoint may be dated just after the next one.
+        let is_original = new.size < stored.size && !is_old(Some(new.stamp), new.proven);
+        if is_original || (new.proven, new.size) < (stored.proven, stored.size) {
             self.dates.copied_at = Some(self.now.elapsed);
             if let Err(error) = self.ledger.certify(size, &note.to_string()) {
                 self.halt(error);
