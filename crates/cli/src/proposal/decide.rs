@@ -60,7 +60,11 @@ impl Answer {
         if let Some(link) = self.lone_link_key(vote)? {
             self.ask.sign_and_deliver(Operation::ballot(proposal, teams.is_some()), &link, output)?;
         } else {
-            let unnamed = || Failure::Usage("say which federation you act for: --as FEDERATION".into());
+            let unnamed = || {
+                Failure::Usage(
+                    "say which federation you act for: --as FEDERATION, with its admin keys as --key".into(),
+                )
+            };
             let act = match teams {
                 None => Act::Reject { proposal },
                 Some(teams) if teams.is_empty() && known.is_some() && vote.is_none() => {
