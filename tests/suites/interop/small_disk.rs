@@ -99,9 +99,13 @@ fn a_filling_disk_stops_strangers_then_ordering_and_the_node_resumes_by_itself()
     for path in ["/checkpoint", "/records?start=0&count=1", "/api/v1/attestations", "/api/v1/registry"] {
         assert_eq!(council.http(0).get(path).unwrap().status, 200);
     }
+    // The owner's socket is on the small disk, too.
+    let owner = council.dir().join("owner");
+    fs::create_dir(&owner).unwrap();
+    fs::copy(data.with_file_name("node.toml"), owner.join("node.toml")).unwrap();
+    std::os::unix::fs::symlink(ballast.trim_end_matches("/ballast"), owner.join("data")).unwrap();
     // The database of the mail may have some free pages left.
-    let send =
-        ["dm", "send", path(&council.members()[0].dir), "--to", "node-1", "--text", &"x".repeat(50_000)];
+    let send = ["dm", "send", path(&owner), "--to", "node-1", "--text", &"x".repeat(50_000)];
     until_true("the owner to be told", || {
         let sent = jurat(send);
         sent.code == Some(3) && sent.stderr.contains("disk is full")
