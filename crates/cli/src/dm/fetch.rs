@@ -26,7 +26,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
     Any member of the network has the answers, for a week, also when the node that wrote them is down. The command\n\
     asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there.\n\
     Only with --save is a file of more than 55 KiB fetched, which that node can see.\n\
-    A guest also reports each message as delivered or lost. One without a report is waiting, or has expired unconfirmed."
+    A guest also reports each message as delivered or lost. A report stays for a week, and returns only while the\n\
+    guest is online, so fetch weekly."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
@@ -90,6 +91,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     reports.retain(|report| report.author == arguments.from);
     reports.sort_by_key(|report| (report.time, report.id));
     reports.dedup();
+    let is_unreported = reports.is_empty();
     for TipReport { id, time, lost, .. } in reports {
         let time = rfc3339_seconds(time.into());
         let fate = lost.map_or_else(
@@ -121,6 +123,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 rfc3339_seconds(notice.time.into())
             ),
             output,
+        ),
+        None if answers.is_empty() && is_unreported => output.say(
+            "there is no answer\n(nor a report: a message to a guest is unconfirmed, or its report is over a week old)",
         ),
         None if answers.is_empty() => output.say("there is no answer"),
         None => {}

@@ -91,9 +91,10 @@ struct Shown {
 }
 
 impl Shown {
-    fn describe(&self) -> String {
+    fn describe(&self, file: Option<String>) -> String {
         let WrittenJson { received, copies, delivered, members, until } = &self.written;
         let mut text = format!("written, {}\n", received.id);
+        text.extend(file.map(|name| format!("{name}: ")));
         text += &match members.zip(until.as_ref()) {
             _ if *delivered => "delivered: 1 member, the recipient, has opened and stored it".into(),
             Some((members, until)) => format!(
@@ -102,7 +103,7 @@ impl Shown {
             None => format!("a copy is at {copies} or more members"),
         };
         if let Some(copies) = self.file_copies.filter(|_| !delivered) {
-            text += &format!("\nits file is at {copies}, from where the other members fetch it");
+            text += &format!("\nits content is at {copies} of the members, from where the others fetch it");
         }
         if let Some(words) = &self.words {
             text += &format!("\nwords for answers, kept nowhere else:  {words}");
@@ -128,7 +129,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 output.complain(&format!("not written: {}; send the rest with --again", rest.join(", ")));
             }
         })?;
-        output.result(&shown, || shown.describe());
+        output.result(&shown, || shown.describe(draft.file_name()));
         // A reader that ends early, as `head -1` does, leaves the words in the pipe.
         if let Some(words) = shown.words.filter(|_| output.stored().is_err()) {
             let part = if drafts.len() > 1 { "only the first message is " } else { "" };
