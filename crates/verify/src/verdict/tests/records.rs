@@ -2,7 +2,7 @@
 
 use jurat_council::internal::standing_subject;
 use jurat_log::Entry;
-use jurat_trust::{ActionType, Description, Draft, KeySet, Name, NewTeam, Settings, TeamId};
+use jurat_trust::{ActionType, Description, Draft, KeySet, Name, NewTeam, Settings, TeamId, WitnessRule};
 use serde_json::Value;
 
 use super::*;
@@ -20,7 +20,7 @@ impl Story {
         let (action, deadline) = (RulesVersion::FIFTH.adoption(), OrderedTime(self.log.now()).plus_days(1));
         let (kind, words) = (ActionType::new(action.name()).unwrap(), Description::new("rules").unwrap());
         let draft = Draft::new(team, Vec::new(), kind, words, action.payload(), deadline).unwrap();
-        assert!(self.administer(Act::Propose(draft), &signers));
+        assert!(self.administer(Act::Propose(draft.with_witness(WitnessRule::BySettings)), &signers));
         assert_eq!(self.log.registry.version(), RulesVersion::FIFTH);
     }
 }
