@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -372,6 +372,9 @@ async function flood(log) {
 /** A log that begins under version 4 of the rules, and adopts version 5. @param {Newsroom} log */
 async function adoption(log) {
   log.write("log/genesis.json", JSON.stringify({ ...JSON.parse(log.read("log/genesis.json")), registry_rules: 4 }));
+  // The empty data directory belongs to the genesis that `init` wrote.
+  rmSync(log.path("log/data"), { recursive: true });
+  log.write("log/node.toml", String(log.read("log/node.toml")).replace("needs_data = true", ""));
   await log.start();
   files["older.json"] = log.anchor;
   for (const file of ["older-unenrolled", "older-annexed"]) await log.say(file, "desk");
