@@ -13,6 +13,9 @@ import { setTimeout as pause } from "node:timers/promises";
 const { JURAT_BIN, JURAT_NO_SKIPPING } = process.env;
 export const skip = !JURAT_BIN && !JURAT_NO_SKIPPING && "JURAT_BIN names no program";
 
+/** While `run` blocks, the node may close an idle connection unnoticed, so none is kept. */
+const get = (url) => fetch(url, { headers: { connection: "close" } });
+
 export class Log {
   constructor(...options) {
     this.folder = mkdtempSync(join(tmpdir(), "jurat-"));
@@ -33,11 +36,11 @@ export class Log {
   async start(directory = "log") {
     this.node = spawn(JURAT_BIN, ["run", directory], { cwd: this.folder, stdio: "ignore" });
     this.ended = once(this.node, "exit");
-    while (!(await fetch(`${this.url}/readyz`).catch(() => null))?.ok) {
+    while (!(await get(`${this.url}/readyz`).catch(() => null))?.ok) {
       assert.equal(this.node.exitCode, null);
       await pause(50);
     }
-    this.anchor = await (await fetch(`${this.url}/api/v1/council`)).text();
+    this.anchor = await (await get(`${this.url}/api/v1/council`)).text();
   }
 
   /** Forms a team that erases entries in turn, and returns the decisions. */
@@ -50,7 +53,7 @@ export class Log {
       decisions.push(
         ask(`proposal create --erase ${index} --description order --team board --key board.key`).index + 1,
       );
-      while (!(await (await fetch(`${this.url}/api/v1/redactions`)).text()).includes(`decision ${decisions.at(-1)}`))
+      while (!(await (await get(`${this.url}/api/v1/redactions`)).text()).includes(`decision ${decisions.at(-1)}`))
         await pause(50);
     }
     return decisions;

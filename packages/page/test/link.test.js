@@ -62,7 +62,7 @@ before(async () => {
   browser = await launch();
   ({ page } = await open(browser, `${site}/verify.html`, { viewport: PHONE, deviceScaleFactor: 2 }));
 
-  // The manual's screenshots show a real photo. Otherwise a tall one, which leaves the least room.
+  // Screenshots for people can show a real photo. The default is tall, which leaves the least room.
   photo = process.env.JURAT_PHOTO ? readFileSync(process.env.JURAT_PHOTO) : await page.screenshot({ type: "jpeg" });
   for (const folder of ["real", "disputed", "withdrawn", "changed"]) publish(`${folder}/launch.jpg`);
   publish("namesake/launch.jpg", "namesake");

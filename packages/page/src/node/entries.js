@@ -7,19 +7,28 @@ import { nameIn, publicKeyIn } from "../signer.js";
 import { ask } from "./api.js";
 
 const SHOWN = 20;
+const MAX_SEARCHED = 200;
+
+/** Reads backwards, since the registry's entries may fill the end of the log. @param {number} size */
+async function latest(size) {
+  const rows = new Map();
+  for (let end = size; end > Math.max(0, size - MAX_SEARCHED) && rows.size < SHOWN; end -= SHOWN) {
+    const after = end > SHOWN ? `&after=${end - SHOWN - 1}` : "";
+    const { attestations, redacted = [] } = await ask(`api/v1/attestations?limit=${SHOWN}${after}`);
+    for (const row of [...attestations, ...redacted]) rows.set(row.index, row);
+  }
+  return [...rows.values()].sort((one, other) => other.index - one.index).slice(0, SHOWN);
+}
 
 /** Shows the last entries of a log of this size that are attestations. Those that are there stay, as somebody may read them. */
 export async function showEntries(size) {
-  const after = size > SHOWN ? `&after=${size - SHOWN - 1}` : "";
   const place = byId("latest");
   const say = (text) => place.childElementCount === 0 && place.append(element("li", { className: "none" }, text));
-  const answer = await ask(`api/v1/attestations?limit=${SHOWN}${after}`).catch((error) => error);
-  if (answer instanceof Error) {
-    say(`The entries can't be shown: ${answer.message}`);
-    throw answer;
-  }
-  for (const redacted of answer.redacted ?? []) byId(`entry-${redacted.index}`)?.replaceChildren(...gap(redacted).childNodes);
-  const rows = [...answer.attestations, ...(answer.redacted ?? [])].sort((one, other) => other.index - one.index);
+  const rows = await latest(size).catch((error) => {
+    say(`The entries can't be shown: ${error.message}`);
+    throw error;
+  });
+  for (const row of rows.filter(({ attestor }) => !attestor)) byId(`entry-${row.index}`)?.replaceChildren(...gap(row).childNodes);
   const added = rows.filter(({ index }) => !byId(`entry-${index}`));
   const federations = await federationsOf(added);
   place.querySelector(".none")?.remove();
