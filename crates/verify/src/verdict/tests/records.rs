@@ -75,6 +75,8 @@ fn revocations_beyond_the_full_list_are_proven_from_the_adoption_on() {
         assert!(story.log.operate(Operation::self_revocation(key.verifying_key(), None).unwrap(), &[key]));
     }
     story.adopt_fifth_rules();
+    // The test's clock counts entries, so the checkpoint with a thousand records is hours old.
+    assert!(story.take(Vouch(Stranger)));
     assert_eq!(story.at_node().doubt(), Some(Doubt::KeyUnproven));
 
     assert!(story.take(RevokeLate(Desk)) && story.take(Debunk(Stranger)));
