@@ -200,7 +200,7 @@ fn the_order_of_the_files_does_not_matter() {
     let one = genesis("press.member archive.member lab.member court.member");
     assert_eq!(one, genesis("court.member lab.member press.member archive.member"));
     // New networks have the latest rules.
-    assert!(one.contains("\"registry_rules\": 4"), "{one}");
+    assert!(one.contains("\"registry_rules\": 5"), "{one}");
 }
 
 /// Founds with the files of the other three and these, and expects a complaint with each of the words.
