@@ -181,7 +181,8 @@ impl<L: Ledger> Core<L> {
     /// Asks the next neighbour in turn, about the gap for which the fewest have answered.
     pub(super) fn ask_for_dates(&mut self) {
         let now = self.now.elapsed;
-        if self.dates.next_request.take_if(|due| *due <= now).is_none() {
+        // Missing batches need the line first. The next search for gaps sets another time.
+        if self.dates.next_request.take_if(|due| *due <= now).is_none() || self.is_catching_up() {
             return;
         }
 

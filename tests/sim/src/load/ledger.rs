@@ -8,6 +8,8 @@ use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
 
 pub(super) struct ChainLedger {
     root: Digest,
+    /// The root after each batch.
+    roots: BTreeMap<TreeSize, Digest>,
     entries: HashMap<Digest, (LeafIndex, EntryBytes)>,
     records: BTreeMap<u64, Vec<u8>>,
     notes: BTreeMap<TreeSize, String>,
@@ -17,6 +19,7 @@ impl ChainLedger {
     pub(super) fn new() -> Self {
         Self {
             root: Digest::of(b""),
+            roots: BTreeMap::new(),
             entries: HashMap::new(),
             records: BTreeMap::new(),
             notes: BTreeMap::new(),
@@ -27,6 +30,10 @@ impl ChainLedger {
 impl Ledger for ChainLedger {
     fn head(&self) -> (TreeSize, Digest) {
         (TreeSize::new(self.entries.len() as u64).expect("a small log"), self.root)
+    }
+
+    fn root_at(&self, size: TreeSize) -> Option<Digest> {
+        self.roots.get(&size).copied()
     }
 
     fn subjects(&self) -> SubjectRoot {
@@ -58,6 +65,7 @@ impl Ledger for ChainLedger {
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "{leaf} is logged twice");
             self.root = Digest::of_parts(&[self.root.as_bytes(), leaf.as_bytes()]);
         }
+        self.roots.insert(self.head().0, self.root);
         Ok(Appended { size: self.head().0, root: self.root })
     }
 
