@@ -80,7 +80,7 @@ impl Scene {
             let theirs = self.council.status(0).ok_or("no answer")?;
             let own = if status.code == Some(0) { status.json() } else { return Err(status.stderr) };
             let is = own["role"] == "member" && own["root"] == theirs["root"] && own["has_quorum"] == true;
-            if is { Ok(()) } else { Err(format!("{own}\n{theirs}")) }
+            if is && theirs["has_quorum"] == true { Ok(()) } else { Err(format!("{own}\n{theirs}")) }
         });
     }
 
@@ -251,17 +251,18 @@ fn a_newcomer_copies_a_long_log() {
         let found = parse_openmetrics(metrics.text()).into_iter().find(|(sample, _)| sample == name);
         found?.1.parse::<u64>().ok()
     };
-    let until_copied = |share: usize| {
+    let until_copied = |tenths: usize| {
         until("the newcomer to have copied entries", || {
             let size = metric("jurat_log_size").ok_or("no answer")?;
-            if size >= (entries / share) as u64 { Ok(()) } else { Err(size.to_string()) }
+            if size >= (entries * tenths / 10) as u64 { Ok(()) } else { Err(size.to_string()) }
         });
     };
-    until_copied(10);
+    until_copied(1);
     let before = metric("jurat_received_bytes_total").unwrap();
     newcomer.kill();
     let _newcomer = scene.start_newcomer();
-    until_copied(1);
+    // Each tenth has its own time limit, which tells a standstill from a slow machine.
+    (1..=10).for_each(until_copied);
     let took = started.elapsed();
     scene.council.until_answers(1);
     for bundle in &lost {

@@ -193,6 +193,13 @@ impl Detail {
         }
     }
 
+    /// Returns true if this node was removed. It may learn that without the batch that would extend its history.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_former_member(&self) -> bool {
+        matches!(self.standing, Standing::Former)
+    }
+
     /// Describes which members are missing for a quorum, or why this node does not count.
     pub fn lacking_quorum(&self) -> Option<String> {
         let status = &self.status;

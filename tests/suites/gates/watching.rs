@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_tests::{Council, jurat, path, unix_seconds, until_true};
+use jurat_tests::{Council, jurat, path, unix_seconds, until, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch};
 
@@ -94,6 +94,12 @@ fn patient_council() -> Council {
     council
 }
 
+/// Returns true if all links are measured, and show no delay. Until then, a round trip appears or falls by itself.
+fn has_settled_links(view: &View) -> bool {
+    let trips = view.iter().filter(|(name, _)| name.starts_with("jurat_member_round_trip"));
+    trips.filter(|(_, millis)| millis.as_str() == "0").count() == 3
+}
+
 #[test]
 fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
     let council = patient_council();
@@ -133,7 +139,14 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
         ("remove", 4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-2"]).code, Some(0))),
     ];
     for (label, size, act) in acts {
-        let before = views();
+        let before = until("the round trips to settle", || {
+            let seen = views();
+            if seen.iter().all(has_settled_links) {
+                return Ok(seen);
+            }
+            thread::sleep(PAUSE);
+            Err("a link is slow, or not measured yet".into())
+        });
         act();
         settle(size);
         let mut odd = unequal(&before, &views());
@@ -156,7 +169,9 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
         council.kill(member);
     }
     until_true("the links to end", || {
-        council.status(1).unwrap()["waiting_for"].as_array().unwrap().len() == 3
+        let status = council.status(1).unwrap();
+        status["waiting_for"].as_array().unwrap().len() == 3
+            && [0_usize, 2, 3].into_iter().all(|other| status["members"][other]["connected"] == false)
     });
     let before = view(&council, 1, &routes);
     send(1, &["--ordered"]);

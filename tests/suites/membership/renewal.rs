@@ -58,6 +58,8 @@ fn a_waiting_replacement_outlasts_a_rejoin_and_restarts() {
     until_is(&council, 3, "former member", 2);
     assert_eq!(history(&council, NEW).steps()[1].change.proposal(), Some(add));
 
+    until_is(&council, 1, "member", 2);
+
     // The successor proves the time of the first entry, by the checkpoint that ends with it.
     let leaf = jurat(["log", "entry", "0", "--log", &council.url(1), "--json"]).success().json();
     let receipt = format!("/api/v1/receipts/{}", leaf["leaf_hash"].as_str().unwrap());

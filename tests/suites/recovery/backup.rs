@@ -28,6 +28,8 @@ fn a_restored_member_waits_for_its_operator_and_proves_the_old_dates() {
     let council = Council::start();
     for file in ["first", "second", "third"] {
         attest(&council, 0, file);
+        // A member that lags may skip the checkpoint that is to be copied from it.
+        council.until_same_log(1);
     }
     let entry = run(&council, &format!("log entry 0 --log {} --json", council.url(0))).success().json();
     let receipt = format!("/api/v1/receipts/{}", entry["leaf_hash"].as_str().unwrap());
@@ -92,7 +94,9 @@ fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
     fs::write(dir.join("node.toml"), config.replace("\"node.key\"", "'../../elsewhere.key'")).unwrap();
     start(&solo, 0);
     attest(&solo, 0, "first");
-    until_true("the entry to be stored", || dir.join("data/log/checkpoint").exists());
+    until_true("the entry to be stored", || {
+        fs::read_to_string(dir.join("data/log/checkpoint")).is_ok_and(|note| note.lines().nth(1) == Some("1"))
+    });
     assert_eq!(run(&solo, "backup council/node-1 saved --json").success().json()["log_size"], 1);
     assert_eq!(fs::read_to_string(solo.dir().join("saved/node.toml")).unwrap(), config);
 

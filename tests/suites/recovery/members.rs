@@ -182,6 +182,7 @@ fn a_disaster_is_declared_after_ordinary_rejoins_have_begun() {
 fn a_named_stand_in_continues_without_a_member_that_is_gone() {
     let council = Council::start();
     attest(&council, 2, "first");
+    council.until_same_log(1);
     lose_disk(&council, 0);
     lose_disk(&council, 1);
     let rejoin = "council rejoin council/node-2 --lost node-1,node-2 --reach first.jurat --accept-risk";
@@ -211,5 +212,6 @@ fn a_named_stand_in_continues_without_a_member_that_is_gone() {
     run(&council, &format!("{rejoin} --stand-ins node-2")).success();
     start(&council, 1);
     until_epoch(&council, 1);
+    until_true("a survivor to count the new vote", || council.metric(2, "jurat_has_quorum") == 1);
     attest(&council, 2, "later");
 }

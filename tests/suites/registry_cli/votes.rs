@@ -34,7 +34,8 @@ fn any_three_of_four_decide_with_one_command_each_and_two_never() {
     for number in 1..=3 {
         office.json(&format!("council sign new/node-4.change ../council/node-{number} --council {node}"));
     }
-    office.ask("council submit new/node-4.change");
+    let submitted = office.read("council submit new/node-4.change");
+    assert!(submitted.contains("needs a federation to propose: node-4+"), "{submitted}");
     until_true("the successor to be asked", || {
         office.read(&format!("proposal show {id}")).contains("(node node-4)")
     });

@@ -98,6 +98,7 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     for file in ["first", "last"] {
         user.write(file, file);
     }
+    until_true("the user's node to have both changes", || council.status(1).unwrap()["epoch"] == 2);
     assert_eq!(user.json("use")["epoch"], 0);
     user.run("attest first last").success();
     assert_eq!(user.json("use")["epoch"], 2);

@@ -5,6 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_api::internal::SubmittedChange;
+use jurat_client::registry_json::{KeyQuery, KeyShown};
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_trust::RulesVersion;
 
@@ -68,6 +69,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         show::print(&history, output);
         advise(&client, &change, output).await;
+        advise_federation(&client, &change, &history, output).await;
         Ok(())
     })
 }
@@ -155,6 +157,29 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
     output.say("note: give readers the new history or policy, and make your own pages again");
     for (found, advice) in registry::upkeep(client).await {
         output.say(&format!("note: {found}; {advice}"));
+    }
+}
+
+/// Prints the link key of a newcomer that has no federation. Under older rules, the registry's upkeep names it.
+async fn advise_federation(
+    client: &Client,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+    output: Output,
+) {
+    if change.proposal().is_none()
+        && let Some([link, ..]) = change.change().joins().map(Newcomer::keys)
+        && let Some(seat) = history.seat_with_link(link)
+        && registry::rules_at(client).await >= Some(RulesVersion::FIFTH.number())
+        && let Ok(answer) = client.get(&KeyQuery::Key(link.into()).path()).await
+        && let Ok(body) = answer.success()
+        && serde_json::from_slice::<KeyShown>(&body).is_ok_and(|key| key.federation.is_none())
+    {
+        output.say(&format!(
+            "note: this member can vote, but needs a federation to propose: {}; make this link key an admin key \
+             of one: docs/registry.md, \"Who votes\"",
+            seat.member.link
+        ));
     }
 }
 

@@ -70,7 +70,7 @@ impl Standing {
 
     /// Refuses to send while the others would take it for expired or dated ahead, or turn this node away.
     pub(super) fn check_sending(&self, own: &VerifyingKey) -> Result<(), String> {
-        if self.member().is_some() && self.has_left(own) {
+        if self.member().is_some_and(|member| member.detail().is_former_member() || self.has_left(own)) {
             return Err("nothing was sent: this node has left the council".into());
         }
         if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
