@@ -240,7 +240,7 @@ impl Collector for NodeMetrics {
             .iter()
             .map(|(refusal, count)| (format!("{refusal:?}"), public_count(*refusal, *count)));
         // A series that appeared with the first such message would show what its steps hide.
-        let zeros = [Refusal::NotNeeded, Refusal::Unasked].map(|refusal| (format!("{refusal:?}"), 0));
+        let zeros = ORDINARY_REFUSALS.map(|refusal| (format!("{refusal:?}"), 0));
         let refused: BTreeMap<_, _> = zeros.into_iter().chain(refused).collect();
         labelled(&mut encoder, "consensus_refused", "Consensus messages not acted on", "reason", refused)?;
         let peers = shared.member.peers.all();
@@ -288,13 +288,12 @@ impl Collector for NodeMetrics {
     }
 }
 
+/// Refusals that honest members cause. Exact counts would show when a member was busy, perhaps with a private act.
+const ORDINARY_REFUSALS: [Refusal; 3] = [Refusal::NotNeeded, Refusal::Unasked, Refusal::Overflow];
+
 /// Returns the number of ignored messages that anybody may see. Signs of a fault stay exact.
-const fn public_count(refusal: Refusal, count: u64) -> u64 {
-    if matches!(refusal, Refusal::NotNeeded | Refusal::Unasked) {
-        rounded_down(count, MESSAGE_STEP)
-    } else {
-        count
-    }
+fn public_count(refusal: Refusal, count: u64) -> u64 {
+    if ORDINARY_REFUSALS.contains(&refusal) { rounded_down(count, MESSAGE_STEP) } else { count }
 }
 
 const fn rounded_down(count: u64, step: u64) -> u64 {
@@ -379,7 +378,7 @@ mod tests {
 
     #[test]
     fn ordinary_refusals_rise_in_steps_and_signs_of_a_fault_at_once() {
-        for refusal in [Refusal::NotNeeded, Refusal::Unasked] {
+        for refusal in [Refusal::NotNeeded, Refusal::Unasked, Refusal::Overflow] {
             assert_eq!([1, 1023, 1024, 2047].map(|count| public_count(refusal, count)), [0, 0, 1024, 1024]);
         }
         assert_eq!(public_count(Refusal::BadSignature, 1), 1);
