@@ -249,6 +249,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
         return Ok(());
     }
+    // The node's directory may be read-only, which is no reason to stop.
+    if later.needs_data
+        && let Err(error) = crate::node_data::move_new_data(&arguments.dir, &config, &files)
+    {
+        Output::new(false)
+            .complain(&format!("a start without this log's data would not be noticed: {error}"));
+    }
     until_stopped(&member_runtime()?, arguments.stop_with_stdin, |stopped| {
         jurat_server::internal::run_with(config.clone(), later, files, stopped, |_| {})
     })

@@ -82,6 +82,7 @@ pub mod internal {
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;
     pub use crate::member::run_with;
+    pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::redactions::Withheld;
     pub use crate::restored::Restored;

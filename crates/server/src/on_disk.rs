@@ -163,7 +163,8 @@ pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilH
 }
 
 /// Returns true if a data directory is missing or has no data, like the mount point of a volume that is not mounted.
-pub(crate) fn is_unused(data: &Path) -> bool {
+#[must_use]
+pub fn is_unused(data: &Path) -> bool {
     let is_data = |entry: io::Result<fs::DirEntry>| {
         entry.map_or(true, |entry| {
             !["format", "lock", "lost+found", "staging"].iter().any(|name| entry.file_name() == *name)

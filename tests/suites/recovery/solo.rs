@@ -82,3 +82,21 @@ fn a_lost_index_is_rebuilt_from_tiles_and_journal() {
     run(&solo, "log fsck council/node-1 --repair").success();
     assert_continues(&solo, "later");
 }
+
+#[test]
+fn a_solo_log_needs_the_volume_that_its_first_start_named() {
+    let solo = Council::found_at(vec![Place::default()]);
+    let volume = solo.dir().join("volume");
+    solo.run_with(0, |command| {
+        command.arg("--data").arg(&volume);
+    });
+    solo.until_connected();
+    attest(&solo, 0, "first");
+    solo.stop(0);
+
+    fs::remove_dir_all(&volume).unwrap();
+    for line in ["run council/node-1 --check", "run council/node-1 --check --data volume"] {
+        let refused = run(&solo, line);
+        assert!(refused.code == Some(3) && refused.stderr.contains("this is a solo log"), "{refused:?}");
+    }
+}

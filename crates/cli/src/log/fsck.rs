@@ -9,7 +9,7 @@ use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
-use jurat_server::{Config, Loss};
+use jurat_server::{Config, Loss, internal::is_unused};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 
@@ -74,6 +74,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let open = |vfs: Arc<dyn Vfs>| {
         DataDir::open_existing(vfs, &config.data, genesis.network())
             .map_err(Failure::unreachable)?
+            .filter(|_| !is_unused(&config.data))
             .ok_or_else(|| {
                 let data = names::shown(&config.data);
                 Failure::Unreachable(format!(
