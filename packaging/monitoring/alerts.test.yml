@@ -66,6 +66,14 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS)', eval_time: 20m, exp_samples: [{labels: '{alertname="JuratLeftOut"}', value: 1}]}
 
+  - name: a waiting vote is reported until it is cast
+    interval: 1m
+    input_series:
+      - {series: 'jurat_waiting_votes{instance="a"}', values: 1x90 0x30}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="JuratVoteWaits",alertstate="firing"})', eval_time: 70m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: ALERTS, eval_time: 110m, exp_samples: []}
+
   - name: a rejoin is reported for a day
     interval: 1m
     input_series:

@@ -194,10 +194,20 @@ fn commands_in_a_council_end_with_3_and_lose_nothing() {
 fn checking_a_node_before_its_first_start_makes_nothing() {
     let solo = Solo::start();
     solo.run("init fresh --name fresh").success();
-    let checked = solo.run("log fsck fresh");
-    assert_eq!(checked.code, Some(3), "{checked:?}");
-    assert!(checked.stderr.contains("the node has not run"), "{checked:?}");
-    assert!(!solo.path().join("fresh/data").exists());
+    let data = solo.path().join("fresh/data");
+    let files = || data.read_dir().ok().map(Iterator::count);
+    let check = || {
+        let before = files();
+        let checked = solo.run("log fsck fresh");
+        assert_eq!(checked.code, Some(3), "{checked:?}");
+        assert!(checked.stderr.contains("the node has not run"), "{checked:?}");
+        assert_eq!(files(), before);
+    };
+
+    // A solo log is created with an empty data directory, and other nodes without one.
+    check();
+    fs::remove_dir_all(&data).unwrap();
+    check();
 }
 
 /// Servers print nothing on standard output, so they go on.
