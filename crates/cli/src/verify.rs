@@ -146,7 +146,7 @@ impl Arguments {
         if is_default && self.attestor.is_empty() && self.federation.is_empty() {
             self.has_remembered_signers = true;
             self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
-            // The same id may be a stranger's in the network of a policy.
+            // A federation's id holds in one network only, and a policy may describe another.
             self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };
         }
     }

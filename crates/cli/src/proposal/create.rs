@@ -52,7 +52,7 @@ pub(crate) struct Arguments {
     /// The description for people
     #[arg(long, value_parser = description, value_name = "TEXT")]
     pub(super) description: Description,
-    /// Whether it needs a witness from outside [default: for a deal, if an affected federation asks for one]
+    /// The rule for a witness from outside [default: for a deal, if an affected federation asks for one]
     #[arg(long, value_name = "RULE")]
     witness: Option<Witness>,
     /// The last moment at which it can be decided, such as 2026-12-01T00:00:00Z [default: in 14 days]

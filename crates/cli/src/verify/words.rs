@@ -29,7 +29,7 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
         ending += &line("see also", &statement.to_string());
     }
     if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
-        ending += &line("strangers", &format!("statements that don't count: {}", verdict.strangers()));
+        ending += &line("others", &format!("statements that don't count: {}", verdict.strangers()));
     }
     if verdict.log_asked()
         && verdict.statement().is_some()

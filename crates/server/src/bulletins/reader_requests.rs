@@ -61,7 +61,7 @@ pub enum ReaderAnswer {
     Notes(Vec<HeldNote>),
     /// The numbers of the notes that stay unread.
     Aside(Vec<u64>),
-    /// Whether mail flows.
+    /// The health of the mail service.
     Health(Health),
     /// The messages that this node sent, oldest first.
     Sent(Vec<SentReport>),

@@ -144,7 +144,7 @@ pub(crate) struct Model {
     pub(crate) third: bool,
     /// Whether the fourth rules hold.
     pub(crate) fourth: bool,
-    /// Whether the fifth rules hold.
+    /// True once the fifth rules hold.
     pub(crate) fifth: bool,
     /// The federations that a proposal added to the council, which gave them another link key.
     pub(crate) added: BTreeSet<String>,

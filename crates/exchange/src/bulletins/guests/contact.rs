@@ -1,4 +1,4 @@
-//! What a node learns about itself from its visits.
+//! A node's own standing, as its visits to members show it.
 
 use jurat_crypto::Digest;
 use jurat_pbft::Now;
