@@ -54,13 +54,21 @@ export function asOf(time) {
   );
 }
 
-/** @param {Claim} claim @param {Headline} headline @param {string} path */
-export function explain({ verdict, receipt, sha256 = "" }, headline, path) {
+/** The package's reason, without its advice to programmers: a reader can't change the log's URL. @param {string} reason */
+export const forReader = (reason) => isolated(reason.replace(/; check its URL$/, ""));
+
+/**
+ * @param {Claim} claim
+ * @param {Headline} headline
+ * @param {string} path
+ * @param {string} [reported] A failure of the log that the caller reports, so that it isn't repeated.
+ */
+export function explain({ verdict, receipt, sha256 = "" }, headline, path, reported) {
   const sound = signed(verdict);
   if (!sound) return card(headline, ...refusal(verdict, path));
 
   const link = typeof receipt === "string" && receiptLink(receipt, path);
-  return card(headline, ...confirmation(sound, path, sha256), details("Details", technical(sound)), link);
+  return card(headline, ...confirmation(sound, path, sha256, reported), details("Details", technical(sound)), link);
 }
 
 /** @param {Verdict} verdict @param {string} path */
@@ -79,17 +87,17 @@ function differences(manifest) {
     .flatMap(([title, paths]) => [element("h3", {}, `${title}: ${paths.length}`), longList(paths, isolated, 20)]);
 }
 
-/** @param {Valid} verdict @param {string} path @param {string} sha256 */
-function confirmation(verdict, path, sha256) {
+/** @param {Valid} verdict @param {string} path @param {string} sha256 @param {string} [reported] */
+function confirmation(verdict, path, sha256, reported) {
   const { manifest, pinned, no_later_than: time } = verdict;
   const signer = signerOf(verdict);
   const formerName = otherName(verdict, path);
 
   return [
     hint(time ? span("On record by ", localTime(time)) : "The receipt proves no time."),
-    withdrawal(verdict),
+    withdrawal(verdict, reported),
     revocation(verdict, signer),
-    signer.outside && notice("The key did not belong to ", named(signer.outside.id), " when this was logged."),
+    outsideTerm(signer),
     showStatement(
       statementOf(verdict),
       `The ${pinned ? "signer" : "unknown key"}'s ${verdict.finding ? "finding" : "words"}`,
@@ -106,7 +114,7 @@ function confirmation(verdict, path, sha256) {
       ["Key's name", signer.keyName && isolated(signer.keyName)],
       ["Federation", !signer.outside && federation(signer)],
       ["Statement", withdrawalStatus(verdict)],
-      ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked: this log doesn't say."],
+      ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked."],
       ["Recorded by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
     ]),
   ];
@@ -127,6 +135,10 @@ const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isName
     definitions([["Fingerprint", code(fingerprint)]]),
     hint("Get the real signer's fingerprint from them, and compare all of it."),
   );
+
+/** @param {Signer} signer */
+export const outsideTerm = ({ outside }) =>
+  outside && notice("The key did not belong to ", named(outside.id), " when this was logged.");
 
 /** @param {Signer} signer */
 function federation({ federation: pinned, standing }) {
@@ -150,10 +162,10 @@ function revocation(verdict, { standing }) {
   return element("figure", {}, describeRevocation(standing), " ", named(order));
 }
 
-/** @param {Valid} verdict */
-function withdrawal({ withdrawal }) {
-  if (withdrawal?.status === "unknown") {
-    return notice("Can't check whether the statement was withdrawn: ", isolated(withdrawal.reason ?? ""), ".");
+/** @param {Valid} verdict @param {string} [reported] */
+export function withdrawal({ withdrawal }, reported) {
+  if (withdrawal?.status === "unknown" && withdrawal.reason !== reported) {
+    return notice("Can't check whether the statement was withdrawn: ", forReader(withdrawal.reason ?? ""), ".");
   }
   if (withdrawal?.status !== "withdrawn") return null;
 

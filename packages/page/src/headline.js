@@ -15,7 +15,7 @@ import { signerOf } from "./signer.js";
  * @property {import("./picture.js").Picture} [picture]
  * @property {Ruling} [ruling]
  * @property {Headline} [instead] Why nothing could be checked, if no receipt decides.
- * @property {HTMLElement} [note] What other evidence says about a file or folder that has changed.
+ * @property {HTMLElement} [note] What other evidence says about the file or folder, or why it was not used.
  */
 
 /** A summary's words for each tone, the most alarming first. */
@@ -161,14 +161,15 @@ function byStranger({ plain, finding, withdrawal }) {
 
 /** @param {Valid} verdict @param {HTMLElement} name @param {Doubt | null} [doubt] @returns {Headline} */
 function doubted({ plain, withdrawal }, name, doubt) {
+  const unconfirmed = span(plain ? "Signed by " : "A statement by ", name, "; not confirmed");
   const isCopy = doubt === "incomplete" && withdrawal?.reason === ONLY_A_COPY;
   if (doubt === "incomplete" && !isCopy && withdrawal?.status === "unknown") {
-    return unchecked("Can't check whether this was withdrawn", "The signature holds, but the log gave no proof.");
+    return { tone: "unchecked", title: unconfirmed, advice: "Can't check whether this was withdrawn or disputed." };
   }
   const [title, advice] = isCopy ? BY_A_COPY : ((doubt && DOUBTS[doubt]) ?? []);
   return {
     tone: "unchecked",
-    title: title ?? span(plain ? "Signed by " : "A statement by ", name, "; not confirmed"),
+    title: title ?? unconfirmed,
     advice: (doubt === "key-unproven" && caveat({ withdrawal })) || advice || undefined,
   };
 }

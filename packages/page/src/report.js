@@ -1,7 +1,7 @@
 // The results for any number of files: one verdict in full, or a summary with a line for each.
 
 import { code, definitions, element, hint, isolated, longList, paragraph, saveLink, span } from "./dom.js";
-import { asOf, card, details, explain, named, notice } from "./explain.js";
+import { asOf, card, details, explain, forReader, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
 import { showPicture } from "./picture.js";
@@ -78,11 +78,13 @@ const byInterest = ({ verdict: one }, { verdict: other }) =>
 function inFull({ path, picture, claims, headline, found, ruling, note }, reservation) {
   const top = { ...headline, reservation };
   const first = ruling?.decisive
-    ? explain(ruling.decisive, top, path)
+    ? explain(ruling.decisive, top, path, found?.reason)
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint("To check the files inside, unpack it first."));
+  // The reservation about a single file already reports a failed look-up.
+  const isReported = reservation && !found?.checked;
   const gaps = found?.redacted.map(missing) ?? [];
   first.lastElementChild?.append(
-    element("div", {}, ...gaps, note && notice(note), found && coverage(found, claims, path)),
+    element("div", {}, ...gaps, note && notice(note), found && !isReported && coverage(found, claims, path)),
   );
   if (picture) showPicture(first, picture, headline.tone);
   if (!ruling?.decisive || claims.length === 1) return first;
@@ -96,14 +98,20 @@ function inFull({ path, picture, claims, headline, found, ruling, note }, reserv
       "section",
       { className: "further" },
       element("h3", {}, `This file has ${count(further.length, "more receipt")}. The one above decides.`),
-      ...further.map((claim) => explain(claim, furtherHeadline(claim, ruling), path)),
+      ...further.map((claim) => explain(claim, furtherHeadline(claim, ruling), path, found?.reason)),
     ),
   );
 }
 
+/** Says why a look-up failed. */
+export const logFailure = (reason = "") =>
+  reason.startsWith("the log can't be reached")
+    ? span("The page got no usable answer: ", forReader(reason), ".")
+    : span("The log's answer can't be checked: ", isolated(reason), ".");
+
 /** Says how much of the log's answer is proven. @param {List} found @param {Claim[]} claims @param {string} path */
-function coverage({ checked, reason = "", proof, complete, entries, redacted, as_of: time, sha256 }, claims, path) {
-  if (!checked) return notice("The log's answer can't be checked: ", isolated(reason), ".");
+function coverage({ checked, reason, proof, complete, entries, redacted, as_of: time, sha256 }, claims, path) {
+  if (!checked) return notice(logFailure(reason));
   if (proof === null) return hint("A published log can't prove that it has nothing else about a file. A node can.");
 
   const proven = `The log has ${count(entries ?? 0, "statement")} about this file`;

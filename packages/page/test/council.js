@@ -47,10 +47,8 @@ export class Council {
     return pathToFileURL(this.path("verify.html")).href;
   }
 
-  async start() {
-    const [{ members }] = this.run(
-      "council new council --names paper,archive,university,lab --origin log.example/press",
-    );
+  async start(origin = "log.example/press") {
+    const [{ members }] = this.run(`council new council --names paper,archive,university,lab --origin ${origin}`);
     this.url = members[0].http;
     this.nodes = members.map(({ dir }) => spawn(JURAT, ["run", dir], { cwd: this.folder, stdio: "ignore" }));
     this.ended = Promise.all(this.nodes.map((node) => once(node, "exit")));

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { expectVerdict, launch, open, picture } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
@@ -114,7 +115,15 @@ test("a withdrawn photo from the disk sends nothing, and its headline says so be
 test("a link gives no green while the log is out of reach", async () => {
   await page.route(`${council.url}/**`, (route) => route.abort());
   await follow({ file: "withdrawn/launch.jpg" });
-  await expectVerdict(page, "unchecked", /no usable answer/);
+  const text = await expectVerdict(
+    page,
+    "unchecked",
+    /no usable answer/,
+    /Signed by The Paper, photo desk; not confirmed/,
+  );
+  assert.equal(text.match(/can't be reached/g).length, 1);
+  assert.doesNotMatch(text, /check its URL|doesn't say|gave no proof/);
+  await picture(page, "link-log-down");
   await page.unrouteAll();
   await page.getByRole("button", { name: "Ask again" }).click();
   await expectVerdict(page, "withdrawn");
@@ -181,6 +190,40 @@ test("a link's receipt counts beside one of another log", async () => {
   council.write("report.txt.jurat", receipts.one);
   await follow({ file: "report.txt", receipt: "report.txt.abcdef01.jurat" });
   await expectVerdict(page, "good");
+});
+
+test("the log decides if a link finds only another log's receipt", async (context) => {
+  const other = new Council();
+  context.after(() => other.remove());
+  await other.start("log.example/other");
+  const [file, unlogged] = ["moved.jpg", "unlogged.jpg"];
+  for (const name of [file, unlogged]) {
+    writePhoto(name);
+    council.run(`attest ${name} --key desk.key --node ${other.url}`);
+  }
+  council.submit(`attest ${file} --key desk.key -o ${file}.abcdef01.jurat`);
+  await follow({ file });
+  await expectVerdict(page, "good", /Signed by The Paper/, /from another log/);
+  await follow({ file: unlogged });
+  await expectVerdict(page, "bad", /doesn't know this record/);
+
+  council.submit(`withdraw ${file}.abcdef01.jurat --reason Mistaken --key desk.key`);
+  await page.route(`${council.url}/**`, (route) => route.abort());
+  await follow({ file });
+  await expectVerdict(page, "unchecked");
+  await page.unrouteAll();
+  await page.getByRole("button", { name: "Ask again" }).click();
+  await expectVerdict(page, "withdrawn");
+
+  // The log vouches for this content, but the receipt shows that it has replaced another photo.
+  council.write(file, council.read("real/launch.jpg"));
+  await follow({ file });
+  await expectVerdict(page, "bad", /not the file that was signed/);
+});
+
+test("a page on a disk says that links need a web server", async () => {
+  await page.goto(`${pathToFileURL(council.path("verify.html"))}?file=real/launch.jpg`);
+  await expectVerdict(page, "unchecked", /Links need a web server/);
 });
 
 test("a link names the receipt of a folder, or one that is kept elsewhere", async () => {

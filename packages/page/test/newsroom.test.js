@@ -219,6 +219,7 @@ test("a new colleague enrols from the browser, and pages that are already open r
   await attestInPage("early.txt");
 
   await page.getByText("Enrol this key").click();
+  await page.getByText("readers see your federation's id").waitFor();
   await page.locator("option[value='fed:paper']").waitFor({ state: "attached" });
   const request = page.getByRole("button", { name: "Save the request to enrol" });
   await page.getByLabel("federation's id").fill("fed:papre");
@@ -240,6 +241,8 @@ test("a new colleague enrols from the browser, and pages that are already open r
   }
   await goTo(door, "Browse");
   assert.match(await door.locator("#latest > li").first().innerText(), /A key of fed:paper/);
+  const early = await door.locator("#latest > li").nth(1).textContent();
+  assert.match(early, /A key that calls itself Außenbüro_Nord.*did not belong to fed:paper/);
 });
 
 test("a statement is shown as it was signed, with nothing hidden in any field", async () => {

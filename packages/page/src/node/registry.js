@@ -1,6 +1,6 @@
 // Federations, who trusts whom, and what waits for whom.
 
-import { byId, element, fill, isolated, localTime } from "../dom.js";
+import { byId, element, fill, isolated, localTime, span } from "../dom.js";
 import { printable } from "../text.js";
 import { ask } from "./api.js";
 
@@ -10,6 +10,9 @@ const SIZE = 640;
 const LONGEST_LABEL = 16;
 
 const percent = (points) => `${Math.round(points / 100)} %`;
+
+/** An id that wraps at its hyphen reads as another id. @param {string} id */
+const unbroken = (id) => element("span", { className: "unbroken" }, id);
 
 export async function showRegistry() {
   const graph = await ask("api/v1/trust/graph").catch((error) => error);
@@ -27,9 +30,9 @@ export async function showRegistry() {
 function table({ federations, trust }) {
   const head = ["Federation", "Standing", "Reputation", "Trusts"].map((title) => element("th", { scope: "col" }, title));
   const rows = federations.map(({ id, name, status, on_council: onCouncil, reputation }) => {
-    const trusted = trust.filter(({ source }) => source === id).map(({ target, score }) => `${target} (${percent(score)})`);
-    const cells = [onCouncil ? `${status}, on the council` : status, percent(reputation), trusted.join(", ") || "\u2013"];
-    const title = element("th", { scope: "row" }, isolated(name), name !== id && element("div", {}, element("code", {}, id)));
+    const trusted = trust.filter(({ source }) => source === id).flatMap(({ target, score }, at) => [at > 0 && ", ", unbroken(target), ` (${percent(score)})`]);
+    const cells = [onCouncil ? `${status}, on the council` : status, percent(reputation), trusted.length > 0 ? span(...trusted) : "\u2013"];
+    const title = element("th", { scope: "row" }, name === id ? unbroken(id) : isolated(name), name !== id && element("div", {}, element("code", {}, unbroken(id))));
     return element("tr", {}, title, ...cells.map((cell) => element("td", {}, cell)));
   });
   return element(

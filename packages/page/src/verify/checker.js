@@ -6,7 +6,7 @@ import { byId, element, hint, messageOf, paragraph, problem } from "../dom.js";
 import { card, named, notice } from "../explain.js";
 import { Task } from "../files.js";
 import { unchecked } from "../headline.js";
-import { report } from "../report.js";
+import { logFailure, report } from "../report.js";
 import { council, extendHistory, hasOwnAnchor, refreshHistory, settings } from "../trust.js";
 import { checkAll } from "./checks.js";
 import { loadLinked } from "./link.js";
@@ -81,10 +81,8 @@ export class Checker {
     if (results.length === 0) return [report(results, skipped), notice("Now choose the files to check.")];
     if (!node) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
 
-    const hasFailed = results.some(({ ruling }) => ruling?.list?.checked === false);
-    const retry = hasFailed
-      ? reservation(paragraph("The log gave no usable answer."), this.askButton("Ask again"))
-      : null;
+    const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
+    const retry = failed && reservation(paragraph(logFailure(failed.reason)), this.askButton("Ask again"));
     return [report(results, skipped, retry), this.offer?.(results, () => this.ask())];
   }
 

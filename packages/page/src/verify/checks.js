@@ -24,6 +24,7 @@ import { sortRevisions } from "./revisions.js";
 
 const NO_FILE = unchecked("The file for this receipt is missing", "Choose the file together with its receipt.");
 const NO_ENTRY = unchecked("An entry was erased or is withheld", "To learn more, use jurat verify --pack.");
+const OTHER_LOG = "The receipt on the site is from another log, and was not used.";
 const HAS_LINKS = unchecked(
   "Can't check this folder in a browser",
   "Its files match, but it also has symbolic links, which browsers can't read. Use jurat verify.",
@@ -99,6 +100,12 @@ async function checkMatch(match, context, lookup, options) {
   if (match.part && !counted.some(({ claim }) => claim.verdict.failed === "folder")) return null;
   if (counted.length > 0 && counted.every(differsOnlyInLinks)) return { path, instead: HAS_LINKS };
 
+  if (lookup && counted.length > 0 && counted.every(isLinkedFromOtherLog)) {
+    // The program finds this log's receipt as NAME.ID.jurat. A page can't list a site's folder, so it asks the log.
+    const ruling = await inquire({ ...context, sha256, claims: [] }, lookup, options);
+    if (ruling.decisive || ruling.list?.checked === false) return { path, ruling, note: span(OTHER_LOG) };
+  }
+
   const claims = counted.map(({ claim }) => claim);
   return {
     path,
@@ -113,6 +120,10 @@ async function checkMatch(match, context, lookup, options) {
       : foreign && span("Its present content is named in ", isolated(foreign.source.path), ", which is not its own."),
   };
 }
+
+/** Whether a link loaded a receipt that is about this content, but from another log. @param {Checked} checked */
+const isLinkedFromOtherLog = ({ claim, evidence }) =>
+  evidence.source.host && !evidence.manifest && claim.isUnrelated && claim.verdict.failed === "log-signature";
 
 /** @param {Match} match @param {Evidence} evidence @param {Demands} options @returns {Promise<Claim>} */
 async function checkEvidence({ path, sha256, contents, part }, { receipt, manifest }, options) {

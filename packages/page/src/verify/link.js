@@ -15,6 +15,7 @@ const MAX_DOWNLOAD_BYTES = 256 * MIB;
 const MAX_SILENCE_MS = 30_000;
 
 const FOREIGN = "This link leads to a site that this page doesn't load from. Save the file, and choose it below.";
+const NO_SERVER = "Links need a web server, and this page was opened from a disk. Choose the file below.";
 const UNUSED = "The link's receipt was not used: it can't be loaded, is private, or is about other content.";
 
 class Missing extends Error {}
@@ -84,6 +85,7 @@ async function loadEvidence(url, sha256, load) {
 /** Resolves an address, and throws unless the page may load from it. @param {string} address */
 function allowed(address) {
   const url = new URL(address, location.href);
+  if (location.protocol === "file:" && url.protocol === "file:") throw new Error(NO_SERVER);
   const origins = [location.href, ...(settings.files_from ?? [])].map((known) => new URL(known).origin);
   if (!/^https?:$/.test(url.protocol) || !origins.includes(url.origin)) throw new Error(FOREIGN);
   return url;
