@@ -10,6 +10,7 @@ mod drawing;
 mod fairness;
 mod letters;
 mod losses;
+mod stragglers;
 mod tricks;
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive};

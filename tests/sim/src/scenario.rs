@@ -29,6 +29,8 @@ pub enum Scenario {
     Rejoins,
     /// A newcomer that meets erased entries, and a traitor that offers it false tombstones.
     Erasures,
+    /// A member that falls far behind, and a traitor that sends it false copies of what it missed.
+    Stragglers,
     /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
     /// first.
     EpochEnds,
@@ -64,7 +66,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 28] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -77,6 +79,7 @@ impl Scenario {
         Self::Letters,
         Self::Rejoins,
         Self::Erasures,
+        Self::Stragglers,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -110,6 +113,7 @@ impl Scenario {
             Self::Letters => "letters",
             Self::Rejoins => "rejoins",
             Self::Erasures => "erasures",
+            Self::Stragglers => "stragglers",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",

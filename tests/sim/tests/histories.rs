@@ -68,6 +68,7 @@ fn some_hundred_histories_hold() {
         .chain(letters)
         .chain(rejoins)
         .chain((0..2).map(|seed| Plan::draw(seed, Scenario::Erasures)))
+        .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Stragglers)))
         .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");

@@ -80,6 +80,10 @@ impl Plan {
             plan.draw_erasures(dice);
             return plan;
         }
+        if scenario == Scenario::Stragglers {
+            plan.draw_straggler(dice);
+            return plan;
+        }
         if scenario == Scenario::Rejoins {
             plan.draw_losses(dice);
             return plan;
