@@ -114,7 +114,8 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     assert!(demo.wait().success());
     user.run("verify README.md --strict").success();
     user.write("README.md", "changed");
-    assert_eq!(user.run("verify README.md").code, Some(1));
+    let changed = user.run("verify README.md");
+    assert!(changed.code == Some(1) && changed.stdout.contains("the file has changed"), "{changed:?}");
 }
 
 #[test]
@@ -144,6 +145,7 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     let asked = (relay.asked(), relay.rounds());
     assert_eq!(user.json("verify note")["outcome"], "trusted");
     user.is_refused("verify photo", 1, "'jurat use --attestor'");
+    user.is_refused("verify photo", 1, "signed by someone else, though its receipt is genuine");
     assert_eq!(user.run("verify note --attestor desk.pub").code, Some(1));
     assert_eq!(
         user.json(&format!("verify photo -p {}", path(council.policy_path())))["outcome"],
@@ -299,4 +301,44 @@ fn a_directory_implies_its_url_and_federation() {
     let address = guest["address"].as_str().unwrap();
     user.run(&format!("federation register fed:late --name Late --admin {address} --key guest")).success();
     assert_eq!(user.json("federation configure --min-teams 1 --key guest")["federation"], "fed:late");
+}
+
+#[test]
+fn an_address_from_the_browser_works_and_wrong_sources_are_named() {
+    let (user, council) = (User::new(), solo());
+    let url = council.url(0);
+    user.is_refused(&format!("use {url} {url}/typo"), 3, &format!("{url}/typo"));
+    user.is_refused(&format!("use {}", path(council.policy_path())), 1, "name a node's URL");
+
+    user.run(&format!("use {url}/#check --key own.key")).success();
+    user.run("attest note").success();
+    user.run("verify note --online --strict").success();
+    user.run(&format!("verify note --registry {url}/#entries --strict")).success();
+}
+
+#[test]
+fn a_colleague_is_enrolled_as_printed_and_is_vouched_for_from_then_on() {
+    let (user, council) = (User::new(), solo());
+    let url = council.url(0);
+    user.run(&format!("use {url} --key own.key")).success();
+    user.run("attest note").success();
+
+    let advice = user.run("federation enrol fed:node-1").success().stdout.clone();
+    let (_, line) = advice.split_once("jurat ").unwrap();
+    user.run(&line.replace("ADMIN", path(&council.members()[0].dir))).success();
+    user.write("later", "more text");
+    user.run("attest later").success();
+
+    for (file, is_earlier) in [("note", true), ("later", false)] {
+        for line in ["find", "verify --online"] {
+            let told = user.run(&format!("{line} {file}")).success().stdout.clone();
+            assert_eq!(told.contains("the key later joined fed:node-1"), is_earlier, "{told}");
+        }
+        let again = user.run(&format!("attest {file}"));
+        assert_eq!(again.stderr.contains("before its key joined"), is_earlier, "{again:?}");
+    }
+
+    user.is_refused("page --federation fed:node-1", 2, "--registry");
+    let page = user.run(&format!("page --federation fed:node-1 --lookup {url}"));
+    assert!(page.success().stdout.contains("fed:node-1 (on the council), 1 in all"), "{page:?}");
 }

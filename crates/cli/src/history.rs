@@ -22,7 +22,8 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
     let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
     if let Some(url) = source.to_str().filter(is_url) {
         let client = Client::new(url, TIMEOUT)?;
-        return crate::runtime()?.block_on(fetch_history(&client));
+        let history = crate::runtime()?.block_on(fetch_history(&client));
+        return history.map_err(|failure| failure.about(&format!("no council's history from {client}")));
     }
     let path = Path::new(source);
     if !path.is_dir() {
@@ -78,5 +79,11 @@ pub(crate) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Fai
 
 fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "council's history")?;
+    if !json.trim_ascii_start().starts_with(b"{") {
+        return Err(Failure::False(format!(
+            "{} is neither a genesis nor a council's history: name a node's URL, its directory, or council.json",
+            path.display()
+        )));
+    }
     parse_history(&json).map_err(|failure| failure.map(|reason| format!("{} is {reason}", path.display())))
 }

@@ -57,9 +57,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "[LABEL=]VKEY")]
     attestor: Vec<OsString>,
     /// Trust this federation's attestors: the present ones offline, and later ones when the log is asked
-    #[arg(long, value_name = "ID", requires = "registry", value_parser = federation_id)]
+    #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
+    /// [default: with --federation, the URL of --lookup]
     #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
     /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link
@@ -86,7 +87,10 @@ struct Written<'a> {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut trust =
         signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    let lookup = arguments.registry.as_ref().map(|log| replay(log, trust.as_mut())).transpose()?;
+    let readers_log =
+        arguments.lookup.as_deref().filter(|url| *url != "." && !arguments.federation.is_empty());
+    let registry = arguments.registry.as_deref().or(readers_log.map(OsStr::new));
+    let lookup = registry.map(|log| replay(log, trust.as_mut())).transpose()?;
     if let Some(lookup) = &lookup {
         warn_if_stale(lookup, output);
     }
@@ -106,7 +110,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         settings.federations.push(pin_federation(id, lookup.as_ref(), output)?);
     }
     if settings.attestors.is_empty() && settings.federations.is_empty() {
-        output.say("no key is pinned, so every signer is shown as unknown; see --attestor and --federation");
+        output.say("the page shows every signer as unknown, even those of your own settings: name the ones that its readers \
+             should trust with --attestor or --federation");
     }
     if settings.log.is_none() {
         output.say("the page has no log to ask about withdrawals and findings; see --lookup");
@@ -120,7 +125,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 fn replay(log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
-    let trust = trust.ok_or_else(|| Failure::Usage("--registry needs --council or --policy".into()))?;
+    let trust =
+        trust.ok_or_else(|| Failure::Usage("reading the registry needs --council or --policy".into()))?;
     signers::update(trust, log)?;
     replay_all(log, trust)
 }
@@ -162,7 +168,7 @@ fn pin_federation(
     output: Output,
 ) -> Result<PinnedFederation, Failure> {
     let Some((lookup, replayed)) = lookup.zip(lookup.and_then(Lookup::replayed)) else {
-        return Err(Failure::Usage("--federation needs --registry".into()));
+        return Err(Failure::Usage("--federation needs --registry, or a URL as --lookup".into()));
     };
     let unknown = |error: Rejection| Failure::False(error.to_string());
     let federation = replayed.registry.voucher(id).map_err(unknown)?;

@@ -25,7 +25,7 @@ use tokio::{
 };
 
 use crate::{
-    internal::{Line, Next, Servers, http_url, is_url, without_passwords},
+    internal::{Line, Next, Servers, base_url, is_url, without_passwords},
     outgoing::{Outgoing, root_cause},
 };
 
@@ -83,7 +83,7 @@ impl Source {
         if !is_url(text) {
             return Ok(Self::Directory(text.into()));
         }
-        let url = &*http_url(text.trim_end_matches('/'));
+        let url = &*base_url(text);
         let uri: Uri = url.parse().map_err(|_| SourceError::Url(without_passwords(text)))?;
         if !matches!(uri.scheme_str(), Some("http" | "https")) {
             return Err(SourceError::Scheme(without_passwords(text)));

@@ -135,10 +135,9 @@ pub fn write(path: &Path, secret: &SecretKey, passphrase: Option<&[u8]>) -> Resu
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let mut file = options.open(path).map_err(|error| match error.kind() {
-        kind @ io::ErrorKind::AlreadyExists => write_error(io::Error::new(
-            kind,
-            "the file exists, and a key never replaces one; choose another name",
-        )),
+        kind @ io::ErrorKind::AlreadyExists => {
+            write_error(io::Error::new(kind, "the file exists, and a key never replaces one"))
+        }
         _ => write_error(error),
     })?;
     file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(|error| {

@@ -19,7 +19,7 @@ pub mod internal {
         password::without_passwords,
         proxy::Proxy,
         redirect::SendError,
-        reticulum::{Line, check_private_url, http_url, is_private_url, is_url},
+        reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
         surroundings::{LONG_WAIT, Surroundings},
     };
     pub use jurat_link::internal::{check_private, check_reachable, keep_private};

@@ -100,7 +100,7 @@ pub enum Failed {
     AttestorSignature(Box<Vkey>),
     /// The attestation is about other files.
     #[error(
-        "the attestation is not about this file: none of its {subjects} subjects has the SHA-256 digest {sha256}"
+        "the file has changed, or the attestation is not about this file, whose SHA-256 digest is {sha256}"
     )]
     Subject {
         /// The file's digest.

@@ -19,6 +19,11 @@ use crate::{
 /// The mark of a fact that a lying node could have invented.
 pub(crate) const NODES_WORD: &str = " (the node's word)";
 
+/// Returns a log's size in words.
+pub(crate) fn entries(size: u64) -> String {
+    if size == 1 { "1 entry".into() } else { format!("{size} entries") }
+}
+
 /// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
 #[derive(Debug)]
 pub(crate) struct Claim {
@@ -178,8 +183,8 @@ impl Withdrawal {
             Status::NotWithdrawn => {
                 let as_of = self.as_of.as_ref().map(|time| format!(" as of {time},")).unwrap_or_default();
                 let text = format!(
-                    "not withdrawn{as_of} when the log had {} entries",
-                    self.log_size.unwrap_or_default()
+                    "not withdrawn{as_of} when the log had {}",
+                    entries(self.log_size.unwrap_or_default())
                 );
                 match self.ignored {
                     0 => text,

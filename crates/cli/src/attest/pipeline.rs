@@ -119,7 +119,9 @@ pub(super) fn submit_all(
                                 *kept += 1;
                                 if repeated.len() < MAX_LOOKUPS {
                                     repeated.extend(
-                                        attested.repeated.map(|statement| (attested.file, *statement)),
+                                        attested
+                                            .repeated
+                                            .map(|statement| (attested.file, attested.index, *statement)),
                                     );
                                 }
                             }
@@ -139,7 +141,7 @@ pub(super) fn submit_all(
     bar.finish_and_clear();
 
     if !repeated.is_empty() && failed.get().is_none() {
-        warn_of_withdrawals(client, &repeated, output);
+        warn_of_repetitions(client, anchor, &repeated, output);
     }
     let ahead =
         last_time.as_deref().and_then(parse_rfc3339).unwrap_or(0).saturating_sub(jurat_server::unix_millis());
@@ -156,16 +158,29 @@ pub(super) fn submit_all(
     Err(failure.map(|message| message + if all > 1 { several.as_str() } else { "" }))
 }
 
-/// Warns of withdrawn statements. The log answers a repeated one with its old receipt, which looks like a success.
-fn warn_of_withdrawals(client: &Client, repeated: &[(PathBuf, Attestation)], output: Output) {
-    let Ok(lookup) = lookup_at_node(&client.to_string(), None) else { return };
-    for (file, attestation) in repeated {
-        if lookup.withdrawal(attestation).status == Status::Withdrawn {
-            output.complain(&format!(
-                "{}: this statement stays withdrawn; to vouch again, attest with another --predicate",
-                names::shown(file)
-            ));
-        }
+/// Warns of repeated statements that don't count. The log answers with the old receipt, which looks like a success.
+fn warn_of_repetitions(
+    client: &Client,
+    anchor: Option<&Anchor>,
+    repeated: &[(PathBuf, u64, Attestation)],
+    output: Output,
+) {
+    // A policy that demands outside witnesses may refuse the latest checkpoint, which still shows withdrawals.
+    let open = |anchor| lookup_at_node(&client.to_string(), anchor);
+    let Ok(lookup) = open(anchor).or_else(|_| open(None)) else { return };
+    for (file, index, attestation) in repeated {
+        let standing = || lookup.standing(attestation.attestor().key(), *index, None);
+        let flaw = if lookup.withdrawal(attestation).status == Status::Withdrawn {
+            "stays withdrawn"
+        } else if standing().is_some_and(|key| key.enrolled_later) {
+            "was logged before its key joined a federation"
+        } else {
+            continue;
+        };
+        output.complain(&format!(
+            "{}: this statement {flaw}; to vouch again, attest with another --predicate",
+            names::shown(file)
+        ));
     }
 }
 

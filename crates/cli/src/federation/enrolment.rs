@@ -116,7 +116,8 @@ pub(crate) fn show_request(
         let (Requested { name, fingerprint, .. }, file) = (&requested, names::shown(path));
         format!(
             "{file}: {name} asks to attest for {federation}\n  fingerprint {fingerprint}\n\
-             an admin compares the fingerprint, and then runs: jurat federation add-attestors {file}"
+             an admin compares the fingerprint, and then runs this with their key file or node directory:\n  \
+             jurat federation add-attestors {file} --as {federation} --key ADMIN"
         )
     });
 }

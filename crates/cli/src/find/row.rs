@@ -114,7 +114,7 @@ impl Row {
         let existed_by = time.map(|time| UnixMillis(time.saturating_add(MAX_BACKDATING)));
         Self {
             batch_time,
-            attestor_key: lookup.standing(attestation.attestor().key(), existed_by),
+            attestor_key: lookup.standing(attestation.attestor().key(), index, existed_by),
             withdrawal: Some(lookup.withdrawal(attestation)),
             ..Self::of_entry(index, attestation)
         }

@@ -1,5 +1,7 @@
 //! The exit code for all checked files.
 
+use std::collections::BTreeSet;
+
 use jurat_verify::{Outcome, internal::Report};
 
 use crate::Failure;
@@ -9,29 +11,43 @@ use crate::Failure;
 pub(super) struct Tally {
     pub(super) all: usize,
     bad: usize,
-    /// Those of the bad ones whose receipt is genuine, but whose statement was withdrawn.
-    withdrawn: usize,
+    /// The checks that the bad ones failed.
+    failed: BTreeSet<Option<&'static str>>,
     unchecked: usize,
 }
 
 impl Tally {
     pub(super) fn count(&mut self, report: &Report) {
         self.all += 1;
-        self.bad += usize::from(report.checked && !report.valid);
-        self.withdrawn += usize::from(report.failed == Some("withdrawn"));
+        if report.checked && !report.valid {
+            self.bad += 1;
+            self.failed.insert(report.failed);
+        }
         self.unchecked += usize::from(!report.checked);
+    }
+
+    /// Says what is wrong with the bad statements, if all their receipts are genuine.
+    fn objections(&self) -> Option<String> {
+        let objections = self.failed.iter().map(|check| match (*check)? {
+            "attestor" => Some("signed by someone else"),
+            "type" => Some("of another type"),
+            "withdrawn" => Some("withdrawn"),
+            _ => None,
+        });
+        Some(objections.collect::<Option<Vec<_>>>()?.join(" or "))
     }
 
     /// Returns the result for all files. An invalid one outweighs one that could not be checked.
     pub(super) fn outcome(&self) -> Result<(), Failure> {
         match *self {
             Self { bad: 0, unchecked: 0, .. } => Ok(()),
-            Self { bad: 1, withdrawn: 1, unchecked: 0, .. } => {
-                Err(Failure::False("a statement was withdrawn, though its receipt is genuine".into()))
+            Self { bad, unchecked: 0, .. } if let Some(objections) = self.objections() => {
+                Err(Failure::False(if bad == 1 {
+                    format!("a statement was {objections}, though its receipt is genuine")
+                } else {
+                    format!("{bad} statements were {objections}, though their receipts are genuine")
+                }))
             }
-            Self { bad, withdrawn, unchecked: 0, .. } if bad == withdrawn => Err(Failure::False(format!(
-                "{bad} statements were withdrawn, though their receipts are genuine"
-            ))),
             Self { all: 1, bad: 1, .. } => Err(Failure::False("the receipt does not hold".into())),
             Self { all: 1, .. } => Err(Failure::Unreachable("the receipt can't be checked".into())),
             Self { all, bad: 0, unchecked, .. } => {

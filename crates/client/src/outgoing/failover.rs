@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::{
     password::without_passwords,
     proxy::Routes,
-    reticulum::http_url,
+    reticulum::base_url,
     surroundings::{Surroundings, explaining_delay},
 };
 use crate::url::check_onion;
@@ -140,7 +140,7 @@ impl Servers {
     }
 
     pub(crate) fn add(&mut self, url: &str) -> Result<(), String> {
-        let url = &*http_url(url.trim().trim_end_matches('/'));
+        let url = &*base_url(url.trim());
         // Without a scheme, a password would not be recognised in the message.
         let shown = url.rsplit_once('@').filter(|_| !url.contains("://")).map_or(url, |(_, host)| host);
         let uri: Uri = url.parse().map_err(|error| format!("{shown:?} is not a URL: {error}"))?;

@@ -30,6 +30,14 @@ pub fn http_url(text: &str) -> Cow<'_, str> {
     format!("http://{}{DOMAIN}{path}", destination.to_ascii_lowercase()).into()
 }
 
+/// Returns a typed URL in the form to which paths are appended. One that was copied from a node's page ends with a
+/// fragment, which would swallow them.
+pub fn base_url(text: &str) -> Cow<'_, str> {
+    // A password that was cut short would not be recognised, and would be printed.
+    let page = text.split_once("/#").filter(|(_, fragment)| !fragment.contains('@'));
+    http_url(page.map_or(text, |(url, _)| url).trim_end_matches('/'))
+}
+
 /// Returns true if a host is meant as a destination.
 pub(super) fn is_destination(host: &str) -> bool {
     host.trim_end_matches('.').to_ascii_lowercase().ends_with(DOMAIN)

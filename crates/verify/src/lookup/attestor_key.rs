@@ -4,7 +4,10 @@ use jurat_api::registry_json::KeyShown;
 use jurat_trust::{Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
-use crate::{names::printable, withdrawal::NODES_WORD};
+use crate::{
+    names::printable,
+    withdrawal::{NODES_WORD, entries},
+};
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
@@ -20,6 +23,9 @@ pub struct AttestorKey {
     /// True if a thief may have signed: the attestation is not known to be older than the claimed time of theft, or the
     /// key revoked itself without naming one.
     pub signed_after_theft: bool,
+    /// True if the attestation was logged before the key joined its federation, which therefore doesn't vouch for it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub enrolled_later: bool,
 }
 
 fn without_nulls<S: Serializer>(shown: &KeyShown, serializer: S) -> Result<S::Ok, S::Error> {
@@ -47,6 +53,15 @@ impl AttestorKey {
         if self.proven { "" } else { NODES_WORD }
     }
 
+    fn voucher(&self) -> Option<String> {
+        let federation = describe_federation(self.shown.federation.as_ref()?);
+        Some(if self.enrolled_later {
+            format!("no federation; the key later joined {federation}")
+        } else {
+            federation
+        })
+    }
+
     /// Names the kind of revocation, as it bears on the attestation.
     const fn label(&self) -> &'static str {
         match (self.signed_after_theft, self.shown.stolen_since.is_some()) {
@@ -59,9 +74,8 @@ impl AttestorKey {
     /// Describes the standing in lines of a verdict, each with its label.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         let source = self.source();
-        let known = format!("as of {}, when the log had {} entries{source}", self.as_of, self.log_size);
-        let voucher =
-            self.shown.federation.as_ref().map_or_else(|| "no federation".into(), describe_federation);
+        let known = format!("as of {}, when the log had {}{source}", self.as_of, entries(self.log_size));
+        let voucher = self.voucher().unwrap_or_else(|| "no federation".into());
 
         let standing = match self.shown.revocation_in_words() {
             None => ("key", format!("not revoked {known}")),
@@ -81,7 +95,7 @@ impl AttestorKey {
         let revocation =
             self.shown.revocation_in_words().map(|words| format!("{label}: {}", printable(&words)));
         let source = self.source();
-        let notes = self.shown.federation.iter().map(describe_federation).chain(revocation);
+        let notes = self.voucher().into_iter().chain(revocation);
         notes.map(move |note| format!("{note}{source}"))
     }
 }

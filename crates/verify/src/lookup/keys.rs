@@ -59,8 +59,13 @@ impl Lookup {
         Some(AsOf { log_size, root: root.to_string(), time: rfc3339(records.stamp()?.time.0), answer })
     }
 
-    /// Returns the standing of a key, for an attestation that existed by the given time.
-    pub fn standing(&self, key: &VerifyingKey, existed_by: Option<UnixMillis>) -> Option<AttestorKey> {
+    /// Returns the standing of a key, for the attestation at an index, which existed by the given time.
+    pub fn standing(
+        &self,
+        key: &VerifyingKey,
+        index: u64,
+        existed_by: Option<UnixMillis>,
+    ) -> Option<AttestorKey> {
         let (record, proven) = self.proves_keys(|| self.key(key));
         let AsOf { log_size, time, answer: shown, .. } = record?;
         let as_of = self.as_of().filter(|_| proven).unwrap_or(time);
@@ -69,7 +74,8 @@ impl Lookup {
             // A prepared revocation has no date, so the key may have been stolen at any time.
             None => shown.revoked_by == Some(Revoker::Itself),
         };
-        Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft })
+        let enrolled_later = self.membership(&key.into()).and_then(|known| known.term.enrolled) > Some(index);
+        Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft, enrolled_later })
     }
 
     /// Returns false if a statement may be older than its key's enrolment. A key that is older than the records counts from

@@ -358,7 +358,11 @@ impl Inquiry<'_> {
     fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
         let lookup = self.lookup?;
         let is_suspect = |statement: &Statement| {
-            Some(lookup.standing(statement.attestor().key(), statement.logged_by)?.signed_after_theft)
+            Some(
+                lookup
+                    .standing(statement.attestor().key(), statement.index, statement.logged_by)?
+                    .signed_after_theft,
+            )
         };
         if statement.logged_by.is_none() || is_suspect(statement)? {
             statement.date(lookup.logged_by(&statement.attestation, &self.case.verifier.anchor));

@@ -56,7 +56,11 @@ fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
     });
     match extended {
         Ok(Some(lookup)) => {
-            report.attestor_key = lookup.standing(holds.verified.attestor.key(), holds.logged_by());
+            report.attestor_key = lookup.standing(
+                holds.verified.attestor.key(),
+                holds.verified.index.value(),
+                holds.logged_by(),
+            );
             report.erased_by = lookup.erased_by(&holds.verified);
             report = report.with_withdrawal(lookup.withdrawal(&holds.attestation));
         }
