@@ -284,9 +284,10 @@ fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 /// Runs nodes as they are shipped, since it also measures. Building them together with the tests would give them the
 /// tests' features. The short run has no meaningful measurements, and uses the build of the tests.
+#[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 pub(crate) fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     let is_smoke = arguments.iter().any(|argument| argument == "--smoke");
-    let (build, node) = if is_smoke { (Vec::new(), binary()) } else { build_release(false)? };
+    let (build, node) = if is_smoke { (Vec::new(), binary()) } else { build_with_profile(DIST) };
     let mut steps = install(&[IPROUTE]);
     steps.push(build_tests());
     steps.extend(build);
