@@ -151,7 +151,8 @@ export function isSuspect(standing, time, index) {
 export function withStanding(verdict, standing) {
   if (!standing) return verdict;
   const isLater = mayBeStolen(standing, verdict.no_later_than);
-  return { ...verdict, attestor_key: { proven: false, ...standing, signed_after_theft: isLater } };
+  const enrolment = (standing.enrolled_index ?? 0) > (verdict.index ?? Infinity) && { enrolled_later: true };
+  return { ...verdict, attestor_key: { proven: false, ...standing, signed_after_theft: isLater, ...enrolment } };
 }
 
 /** @param {unknown} value @returns {api.Standing} */

@@ -104,7 +104,12 @@ interface Result extends Judgement {
   epoch?: number;
   network?: string;
   /** The key's standing. Unless it is proven, it is the word of the node or of a pinned federation's list. */
-  attestor_key?: DatedStanding & { proven: boolean; signed_after_theft: boolean };
+  attestor_key?: DatedStanding & {
+    proven: boolean;
+    signed_after_theft: boolean;
+    /** Present if the statement was logged before the key joined its federation, which doesn't vouch for it. */
+    enrolled_later?: boolean;
+  };
   /** Present if a node was asked. */
   withdrawal?: Withdrawal;
   manifest?: Manifest;

@@ -57,3 +57,8 @@ test("the batch time does not show that a statement is older than a theft", asyn
   const isMarked = (of) => withStanding(of, { stolen_since: "2999-01-01T00:00:00Z" }).attestor_key.signed_after_theft;
   assert.deepEqual([verdict, { ...verdict, no_later_than: null }].map(isMarked), [false, true]);
 });
+
+test("a statement from before its key's enrolment is marked", () => {
+  const isMarked = (enrolled_index) => withStanding({ index: 5 }, { enrolled_index }).attestor_key.enrolled_later;
+  assert.deepEqual([null, 0, 4, 6].map(isMarked), [undefined, undefined, undefined, true]);
+});

@@ -51,6 +51,8 @@ class Standing:
     """The first entry for which the federation's key is not trusted."""
     ended_index: int | None = None
     """The entry that first rotated or revoked the key; 0 if that was under earlier rules."""
+    enrolled_later: bool = False
+    """True if this verdict's statement was logged before the key joined its federation."""
 
 
 @dataclass(frozen=True)

@@ -127,5 +127,9 @@ def judged(verdict: Verdict, judgement: Judgement) -> Verdict:
 
 def with_standing(verdict: Verdict, standing: Standing | None) -> Verdict:
     if standing:
-        standing = replace(standing, signed_after_theft=may_be_stolen(standing, verdict.no_later_than))
+        standing = replace(
+            standing,
+            signed_after_theft=may_be_stolen(standing, verdict.no_later_than),
+            enrolled_later=verdict.index is not None and verdict.index < (standing.enrolled_index or 0),
+        )
     return replace(verdict, attestor_key=standing or verdict.attestor_key)
