@@ -328,7 +328,7 @@ impl<L: Ledger> Core<L> {
         }
         let next_fetch = self.fetches.iter().map(|(due, ..)| *due).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
-        [self.next_certification, next_fetch, self.dates.next_request]
+        [self.next_certification, next_fetch, self.dates.next_request, self.repeat_deadline()]
             .into_iter()
             .flatten()
             .fold(deadline, u64::min)

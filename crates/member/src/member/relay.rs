@@ -42,6 +42,13 @@ pub fn entries_in(frame: &Frame) -> Option<Vec<EntryBytes>> {
 }
 
 impl<L: Ledger> Core<L> {
+    /// Returns the time of the next search for entries to repeat, while any are waiting. In a quiet council, the next
+    /// event may come too late to save the primary.
+    pub(super) fn repeat_deadline(&self) -> Option<u64> {
+        // The time stays in the past while this member repeats nothing.
+        (self.pool.len() > 0 && self.next_repeat > self.now.elapsed).then_some(self.next_repeat)
+    }
+
     /// Repeats some entries that have waited for a term, or a single one if the council seems to have nothing to order.
     ///
     /// They go to the primary. The others get only the first, which is enough to make them join a complaint.
