@@ -45,7 +45,7 @@ impl<L: Ledger> Core<L> {
     /// Returns the time of the next search for entries to repeat, while any are waiting. In a quiet council, the next
     /// event may come too late to save the primary.
     pub(super) fn repeat_deadline(&self) -> Option<u64> {
-        // The time stays in the past while this member repeats nothing.
+        // A member that follows or catches up never advances this time, and an expired deadline would make it spin.
         (self.pool.len() > 0 && self.next_repeat > self.now.elapsed).then_some(self.next_repeat)
     }
 
