@@ -68,7 +68,7 @@ impl<L: Ledger> Core<L> {
             usize::MAX,
         );
         // Otherwise an entry that only this member holds would end views for lack of progress, and double the timeout.
-        if overdue.is_empty() && self.replica.stalled_for() >= in_transit {
+        if overdue.is_empty() && self.replica.stall_at(now) >= in_transit {
             overdue = self.pool.overdue(in_transit, now, 0, self.own_account(), BULKY);
         }
         if overdue.is_empty() {

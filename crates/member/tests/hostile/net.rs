@@ -226,10 +226,15 @@ impl Net {
                 return;
             }
             self.now += 1;
-            for id in 0..self.size {
-                if self.cores.get(&id).is_some_and(|core| core.next_deadline() <= self.now) {
-                    self.step(id, Event::Tick);
-                }
+            self.tick();
+        }
+    }
+
+    /// Wakes the members whose deadlines are due.
+    pub(crate) fn tick(&mut self) {
+        for id in 0..self.size {
+            if self.cores.get(&id).is_some_and(|core| core.next_deadline() <= self.now) {
+                self.step(id, Event::Tick);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Entries cross each link once, and the few that went missing are still ordered.
 
 use jurat_member::{Event, Frame, internal::Extension};
-use jurat_pbft::{Epoch, ReplicaId, View};
+use jurat_pbft::{Epoch, ReplicaId, Sequence, View};
 
 use crate::hostile::{
     net::{Net, attestation, commitment},
@@ -25,6 +25,24 @@ fn an_entry_is_ordered_although_its_member_died_after_reaching_one_backup() {
         net.hand_in(&[2], &[commitment(0)]);
         (0..beats).for_each(|_| clients.beat(&mut net, 1, others));
         assert!(net.is_logged(&commitment(0)) && net.view() == 0, "{others}{}", net.describe());
+    }
+}
+
+#[test]
+fn events_that_bypass_the_replica_do_not_delay_a_repeat() {
+    for start in (0..500).step_by(30) {
+        let mut net = Net::new(3, 50);
+        net.run(start);
+        net.hand_in(&[2], &[commitment(0)]);
+        // Two crossings of a link, half a timeout, and the interval between two searches.
+        for _ in 0..2 * 50 + 500 + 100 {
+            // A node handles events first, and ticks only if a deadline is still due.
+            net.now += 1;
+            net.step(2, Event::Stored(Sequence(0)));
+            net.tick();
+            net.run(0);
+        }
+        assert_eq!(net.cores[&0].view().waiting_entries, 1, "from {start}{}", net.describe());
     }
 }
 

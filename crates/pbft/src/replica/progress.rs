@@ -184,7 +184,14 @@ impl Replica {
     #[doc(hidden)]
     #[must_use]
     pub fn stalled_for(&self) -> u64 {
-        self.progress.idle_since.map_or(0, |since| self.now.elapsed.saturating_sub(since))
+        self.stall_at(self.now.elapsed)
+    }
+
+    /// Like [`stalled_for`](Self::stalled_for), at a time after the replica's last step.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stall_at(&self, now: u64) -> u64 {
+        self.progress.idle_since.map_or(0, |since| now.saturating_sub(since))
     }
 
     /// Returns the time at which the primary will have executed nothing for too long.
