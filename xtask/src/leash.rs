@@ -7,8 +7,9 @@
 use std::{
     io::{self, Read},
     os::unix::process::{CommandExt, ExitStatusExt},
-    path::Path,
+    path::{Path, PathBuf},
     process::{Child, ChildStdin, Command, ExitCode, Stdio},
+    sync::OnceLock,
     thread,
     time::{Duration, Instant},
 };
@@ -29,7 +30,7 @@ pub(crate) enum Ended {
 
 /// Runs a line in a directory until it ends, or kills it with all its children after `limit`.
 pub(crate) fn run(line: &CommandLine, directory: &Path, limit: Duration) -> io::Result<Ended> {
-    let mut process = Command::new(std::env::current_exe()?);
+    let mut process = Command::new(this_program()?);
     process.arg(WORD).args(line.words()).current_dir(directory);
     process.stdin(Stdio::piped()).process_group(0);
     // No test, in any language, may read the developer's settings or update their pinned history.
@@ -38,6 +39,14 @@ pub(crate) fn run(line: &CommandLine, directory: &Path, limit: Duration) -> io::
     let mut child = process.spawn()?;
     let leash = child.stdin.take();
     wait(&mut child, leash, Instant::now() + limit)
+}
+
+/// Returns the path that this program had at the first call. Once cargo has replaced the file, Linux reports a path that
+/// doesn't exist.
+fn this_program() -> io::Result<&'static Path> {
+    static PATH: OnceLock<PathBuf> = OnceLock::new();
+    let present = std::env::current_exe()?;
+    Ok(PATH.get_or_init(|| present))
 }
 
 fn wait(child: &mut Child, mut leash: Option<ChildStdin>, deadline: Instant) -> io::Result<Ended> {
