@@ -6,11 +6,11 @@ import { baseName } from "./files.js";
 import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
-import { gist, otherName, statementOf } from "./statement.js";
+import { gist, otherName, showStatement, statementOf } from "./statement.js";
 import { count } from "./text.js";
 import { council } from "./trust.js";
 
-/** @import { Redacted } from "jurat" */
+/** @import { Redacted, Valid } from "jurat" */
 /** @import { Claim } from "../../js/src/claim.js" */
 /** @import { List, Ruling } from "../../js/src/inquiry.js" */
 /** @import { Headline, Result } from "./headline.js" */
@@ -74,6 +74,22 @@ function furtherHeadline(claim, { alone, outcome }) {
 const byInterest = ({ verdict: one }, { verdict: other }) =>
   Number(other.pinned) - Number(one.pinned) || (other.index ?? 0) - (one.index ?? 0);
 
+/**
+ * The newest caption that the signer added, which may correct the deciding one.
+ * @param {Claim} decisive
+ * @param {Claim[]} further The newest first.
+ * @param {Ruling} ruling
+ */
+function laterWords({ verdict }, further, { alone }) {
+  const first = signed(verdict);
+  const wordsOf = (/** @type {Valid} */ one) => statementOf(one).fields[0]?.value;
+  const later = further
+    .flatMap((claim) => (alone.get(claim) === "trusted" && signed(claim.verdict)) || [])
+    .find((one) => one.fingerprint === first?.fingerprint && one.index > first.index && wordsOf(one));
+  if (!first || !later || wordsOf(later) === wordsOf(first)) return null;
+  return showStatement(statementOf(later), "The signer's later words");
+}
+
 /** @param {Judged} judged @param {Headline["reservation"]} [reservation] */
 function inFull({ path, picture, claims, headline, found, ruling, note }, reservation) {
   const top = { ...headline, reservation };
@@ -90,6 +106,9 @@ function inFull({ path, picture, claims, headline, found, ruling, note }, reserv
   if (!ruling?.decisive || claims.length === 1) return first;
 
   const further = claims.slice(1).sort(byInterest);
+  const later = headline.tone === "good" && !path.endsWith("/") && laterWords(ruling.decisive, further, ruling);
+  // They stand above the date, which holds only for the deciding statement.
+  if (later) first.lastElementChild?.prepend(later);
   return element(
     "div",
     {},

@@ -96,6 +96,22 @@ for (const [folder, tone, ...words] of [
   });
 }
 
+test("the signer's newest standing caption is on the first screen", async () => {
+  const file = "corrected.jpg";
+  publish(file);
+  for (const [day, key] of Object.entries({ Monday: "desk", Tuesday: "desk", Friday: "desk", Never: "namesake" })) {
+    council.submit(`attest ${file} --key ${key}.key --caption ${day} -o ${day}.jurat`);
+  }
+  council.submit("withdraw Friday.jurat --reason Mistaken --key desk.key");
+  for (const receipt of [`${file}.jurat`, "Tuesday.jurat"]) {
+    await follow({ file, receipt });
+    await expectVerdict(page, "good");
+    assert.match(await page.locator(".verdict .statement").first().innerText(), /Tuesday/);
+    await expectOnFirstScreen("h2", "img", "time", ".statement");
+    await picture(page, `link-corrected-${receipt}`, false);
+  }
+});
+
 test("a withdrawn photo from the disk sends nothing, and its headline says so beside the button", async () => {
   await follow({});
   const requests = [];
