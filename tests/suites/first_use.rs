@@ -168,6 +168,39 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
 }
 
 #[test]
+fn remembered_signers_hold_for_every_copy_of_the_history_and_are_never_dropped_silently() {
+    let (user, council) = (User::new(), solo());
+    user.run(&format!("use {} --key own.key", council.url(0))).success();
+    user.run("council show --keep copy").success();
+    user.write("policy", &user.run("council policy").success().stdout);
+    user.run("attest note").success();
+    user.run(r#"attest note --predicate {"finding":"false"} -o apart"#).success();
+
+    for flag in ["--council", "--policy"] {
+        assert_eq!(user.json(&format!("verify note --online {flag} copy"))["outcome"], "disputed");
+        let other = user.run(&format!("verify note {flag} policy"));
+        assert!(other.success().stderr.contains("were not used"), "{other:?}");
+    }
+    user.run("init other --name node-1 --origin log.example/other").success();
+    user.is_refused("verify note --council other/genesis.json", 1, "were not used");
+}
+
+#[test]
+fn a_caption_is_corrected_by_a_withdrawal_and_a_new_one() {
+    let (user, council) = (User::new(), solo());
+    user.run(&format!("use {} --key own.key", council.url(0))).success();
+    user.is_refused("attest note --caption a --predicate {}", 2, "--predicate");
+    user.run(r#"attest note --caption "Monday""#).success();
+    let verdict = user.run("verify note --strict");
+    assert!(verdict.success().stdout.contains("Monday"), "{verdict:?}");
+
+    user.run("withdraw note --reason wrong").success();
+    user.run("attest note --caption Sunday").success();
+    user.is_refused("verify note --online", 1, "--strict judges the file");
+    user.run("verify note --online --strict").success();
+}
+
+#[test]
 fn another_network_is_refused_until_it_is_named() {
     let (user, ours, theirs) = (User::new(), solo(), solo());
     let (url, other) = (ours.url(0), theirs.url(0));
@@ -175,7 +208,8 @@ fn another_network_is_refused_until_it_is_named() {
     user.is_refused("use --federation fed:node-1", 2, "one network");
     user.run(&format!("use {url} --key own.key --federation fed:node-1")).success();
     let config = user.read(CONFIG);
-    user.is_refused("use --federation fed:typo", 1, "fed:typo");
+    user.is_refused("use --federation fed:typo", 1, "fed:typo; 'jurat federation list'");
+    assert!(user.run("federation list").success().stdout.contains("fed:node-1"));
     user.is_refused(&format!("use {other}"), 1, "--network");
     user.is_refused(&format!("use {other} --network {}", ours.network()), 1, "not of");
     user.is_refused(&format!("use {other} --network {} --attestor note", theirs.network()), 2, "public key");

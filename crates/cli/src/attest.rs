@@ -66,7 +66,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     deleted.\n\n\
     Example, after 'jurat use URL --key ana.key': jurat attest --manifest photos\n\
     attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
-    PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
+    PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names out.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
@@ -107,6 +107,9 @@ pub(super) struct Arguments {
     /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
+    /// Your words about the files, which readers see with the verdict; short for a predicate with only a caption
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
+    caption: Option<String>,
     /// Check the receipts against this policy before writing them
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,

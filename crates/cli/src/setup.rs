@@ -127,7 +127,9 @@ fn look_up(id: &FederationId, node: Option<&str>) -> Result<String, Failure> {
         ));
     };
 
-    let known = ask_node::<FederationShown>(&member, &Query::Federation(id.clone()))?.answer;
+    let known = ask_node::<FederationShown>(&member, &Query::Federation(id.clone()))
+        .map_err(|failure| failure.map(|reason| format!("{reason}; 'jurat federation list' shows the ids")))?
+        .answer;
     let seat = if known.on_council {
         "a seat on the council"
     } else {

@@ -26,9 +26,16 @@ use jurat_verify::{Anchor, Verifier};
 
 pub(crate) use self::pack::describe_scope;
 use super::{
-    Failure, files, history::TypedNetwork, operation_arguments::federation_id, output::Output,
+    Failure, files,
+    history::{TypedNetwork, read_history},
+    network::tell_once,
+    operation_arguments::federation_id,
+    output::Output,
     public_key::PublicKey,
 };
+
+const SIGNERS_UNUSED: &str = "the signers in your settings were not used, because you named another history or policy; \
+    leave that flag out, or add --attestor";
 
 /// Flags that make sense only with receipts, and not with a proof.
 const RECEIPT_FLAGS: [&str; 14] = [
@@ -141,14 +148,21 @@ pub(super) struct Arguments {
 impl Arguments {
     /// Adds the signers that the user remembered, unless the command names its own signers or another council.
     pub(super) fn trust_by_default(&mut self, defaults: crate::defaults::Defaults) {
-        let is_pinned = self.council.is_some() && self.council == defaults.council;
-        let is_default = is_pinned || (self.policy.is_some() && self.policy == defaults.policy);
-        if is_default && self.attestor.is_empty() && self.federation.is_empty() {
-            self.has_remembered_signers = true;
-            self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
-            // A federation's id holds in one network only, and a policy may describe another.
-            self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };
+        let has_none = defaults.trusted_keys.is_empty() && defaults.trusted_federations.is_empty();
+        let names_own = !self.attestor.is_empty() || !self.federation.is_empty();
+        if has_none || names_own || self.leaf.is_some() || self.proof.is_some() {
+            return;
         }
+
+        let named = self.council.as_ref().or(self.policy.as_ref());
+        let is_pinned = named.zip(defaults.council.as_ref()).is_some_and(|(a, b)| is_same_network(a, b));
+        if !is_pinned && named != defaults.policy.as_ref() {
+            return tell_once(SIGNERS_UNUSED);
+        }
+        self.has_remembered_signers = true;
+        self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
+        // A federation's id holds in one network only, and a policy may describe another.
+        self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };
     }
 
     fn pins(&self) -> Result<Vec<VerifyingKey>, Failure> {
@@ -160,6 +174,12 @@ impl Arguments {
         let verifier = self.federation.iter().cloned().fold(verifier, Verifier::trust_federation);
         self.predicate_type.iter().fold(verifier, Verifier::require_type)
     }
+}
+
+/// Returns true if two files hold histories with one genesis. A pipe is left unread, since it can be read only once.
+fn is_same_network(named: &Path, pinned: &Path) -> bool {
+    let network = |file| read_history(file).ok().map(|history| history.genesis().network());
+    named == pinned || (named.is_file() && network(named).is_some_and(|id| Some(id) == network(pinned)))
 }
 
 /// Checks one receipt under a policy. The outer error means that a file can't be read.

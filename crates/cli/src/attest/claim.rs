@@ -25,7 +25,8 @@ impl Claim {
                 "--type {predicate_type:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1"
             ));
         }
-        let predicate = arguments.predicate.as_deref().map(read_predicate).transpose()?;
+        let caption = arguments.caption.as_deref().map(predicate_of_caption);
+        let predicate = arguments.predicate.as_deref().map(read_predicate).or(caption).transpose()?;
         Ok(Self { predicate_type, predicate, with_names: !arguments.no_names })
     }
 
@@ -35,6 +36,11 @@ impl Claim {
         let name = file.file_name().unwrap_or(file.as_os_str());
         (self.with_names && !is_digest).then(|| name.to_string_lossy().into_owned())
     }
+}
+
+fn predicate_of_caption(caption: &str) -> Result<String, Failure> {
+    secrets::refuse_in("--caption", caption)?;
+    Ok(serde_json::json!({ "caption": caption }).to_string())
 }
 
 /// Reads `--predicate`: JSON, or the name of a file with or without `@`.

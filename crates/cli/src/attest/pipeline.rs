@@ -178,7 +178,7 @@ fn warn_of_repetitions(
             continue;
         };
         output.complain(&format!(
-            "{}: this statement {flaw}; to vouch again, attest with another --predicate",
+            "{}: this statement {flaw}; to vouch again, attest with another --caption or --predicate",
             names::shown(file)
         ));
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use clap::Arg;
+use clap::{Arg, error::ErrorKind};
 use jurat_client::internal::is_url;
 
 use super::{Defaults, Typed};
@@ -18,6 +18,8 @@ const WORK_OFFLINE: &[&str] = &["verify", "operation sign", "operation show"];
 const NEED_ANCHOR: &[&str] = &["verify", "log export", "log import", "registry replay"];
 /// Commands that reach no node, and do more with a history.
 const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
+/// Commands whose only argument is a history.
+const SHOW_HISTORY: &[&str] = &["council show", "council policy"];
 
 const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
     but needs one for anything else: docs/registry.md, \"Who votes\"";
@@ -26,6 +28,9 @@ impl Defaults {
     /// Adds the flags that follow from a node's directory and from the defaults. Returns the update of the pinned history
     /// that is due before the command runs.
     pub(crate) fn complete(&self, typed: &mut Typed<'_>) -> Option<Refresh> {
+        if SHOW_HISTORY.contains(&&*typed.path) {
+            return self.add_history(typed);
+        }
         let dirs = node_dirs(typed);
         let is_pinned = wants_node(typed) && self.add_node(typed, dirs.first());
         self.add_anchor(typed, is_pinned);
@@ -36,6 +41,14 @@ impl Defaults {
         let node = first_url(typed, "node").or_else(|| first_url(typed, "registry"))?;
         // The status helps to find out what is wrong with a node.
         Some(Refresh { file, node, must_agree: is_pinned && typed.path != "status" })
+    }
+
+    /// Adds the pinned history as the argument, if none was typed.
+    fn add_history(&self, typed: &mut Typed<'_>) -> Option<Refresh> {
+        let error = crate::command().try_get_matches_from(&typed.words).err()?;
+        let file = self.council.clone().filter(|_| error.kind() == ErrorKind::MissingRequiredArgument)?;
+        typed.words.push(file.clone().into());
+        Some(Refresh { file, node: self.node.clone()?, must_agree: true })
     }
 
     /// Returns true if the added node is the one that was remembered with the pinned history.
@@ -184,6 +197,9 @@ mod tests {
             ("find a --prove -o X", node, Some(true)),
             ("find a --log X", "", None),
             ("pack a", both, Some(true)),
+            ("council show --keep X", " C", Some(true)),
+            ("council policy", " C", Some(true)),
+            ("council policy X", "", None),
             ("page", " --council C", None),
             ("log entry 0", both, Some(true)),
             ("log entry 0 --log X", "", None),

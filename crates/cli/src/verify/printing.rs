@@ -27,6 +27,8 @@ const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has change
 
 const NOT_REMEMBERED: &str = "the receipt is genuine, but your settings don't trust its signer; if you know the key from its owner, add it with 'jurat use --attestor'";
 
+const REPLACED: &str = "a statement was withdrawn, but another one vouches for its file; --strict judges the file instead of each receipt";
+
 /// Prints verdicts, and counts them for the exit code.
 pub(super) struct Printer<'a> {
     arguments: &'a Arguments,
@@ -82,6 +84,9 @@ impl<'a> Printer<'a> {
             }
             if report.failed == Some("attestor") && self.arguments.has_remembered_signers {
                 tell_once(NOT_REMEMBERED);
+            }
+            if report.failed == Some("withdrawn") && verdict.trusted().is_ok() && !self.arguments.strict {
+                tell_once(REPLACED);
             }
             add_advice(report);
         }
