@@ -1,6 +1,6 @@
 // The results for any number of files: one verdict in full, or a summary with a line for each.
 
-import { code, definitions, element, hint, isolated, longList, paragraph, saveLink, span } from "./dom.js";
+import { code, definitions, element, hint, isolated, localTime, longList, paragraph, saveLink, span } from "./dom.js";
 import { asOf, card, details, explain, forReader, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
@@ -87,7 +87,8 @@ function laterWords({ verdict }, further, { alone }) {
     .flatMap((claim) => (alone.get(claim) === "trusted" && signed(claim.verdict)) || [])
     .find((one) => one.fingerprint === first?.fingerprint && one.index > first.index && wordsOf(one));
   if (!first || !later || wordsOf(later) === wordsOf(first)) return null;
-  return showStatement(statementOf(later), "The signer's later words");
+  const date = later.no_later_than && span(", on record by ", localTime(later.no_later_than));
+  return showStatement(statementOf(later), span("Added later", date));
 }
 
 /** @param {Judged} judged @param {Headline["reservation"]} [reservation] */
@@ -107,7 +108,6 @@ function inFull({ path, picture, claims, headline, found, ruling, note }, reserv
 
   const further = claims.slice(1).sort(byInterest);
   const later = headline.tone === "good" && !path.endsWith("/") && laterWords(ruling.decisive, further, ruling);
-  // They stand above the date, which holds only for the deciding statement.
   if (later) first.lastElementChild?.prepend(later);
   return element(
     "div",

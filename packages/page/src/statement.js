@@ -54,7 +54,7 @@ export function gist({ type, fields, isPlain }) {
   return shortened((said || (isPlain ? "" : type)).replace(/\r?\n/g, " "), BRIEF_CHARACTERS);
 }
 
-/** @param {Statement} statement @param {string} title */
+/** @param {Statement} statement @param {string | HTMLElement} title */
 export function showStatement({ type, fields, isBrief, isPlain, isOmitted }, title) {
   if (isPlain && fields.length === 0) return null;
 

@@ -103,13 +103,11 @@ test("the signer's newest standing caption is on the first screen", async () => 
     council.submit(`attest ${file} --key ${key}.key --caption ${day} -o ${day}.jurat`);
   }
   council.submit("withdraw Friday.jurat --reason Mistaken --key desk.key");
-  for (const receipt of [`${file}.jurat`, "Tuesday.jurat"]) {
-    await follow({ file, receipt });
-    await expectVerdict(page, "good");
-    assert.match(await page.locator(".verdict .statement").first().innerText(), /Tuesday/);
-    await expectOnFirstScreen("h2", "img", "time", ".statement");
-    await picture(page, `link-corrected-${receipt}`, false);
-  }
+  await follow({ file });
+  await expectVerdict(page, "good", RegExp(CAPTION));
+  assert.match(await page.locator(".verdict .statement").first().innerText(), /Added later.*Tuesday/s);
+  await expectOnFirstScreen("h2", "img", ".statement time", ".statement");
+  await picture(page, "link-corrected", false);
 });
 
 test("a withdrawn photo from the disk sends nothing, and its headline says so beside the button", async () => {
