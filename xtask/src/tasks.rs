@@ -265,13 +265,12 @@ pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-/// Doesn't use a release build: most of the time is spent on signatures, which are optimized in any case, and
+/// Uses the build of the tests: most of the time is spent on signatures, which are optimized in any case, and
 /// overflows are detected.
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 pub(crate) fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-exchange.opt-level=2";
-    let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-sim --"));
-    Ok(vec![Step::new("simulation", line.args(arguments)).long()])
+    let line = CommandLine::new(&target_dir().join("debug/sim").display().to_string());
+    Ok(vec![build_tests(), Step::new("simulation", line.args(arguments)).long()])
 }
 
 fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
