@@ -135,6 +135,8 @@ pub struct BulletinExchange {
     offers: Offers,
     /// Time at which letters that are not in the log yet are submitted again.
     order_at: u64,
+    /// The time at which the prekeys are sent again.
+    prekeys_at: u64,
     tells_when_read: bool,
     entropy: StdRng,
     counts: ExchangeCounts,
@@ -161,6 +163,7 @@ impl BulletinExchange {
             feed_by: 0,
             offers: Offers::default(),
             order_at: 0,
+            prekeys_at: mail_handle::PREKEYS_MILLIS,
             tells_when_read: false,
             entropy,
             counts: ExchangeCounts::default(),

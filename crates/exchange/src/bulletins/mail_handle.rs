@@ -13,6 +13,9 @@ use crate::{
 /// Time after which letters that ask to be ordered are submitted again if they are not in the log, in
 /// milliseconds.
 const ORDER_MILLIS: u64 = 60_000;
+/// Interval at which prekeys are sent again, in milliseconds. A member whose clock is behind refuses a new prekey, and
+/// has to learn it within the day for which its owner keeps the secret of the former one.
+pub(super) const PREKEYS_MILLIS: u64 = 4 * 3_600_000;
 /// Maximum number of read letters of one member that are reported again when its link comes up.
 const MAX_READ_AGAIN: usize = 256;
 /// Maximum number of prekeys in one message: one for each possible member.
@@ -193,6 +196,10 @@ impl BulletinExchange {
         self.note_contact(now);
         self.mail.wake(unix_seconds(now));
         self.report_tips(now);
+        if now.elapsed >= self.prekeys_at {
+            self.prekeys_at = now.elapsed + PREKEYS_MILLIS;
+            self.send_prekeys(None);
+        }
         if now.elapsed >= self.order_at {
             self.order_at = now.elapsed + ORDER_MILLIS;
             if self.me.is_some() {
