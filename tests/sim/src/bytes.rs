@@ -2,7 +2,8 @@
 
 use std::{cell::OnceCell, ops::Deref, rc::Rc};
 
-use jurat::{codec, core::Frame};
+use jurat_codec as codec;
+use jurat_member::Frame;
 
 /// An encoded frame. All its recipients share the bytes and the result of decoding them.
 #[derive(Clone)]

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use jurat::core::{EntryBytes, Event};
 use jurat_engine::internal::{Batcher, Demand};
+use jurat_member::{EntryBytes, Event};
 use jurat_pbft::ReplicaId;
 
 use super::{

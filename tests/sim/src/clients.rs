@@ -1,8 +1,8 @@
 //! Clients: they submit entries, keep receipts, and ask another member when one does not answer.
 
-use jurat::core::{CheckedEntry, EntryBytes, Event, check_entries};
 use jurat_crypto::Digest;
 use jurat_log::Entry;
+use jurat_member::{CheckedEntry, EntryBytes, Event, check_entries};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::{
@@ -11,7 +11,7 @@ use super::{
     schedule::Happening,
     world::World,
 };
-use jurat_tests::Attestor;
+use crate::Attestor;
 
 /// Time that a client waits for a receipt before it asks another member, in milliseconds.
 const PATIENCE: u64 = 4_000;

@@ -26,7 +26,7 @@ mod telling;
 mod torsion;
 mod voting;
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{dice::Dice, invariants::shown, schedule::Happening, world::World};

@@ -1,9 +1,7 @@
 //! Requests of a node to its surroundings: to write, to send, to check and to wake it.
 
-use jurat::{
-    core::{Effects, Event, Sealed},
-    runtime::{Job, Released},
-};
+use jurat_engine::{Job, Released};
+use jurat_member::{Effects, Event, Sealed};
 use jurat_pbft::Epoch;
 
 use super::{
@@ -92,7 +90,7 @@ impl World {
 
     fn note_view(&mut self, p: usize) {
         let process = &mut self.processes[p];
-        let Some(replica) = process.core().map(jurat::core::Core::replica) else { return };
+        let Some(replica) = process.core().map(jurat_member::Core::replica) else { return };
         let (member, view) = (replica.id(), (replica.view(), replica.is_changing_view()));
         if process.view != view {
             process.view = view;

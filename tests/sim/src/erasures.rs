@@ -1,15 +1,14 @@
 //! A council erases entries. A newcomer then meets the gaps before the decisions, while a traitor offers it false
 //! tombstones, with a true checkpoint and true proofs.
 
-use jurat::core::{Core, EntryBytes, Frame, Ledger as _, internal::Extension};
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{
     Entry, LeafIndex, OpaqueOperation,
     internal::{Redaction, Tombstone},
 };
+use jurat_member::{Core, EntryBytes, Frame, Ledger as _, internal::Extension};
 use jurat_pbft::RequestDigest;
 use jurat_store::Survivors;
-use jurat_tests::Attestor;
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
     ProposalId, Settings, SignedOperation, TeamId, internal::ERASE,
@@ -17,7 +16,7 @@ use jurat_trust::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Plan, Scenario, Violation,
+    Attestor, Plan, Scenario, Violation,
     dice::Dice,
     plan::{Crash, Membership, Planned, Submission, Treason, Trouble, Wanted},
     plant::Tampered,

@@ -6,6 +6,9 @@
 
 #![expect(clippy::expect_used, reason = "a harness fails a test by panicking")]
 
+// The file is shared with the suites, whose library would bring the whole command line.
+#[path = "../../src/attestor.rs"]
+mod attestor;
 mod bytes;
 mod checker;
 mod clients;
@@ -36,6 +39,7 @@ mod verified;
 mod world;
 mod writers;
 
+pub use attestor::{Attestor, leaf_hash};
 pub use invariants::Violation;
 pub use plan::Plan;
 pub use plant::Plant;

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::Message;
 
 use super::{bytes::Bytes, dice::Dice};
@@ -62,7 +62,9 @@ impl Lane {
     pub(super) const fn of(frame: &Frame) -> Self {
         match frame {
             Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
-            Frame::Bulletins(message) if matches!(message.route(), jurat::core::internal::Route::Entries) => {
+            Frame::Bulletins(message)
+                if matches!(message.route(), jurat_member::internal::Route::Entries) =>
+            {
                 Self::Bulk
             }
             _ => Self::Urgent,

@@ -2,14 +2,12 @@
 
 use std::{path::Path, sync::Arc};
 
-use jurat::{
-    codec,
-    core::{Core, Ledger as _, Standing, internal::Incarnation},
-    runtime::OnDisk,
-};
+use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
+use jurat_member::{Core, Ledger as _, Standing, internal::Incarnation};
 use jurat_pbft::ReplicaId;
+use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 
 use super::{

@@ -3,10 +3,8 @@
 
 use std::{hash::Hash as _, ops::RangeInclusive};
 
-use jurat::{
-    codec,
-    core::{Core, Event, Frame, Ledger as _, Neighbour, former_members},
-};
+use jurat_codec as codec;
+use jurat_member::{Core, Event, Frame, Ledger as _, Neighbour, former_members};
 use jurat_pbft::{Epoch, Recipient, ReplicaId};
 
 use super::{

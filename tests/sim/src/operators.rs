@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jurat::core::{
+use jurat_member::{
     CouncilChange, CouncilHistory, EntryBytes, Event, HttpUrl, MemberName, MembershipChange, Newcomer,
     PeerAddress, check_entries,
 };

@@ -2,13 +2,14 @@
 //!
 //! They are in the harness around the nodes; the crates know nothing of them.
 
-use jurat::{
-    core::{Appended, CheckedEntry, EntryBytes, Frame, Ledger, LedgerError, Record, Sealed, check_entries},
-    runtime::{OnDisk, StoredLedger},
-};
 use jurat_crypto::{Digest, NetworkId};
+use jurat_engine::StoredLedger;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_member::{
+    Appended, CheckedEntry, EntryBytes, Frame, Ledger, LedgerError, Record, Sealed, check_entries,
+};
 use jurat_pbft::{BatchDigest, Evidence, Message, Phase, ReplicaId, Sequence, View, Vote, max_faulty};
+use jurat_server::OnDisk;
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::{

@@ -6,14 +6,13 @@
 
 use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 
-use jurat::{
-    core::{
-        Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, RecoverError, internal::Start,
-    },
-    runtime::{Job, JournalStats, OnDisk, Receipts, Released, RunError, write_jobs},
-};
 use jurat_crypto::{Digest, Seed};
+use jurat_engine::{Job, JournalStats, Receipts, Released, write_jobs};
+use jurat_member::{
+    Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, RecoverError, internal::Start,
+};
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
+use jurat_server::{OnDisk, RunError};
 use jurat_store::{DataDir, FlushPlan, Journal, MemFs, Operation};
 
 use tokio::sync::watch;

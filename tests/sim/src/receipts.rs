@@ -1,8 +1,8 @@
 //! Delivery of receipts to the waiting clients.
 
-use jurat::core::{Ledger as _, former_members};
 use jurat_crypto::KeyUse;
 use jurat_log::{BatchStamp, Checkpoint, Cosignature, Note, UnixSeconds};
+use jurat_member::{Ledger as _, former_members};
 
 use super::{
     invariants::{Issued, Violation},

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use jurat::core::{Event, Frame};
+use jurat_member::{Event, Frame};
 use jurat_pbft::ReplicaId;
 
 use super::{bytes::Bytes, links::LinkId};

@@ -1,6 +1,6 @@
 //! Faults of links, processes, disks and clocks, and their repair.
 
-use jurat::core::{Event, Versions};
+use jurat_member::{Event, Versions};
 
 use super::{
     Scenario,

@@ -5,9 +5,9 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use jurat::core::{CheckedEntry, EntryBytes, check_entries};
 use jurat_crypto::{Digest, NetworkId};
 use jurat_log::{Checkpoint, Note, Policy};
+use jurat_member::{CheckedEntry, EntryBytes, check_entries};
 use jurat_pbft::{Council, Signed, Statement};
 use rand::CryptoRng;
 

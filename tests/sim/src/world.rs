@@ -7,9 +7,9 @@ use std::{
     sync::Arc,
 };
 
-use jurat::core::{CouncilHistory, Effects, Event, Genesis, Member, MemberName, Standing};
 use jurat_crypto::Seed;
 use jurat_log::{LeafIndex, Origin};
+use jurat_member::{CouncilHistory, Effects, Event, Genesis, Member, MemberName, Standing};
 use jurat_pbft::ReplicaId;
 
 use super::{
@@ -266,7 +266,7 @@ impl World {
     }
 
     /// Returns the running honest members of the last council.
-    fn honest_cores(&self) -> Vec<&jurat::core::Core<super::plant::Tampered>> {
+    fn honest_cores(&self) -> Vec<&jurat_member::Core<super::plant::Tampered>> {
         let is_member = |id| self.history.council().contains(id) && self.setting.is_honest(id);
         let honest = self.processes.iter().filter(|process| is_member(process.member));
         honest.filter_map(Process::core).collect()

@@ -2,10 +2,9 @@
 
 use jurat_crypto::KeyUse;
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
-use jurat_tests::Attestor;
 use jurat_trust::{Act, FederationId, Operation, OrderedTime, SignedOperation};
 
-use crate::{Scenario, process::Setting};
+use crate::{Attestor, Scenario, process::Setting};
 
 /// Time of the admin's first entry, in milliseconds from the start. All links are up by then.
 pub(super) const BEGIN: u64 = 300;

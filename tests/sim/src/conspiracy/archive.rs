@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::Frame;
 use jurat_crypto::{Digest, Signature};
+use jurat_member::Frame;
 use jurat_pbft::{
     Batch, BatchDigest, Checkpoint, CheckpointCertificate, Council, Epoch, Message, Phase,
     PreparedCertificate, ReplicaId, RequestDigest, Sequence, Signed, View, ViewChange, Vote,

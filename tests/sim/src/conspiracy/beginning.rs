@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{
     Batch, BatchDigest, CheckpointCertificate, Council, Message, NewView, Phase, ReplicaId, Sequence, Signed,
     View, ViewChange, Vote,

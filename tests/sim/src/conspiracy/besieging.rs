@@ -1,6 +1,6 @@
 //! Backups that make every honest primary late with their own lanes.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Message, View};
 
 use super::{

@@ -1,6 +1,6 @@
 //! Proposals that show progress although there is next to none.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Batch, BatchTime, Message, Phase, RequestDigest, Vote};
 
 use super::{Memory, Scene, Whisper, archive::Archive};

@@ -1,6 +1,6 @@
 //! Early calls for views, with certificates that are old or that nobody else has.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{CheckpointCertificate, Message, Sequence, View, ViewChange};
 
 use super::{Memory, Scene, Whisper, archive::Archive};

@@ -3,7 +3,7 @@
 //! Conspirators withhold their Checkpoints. So only they can prove the end of the epoch, and they choose how
 //! each honest member learns of it.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Council, Message, Sequence, View, ViewChange};
 
 use super::{Memory, Scene, Shown, Whisper, archive::Archive};

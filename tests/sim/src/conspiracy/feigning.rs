@@ -1,6 +1,6 @@
 //! Primaries that feign slow links.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Message, Phase, ReplicaId, Vote};
 
 use super::{Memory, Scene, Throttling, Whisper, archive::Archive};

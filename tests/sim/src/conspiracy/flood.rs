@@ -1,6 +1,6 @@
 //! Floods of small messages.
 
-use jurat::core::{
+use jurat_member::{
     CouncilChange, EntryBytes, Frame, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
 };
 use jurat_pbft::{

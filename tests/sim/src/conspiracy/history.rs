@@ -1,9 +1,9 @@
 //! False histories of how the conspirators became members.
 
-use jurat::core::{
+use jurat_crypto::Digest;
+use jurat_member::{
     CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
 };
-use jurat_crypto::Digest;
 use jurat_trust::ProposalId;
 
 use super::{Memory, Scene};

@@ -1,13 +1,12 @@
 //! Entries that conspirators invent, to fill batches, lanes and pools.
 
-use jurat::core::{CouncilChange, EntryBytes, Frame, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, leaf_hash};
+use jurat_member::{CouncilChange, EntryBytes, Frame, MembershipChange};
 use jurat_pbft::{Batch, BatchTime, Epoch, Message, Phase, ReplicaId, RequestDigest, Sequence, Vote};
-use jurat_tests::Attestor;
 
 use super::{Audience, Memory, Node, Scene, Whisper, archive::Archive};
-use crate::{dice::Dice, writers::STRANGER};
+use crate::{Attestor, dice::Dice, writers::STRANGER};
 
 /// Time from which entries are invented, in milliseconds from the start. All links are up by then.
 pub(super) const BEGIN: u64 = 300;

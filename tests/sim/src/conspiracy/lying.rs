@@ -1,6 +1,6 @@
 //! False reports of clocks and progress.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Epoch, Message, Sequence, Status, View};
 
 use super::{Memory, Scene, Whisper};

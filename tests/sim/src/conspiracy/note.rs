@@ -1,8 +1,8 @@
 //! Certified checkpoints with superfluous lines.
 
-use jurat::core::{Frame, Ledger as _};
 use jurat_crypto::{KeyName, KeyUse, SignatureType, Vkey};
 use jurat_log::NoteSignature;
+use jurat_member::{Frame, Ledger as _};
 
 use super::{Memory, Scene, Whisper};
 

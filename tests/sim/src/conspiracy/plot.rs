@@ -5,7 +5,7 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher as _},
 };
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{

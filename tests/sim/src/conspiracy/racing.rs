@@ -1,12 +1,12 @@
 //! Entries that race a change of admission, so that honest members judge them differently.
 
-use jurat::core::{EntryBytes, Frame};
 use jurat_log::Entry;
+use jurat_member::{EntryBytes, Frame};
 use jurat_pbft::Message;
-use jurat_tests::Attestor;
 
 use super::{Memory, Scene, Whisper};
 use crate::{
+    Attestor,
     dice::Dice,
     writers::{BEGIN, STRANGER, colleague},
 };

@@ -1,7 +1,7 @@
 //! The conspirators' view of the council, which includes everything.
 
-use jurat::core::{Core, CouncilHistory};
 use jurat_crypto::Digest;
+use jurat_member::{Core, CouncilHistory};
 use jurat_pbft::{BatchTime, Council, Input, Now, Replica, ReplicaId, Signed, Statement, View};
 
 use crate::{

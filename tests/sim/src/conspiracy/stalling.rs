@@ -1,6 +1,6 @@
 //! Primaries that make the network look slow, so that a doubled timeout stays doubled.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 
 use super::{Audience, Filler, Memory, Scene, Throttling, Whisper, archive::Archive};
 use crate::dice::Dice;

@@ -1,9 +1,9 @@
 //! Signatures on checkpoints that hold only under the cofactored rule for Ed25519.
 
 use curve25519_dalek::{EdwardsPoint, Scalar, constants::EIGHT_TORSION};
-use jurat::core::{Frame, Ledger as _, MemberSignatures};
 use jurat_crypto::{KeyUse, Signature, SigningKey};
 use jurat_log::Checkpoint;
+use jurat_member::{Frame, Ledger as _, MemberSignatures};
 use jurat_trust::RegistryRules;
 use sha2::{Digest as _, Sha512};
 

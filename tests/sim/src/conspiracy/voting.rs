@@ -1,6 +1,6 @@
 //! Votes for any proposal of others, so that it is decided although some honest members know better.
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Message, Phase, View, Vote};
 
 use super::{Memory, Scene, Whisper, archive::Archive};

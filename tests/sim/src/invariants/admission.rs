@@ -1,7 +1,7 @@
 //! Strangers add nothing to a log of known writers, and at most their allowance and the batches in flight to a limited
 //! one. Members that disagree about an entry keep their honest primary for its term, and never stall a batch.
 
-use jurat::core::{Core, Ledger as _};
+use jurat_member::{Core, Ledger as _};
 use jurat_trust::internal::WriterMode;
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict, tenure::TERM};

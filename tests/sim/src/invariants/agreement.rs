@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::Record;
+use jurat_member::Record;
 use jurat_pbft::{BatchDigest, CommitProof, Phase, Sequence, Signed, Vote};
 
 use super::{Facts, Invariant, Stepped, Verdict};

@@ -2,11 +2,11 @@
 //!
 //! Cachin, Kursawe, Petzold and Shoup, CRYPTO 2001 (external validity).
 
-use jurat::core::{EntryBytes, Record};
 use jurat_log::{Attestation, Entry};
+use jurat_member::{EntryBytes, Record};
 
 use super::{Facts, Invariant, Stepped, Verdict};
-use jurat_tests::Attestor;
+use crate::Attestor;
 
 /// The name of the attestor whose signatures are forged.
 const VICTIM: &str = "victim.example/eve";

@@ -3,7 +3,7 @@
 //!
 //! C2SP tlog-checkpoint and tlog-cosignature.
 
-use jurat::core::Ledger as _;
+use jurat_member::Ledger as _;
 
 use super::{Facts, Invariant, Stepped, Verdict};
 

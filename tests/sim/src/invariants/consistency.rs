@@ -2,7 +2,7 @@
 //!
 //! RFC 6962, section 2.1.2: anyone with a checkpoint may ask for a proof that the log has only grown since.
 
-use jurat::core::{Core, Ledger as _};
+use jurat_member::{Core, Ledger as _};
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{
     Checkpoint, Epoch, Evidence, EvidenceError, Message, Phase, ReplicaId, Sequence, Signed, View, Vote,
 };

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::{Frame, Record};
 use jurat_crypto::{Digest, Signature};
 use jurat_log::TreeSize;
+use jurat_member::{Frame, Record};
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Invariant, Stepped, Verdict};

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::{Core, Frame};
 use jurat_log::internal::CosignedTimes;
+use jurat_member::{Core, Frame};
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};

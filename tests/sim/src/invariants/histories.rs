@@ -2,7 +2,7 @@
 //!
 //! Anyone who knows the genesis can ask any member for the history, and so learns whose signatures count.
 
-use jurat::core::CouncilHistory;
+use jurat_member::CouncilHistory;
 
 use super::{Facts, Violation};
 

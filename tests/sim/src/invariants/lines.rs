@@ -4,8 +4,8 @@
 //! C2SP tlog-checkpoint: a client ignores unknown lines, but it has to read them, and a note has room for a
 //! limited number.
 
-use jurat::core::Ledger as _;
 use jurat_log::{Checkpoint, Note, NoteSignature};
+use jurat_member::Ledger as _;
 
 use super::{Facts, Invariant, Stepped, Verdict};
 

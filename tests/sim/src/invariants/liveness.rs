@@ -2,8 +2,8 @@
 //!
 //! Castro and Liskov, TOCS 2002, section 4.2.2. Traitors stay traitors.
 
-use jurat::core::{Core, Ledger as _, Standing};
 use jurat_crypto::Digest;
+use jurat_member::{Core, Ledger as _, Standing};
 
 use super::{Facts, Tampered, Violation, index_of};
 

@@ -5,9 +5,9 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use jurat::core::{Core, Ledger as _};
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, Receipt, verify_receipt};
+use jurat_member::{Core, Ledger as _};
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Invariant, Issued, Tampered, Verdict, index_of};

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::{Core, Ledger as _};
 use jurat_crypto::Digest;
 use jurat_log::{
     BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry,
     internal::{Erasure, Redaction},
 };
 use jurat_member::internal::{Recorder, standing_in};
+use jurat_member::{Core, Ledger as _};
 use jurat_pbft::{ReplicaId, Sequence};
 use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, internal::Standing};
 

@@ -2,7 +2,7 @@
 //!
 //! The store promises that a power cut at any write leaves a directory that opens.
 
-use jurat::core::Halt;
+use jurat_member::Halt;
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Violation};

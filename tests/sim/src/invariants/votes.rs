@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat::core::Frame;
+use jurat_member::Frame;
 use jurat_pbft::{Epoch, Message, ReplicaId, Signed, View, Vote};
 
 use super::{Facts, Invariant, Verdict};

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use jurat::core::Standing;
 use jurat_crypto::Digest;
+use jurat_member::Standing;
 use jurat_pbft::{ReplicaId, quorum};
 
 use super::{Facts, Violation};

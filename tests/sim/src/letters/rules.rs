@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat::core::{SentState, SentView};
 use jurat_crypto::Digest;
+use jurat_member::{SentState, SentView};
 
 use crate::{
     Violation,

@@ -47,7 +47,7 @@ impl Parcel {
             Frame::Consensus(Message::ViewChange(_) | Message::NewView(_)) => "views",
             _ => "votes",
         };
-        let bytes = jurat::codec::encode(&frame);
+        let bytes = jurat_codec::encode(&frame);
         let mut hasher = DefaultHasher::new();
         hasher.write(&bytes);
         Rc::new(Self {

@@ -1,6 +1,6 @@
 //! Drawing of conspiracies against admission, in logs with small allowances.
 
-use jurat::core::Genesis;
+use jurat_member::Genesis;
 use jurat_pbft::{Config, Epoch, max_faulty};
 use jurat_trust::{
     RulesVersion,
