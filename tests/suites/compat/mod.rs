@@ -12,3 +12,4 @@ mod limited_council;
 mod mail;
 mod offer;
 mod pbft_restart;
+mod recorded_council;

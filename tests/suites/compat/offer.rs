@@ -15,7 +15,8 @@ macro_rules! of_all_releases {
         concat!(
             include_str!(concat!("../../compat/8fca680/", $file)),
             include_str!(concat!("../../compat/4c134ca/", $file)),
-            include_str!(concat!("../../compat/9a29121/", $file))
+            include_str!(concat!("../../compat/9a29121/", $file)),
+            include_str!(concat!("../../compat/eb3a74d/", $file))
         )
     };
 }
@@ -196,6 +197,7 @@ fn configurations_are_read() {
         FOLLOWER,
         include_str!("../../compat/4c134ca/member.toml"),
         include_str!("../../compat/9a29121/guest.toml"),
+        include_str!("../../compat/eb3a74d/member.toml"),
     ] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
