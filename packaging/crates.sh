@@ -32,6 +32,9 @@ for archive in package/*.crate; do
     mkdir -p "unpacked/$name"
     # Packed files all have one date, by which cargo would take them for unchanged.
     tar --extract --touch --strip-components 1 --file "$archive" --directory "unpacked/$name"
+    for licence in LICENSE-APACHE LICENSE-MIT; do
+        cmp "unpacked/$name/$licence" "$outside/../../$licence"
+    done
     echo "$name = { path = \"unpacked/$name\" }" >>Cargo.toml
 done
 # One at a time, so that no crate profits from features that another one turns on.

@@ -9,9 +9,24 @@ permissions:
   contents: read
 
 jobs:
+  # Together these are `.ci/run` and `items`.
   ci:
+    name: ${{ matrix.task }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        task:
+          - check
+          - test
+          - ci crates
+          - ci suites
+          - ci packages
+          - ci fuzz
+          - items
+    env:
+      CARGO_INCREMENTAL: 0
     container:
       image: rust:1.95-bookworm
       # The tests make network namespaces and small disks.
@@ -30,4 +45,13 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: apt-get update && apt-get install --yes python3-venv
-      - run: .ci/run
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.task }}
+          workspaces: |
+            .
+            tests/bench
+            tests/fuzz
+          # Branches read the caches of main, and would only crowd them out.
+          save-if: ${{ github.ref == 'refs/heads/main' }}
+      - run: cargo xtask ${{ matrix.task }}

@@ -7,17 +7,20 @@
 
 mod checks;
 mod command;
+mod figures;
 mod full;
 mod fuzzing;
 mod leash;
 mod platforms;
 mod profiled;
 mod releases;
+mod selection;
 mod skips;
 mod steps;
 mod tasks;
 mod test_groups;
 mod test_programs;
+mod test_times;
 mod tidy;
 mod tools;
 

@@ -5,7 +5,7 @@ use std::{
     env,
     fs::{self, File},
     io::{self, Write},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process,
 };
 
@@ -22,10 +22,20 @@ pub(crate) fn file() -> PathBuf {
 /// Reports a test that this step leaves out.
 pub(crate) fn report(test: &str, reason: &str) -> io::Result<()> {
     let line = format!("{test}: {reason}\n");
-    match env::var_os(VARIABLE) {
-        Some(path) => File::options().create(true).append(true).open(path)?.write_all(line.as_bytes()),
+    match file_of_task() {
+        Some(path) => append(&path, &line),
         None => write!(io::stderr(), "SKIPPED {line}"),
     }
+}
+
+/// Returns the file of the task that runs this process as a step, if one does.
+pub(crate) fn file_of_task() -> Option<PathBuf> {
+    env::var_os(VARIABLE).map(PathBuf::from)
+}
+
+/// Appends in one write, since other steps may run at the same time.
+pub(crate) fn append(path: &Path, text: &str) -> io::Result<()> {
+    File::options().create(true).append(true).open(path)?.write_all(text.as_bytes())
 }
 
 /// Returns the tests that the steps have reported, each with its reason, and removes the file.

@@ -14,6 +14,7 @@ use crate::{
     command::CommandLine,
     leash::{self, Ended},
     root, skips,
+    test_times::Slowest,
 };
 
 /// Time limit for a step. Even on a slow machine, a step that takes longer hangs.
@@ -92,6 +93,7 @@ enum Verdict {
 pub(crate) fn run(steps: &[Step]) -> bool {
     let start = Instant::now();
     let outcomes = in_turns(steps, Step::run);
+    eprint!("{}", Slowest::take());
     eprint!("\n{}", Summary { outcomes: &outcomes, skipped: skips::take(), took: start.elapsed() });
     outcomes.iter().all(Outcome::passed)
 }

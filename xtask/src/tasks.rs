@@ -5,11 +5,13 @@ use std::path::PathBuf;
 use crate::{
     checks::{check, ci, test},
     command::CommandLine,
+    figures::{self, MEASURED},
     full::full,
     fuzzing::fuzz,
     profiled::build_profiled,
     releases::{self, LAST_RELEASE},
     root,
+    selection::{SAME_FEATURES, is_suite},
     steps::Step,
     test_programs, tidy,
     tools::{
@@ -45,14 +47,14 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "test",
-        arguments: "",
-        about: "unit, property and documentation tests, the kept seeds, and one council of real processes; needs only cargo",
+        arguments: "[CRATE... | --changed]",
+        about: "unit, property and documentation tests, the kept seeds, and one council of real processes; needs only cargo. With an argument: format, lints and tests of those crates alone",
         run: Run::Steps(test),
     },
     Task {
         name: "ci",
-        arguments: "",
-        about: "the short checks that need tools, installed if missing: dependency policy, all suites with their peers, packages, pages, chaos, single crates, fuzzing",
+        arguments: "[PART]...",
+        about: "the short checks that need tools, installed if missing: crates, suites, packages, fuzz",
         run: Run::Steps(ci),
     },
     Task {
@@ -75,8 +77,8 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "test-programs",
-        arguments: "GROUP [NAME]",
-        about: "one group of tests (quick, integration, overlays, upgrade, histories), or those in it that begin with NAME",
+        arguments: "GROUPS [NAME] [-- CARGO'S SELECTION]",
+        about: "groups of tests (quick, integration, overlays, upgrade, histories), or those in them that begin with NAME",
         run: Run::Here(test_programs::run),
     },
     Task {
@@ -141,15 +143,26 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "bench",
-        arguments: "[--quick] [--commit | --profiled] [NAME]...",
-        about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes, --profiled for nodes built with a profile",
+        arguments: "[--quick] [--profiled] [NAME]... | --commit [scale]",
+        about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes, --profiled for nodes built with a profile, --commit for a new record",
         run: Run::Steps(bench),
+    },
+    Task {
+        name: "figures",
+        arguments: "[--measured]",
+        about: "writes the published tables from the records; --measured makes the last benchmarks a record",
+        run: Run::Here(figures::run),
     },
 ];
 
 /// Returns the step that builds the program and all tests. Built together, they share every crate.
 pub(crate) fn build_tests() -> Step {
     step("build", "cargo test --workspace --no-run")
+}
+
+/// Returns the step that builds the program alone, as the tests' build has it.
+pub(crate) fn build_program() -> Step {
+    step("build", &format!("cargo build {SAME_FEATURES} --package jurat"))
 }
 
 /// Creates a line that runs a [group](crate::test_groups) of tests, optionally narrowed by a name.
@@ -162,13 +175,39 @@ pub(crate) fn tests_with_peers(selection: &str) -> Step {
     Step::new(selection, tests_of(selection).env("PATH", path_with_peers())).without_skipping()
 }
 
-fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let line = match arguments {
-        [suite] if suite == "sim" => CommandLine::new("cargo test --workspace --test histories"),
-        [] | [_] => tests_of("integration").args(arguments),
-        _ => return Err("one suite at a time".into()),
-    };
-    Ok(vec![build_tests(), Step::new("integration", line)])
+pub(crate) fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
+    match arguments {
+        [name] if name == "sim" => Ok(vec![step(
+            "integration",
+            &format!("cargo test {SAME_FEATURES} --package jurat-sim --test histories"),
+        )]),
+        [name] if is_suite(name) => {
+            let suites = format!("{SAME_FEATURES} --package jurat-tests --test suites");
+            Ok(vec![
+                build_program(),
+                step("build the suites", &format!("cargo test {suites} --no-run")),
+                Step::new(
+                    format!("integration {name}"),
+                    tests_of(&format!("quick,integration {name} -- {suites}")),
+                ),
+            ])
+        }
+        [name] => {
+            let crates = ["jurat", "jurat-gossip-net", "jurat-server", "jurat-tests"].join(" --package ");
+            let programs = "--test node --test examples --test faulty_member --test suites";
+            let selection = format!("{SAME_FEATURES} --package {crates} {programs}");
+            Ok(vec![
+                step(
+                    "examples",
+                    &format!("cargo build {SAME_FEATURES} --package jurat-gossip-net --examples"),
+                ),
+                step("build", &format!("cargo test {selection} --no-run")),
+                Step::new("integration", tests_of(&format!("integration {name} -- {selection}"))),
+            ])
+        }
+        [] => Ok(vec![build_tests(), Step::new("integration", tests_of("integration"))]),
+        _ => Err("one suite at a time".into()),
+    }
 }
 
 pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -220,7 +259,7 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
     let mut steps = install(&[NODE_JS, CHROMIUM]);
     steps.extend([
-        build_tests(),
+        build_program(),
         step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
         step("pages as built", "node packages/page/build.js --check"),
         step("JavaScript lints", "npm --prefix packages run lint"),
@@ -251,7 +290,7 @@ pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     let ((build, program), compression) = match arguments {
         [] => (build_with_profile(DIST), "6"),
         [word] if word == "--profiled" => (build_release(true)?, "6"),
-        [word] if word == "--debug" => ((vec![build_tests()], binary()), "0"),
+        [word] if word == "--debug" => ((vec![build_program()], binary()), "0"),
         _ => return Err("there is only --debug or --profiled".into()),
     };
     let pack = format!("packaging/pack.sh {} {}", program.display(), package_dir().display());
@@ -270,7 +309,8 @@ pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 pub(crate) fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
     let line = CommandLine::new(&target_dir().join("debug/sim").display().to_string());
-    Ok(vec![build_tests(), Step::new("simulation", line.args(arguments)).long()])
+    let build = step("build", &format!("cargo build {SAME_FEATURES} --package jurat-sim"));
+    Ok(vec![build, Step::new("simulation", line.args(arguments)).long()])
 }
 
 fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -300,11 +340,27 @@ pub(crate) fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
 }
 
 fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
+    let words = |text: &str| text.split(' ').map(String::from).collect::<Vec<_>>();
+    let measuring = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["--commit"] => {
+            // The quick form of `log` leaves out the growth of a tree.
+            let quick = measure(&words("--quick attest bulletin clients consensus gossip publish trust"))?;
+            [quick, measure(&words("log"))?].concat()
+        }
+        ["--commit", "scale"] => measure(&words("scale"))?,
+        ref others if others.contains(&"--commit") => {
+            return Err("a record has all benchmarks or only `scale`, of the ordinary build".into());
+        }
+        _ => return measure(arguments),
+    };
+    let before = step("older figures", &format!("rm -rf {MEASURED}"));
+    Ok([vec![before], measuring, vec![step("record and tables", "cargo xtask figures --measured")]].concat())
+}
+
+/// Returns the steps that build and run the benchmarks that the arguments name.
+fn measure(arguments: &[String]) -> Result<Vec<Step>, String> {
     let (flags, names): (Vec<_>, Vec<_>) = arguments.iter().cloned().partition(|word| word.starts_with("--"));
     let (profiled, flags): (Vec<_>, Vec<_>) = flags.into_iter().partition(|flag| flag == "--profiled");
-    if !profiled.is_empty() && flags.iter().any(|flag| flag == "--commit") {
-        return Err("the committed figures are those of the ordinary build: leave out --profiled".into());
-    }
     // This one runs only by name: its peers need a C compiler, and take ten minutes to build.
     let (consensus, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name == "consensus");
     if !profiled.is_empty() && !consensus.is_empty() {
@@ -406,6 +462,8 @@ mod tests {
             (fuzz, "note --seconds"),
             (package, "--debug --profiled"),
             (bench, "--profiled attest --commit"),
+            (bench, "--commit attest"),
+            (ci, "everything"),
         ] {
             let refused: Result<Vec<Step>, String> = task(&words(arguments));
             assert!(refused.is_err(), "{arguments}");

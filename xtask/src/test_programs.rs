@@ -3,10 +3,12 @@
 
 use std::{
     env,
+    io::{self, BufRead, BufReader},
     num::NonZero,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     thread,
+    time::Instant,
 };
 
 use crate::{
@@ -14,6 +16,7 @@ use crate::{
     root, skips,
     steps::{cores, on_threads},
     test_groups::{Group, stale_row},
+    test_times::Stopwatch,
 };
 
 /// Number of computing programs that run at a time, so that the last test of one doesn't leave cores idle.
@@ -60,22 +63,45 @@ impl Program {
 
     /// Runs the tests on so many threads. Returns true if they passed.
     fn run(&self, threads: usize) -> bool {
+        // Only one program with deadlines runs at a time, so it can show its progress.
+        let mut kept = String::new();
+        let mut show = |line: &str| {
+            if self.has_deadlines() {
+                println!("{line}");
+            } else {
+                kept.push_str(&format!("{line}\n"));
+            }
+        };
+        show(&self.name);
+        let passed = self.run_timed(threads, &mut show).unwrap_or_else(|error| {
+            show(&error.to_string());
+            false
+        });
+        print!("{kept}");
+        passed
+    }
+
+    /// Like [`run`](Self::run), but passes each line of the output to `show`.
+    fn run_timed(&self, threads: usize, show: &mut impl FnMut(&str)) -> io::Result<bool> {
         let mut command = Command::new("nice");
         command.args(["-n", if self.has_deadlines() { "0" } else { "10" }]).arg(&self.executable);
         command.args(["--test-threads", &threads.to_string(), "--exact"]).args(&self.tests);
         command.current_dir(&self.package).env("CARGO_MANIFEST_DIR", &self.package);
 
-        // Only one of these runs at a time, so it can show its progress.
-        if self.has_deadlines() {
-            println!("{}", self.name);
-            return command.status().is_ok_and(|status| status.success());
+        let (mut child, start) = (command.stdout(Stdio::piped()).spawn()?, Instant::now());
+        let mut stopwatch = Stopwatch::new(self.tests.clone(), threads);
+        let output = child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
+        for line in BufReader::new(output).split(b'\n') {
+            let line = String::from_utf8_lossy(&line?).into_owned();
+            stopwatch.read(&line, start.elapsed());
+            show(&line);
+            // This is the last line. A process that a test left behind could keep the pipe open for ever.
+            if line.starts_with("test result: ") {
+                break;
+            }
         }
-        let (passed, text) = match command.output() {
-            Ok(output) => (output.status.success(), [output.stdout, output.stderr].concat()),
-            Err(error) => (false, error.to_string().into_bytes()),
-        };
-        println!("{}{}", self.name, String::from_utf8_lossy(&text));
-        passed
+        stopwatch.report(&self.name)?;
+        Ok(child.wait()?.success())
     }
 }
 
@@ -94,13 +120,16 @@ fn councils() -> Result<usize, String> {
     }
 }
 
-/// Builds all programs, and lists their tests.
-fn all_programs() -> Result<Vec<Program>, String> {
-    let build = "test --workspace --no-run --message-format json-render-diagnostics";
-    let messages = output_of(Command::new("cargo").args(build.split(' ')))?;
-    let programs = messages.lines().filter_map(Program::of_message).map(Program::with_all_tests);
-    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+/// Builds the programs that cargo's arguments select, and lists their tests.
+fn build(selection: &[String]) -> Result<Vec<Program>, String> {
+    let build = "test --no-run --message-format json-render-diagnostics";
+    let messages = output_of(Command::new("cargo").args(build.split(' ')).args(selection))?;
+    messages.lines().filter_map(Program::of_message).map(Program::with_all_tests).collect()
+}
 
+/// Like [`build`] for the whole workspace, and checks that each row of the groups still has a test.
+fn build_all() -> Result<Vec<Program>, String> {
+    let programs = build(&["--workspace".into()])?;
     let tests: Vec<_> = programs
         .iter()
         .flat_map(|program| program.tests.iter().map(|test| (program.name.as_str(), test.as_str())))
@@ -111,23 +140,23 @@ fn all_programs() -> Result<Vec<Program>, String> {
     }
 }
 
-/// Returns the programs with the tests of a group whose names begin with `start`, and reports those left out.
-fn select(group: Group, start: &str) -> Result<Vec<Program>, String> {
-    let mut programs = all_programs()?;
+/// Keeps the tests of these groups whose names begin with `start`, and reports those left out.
+fn select(mut programs: Vec<Program>, groups: &[Group], start: &str) -> Result<Vec<Program>, String> {
     for Program { name, tests, .. } in &mut programs {
         tests.retain(|test| test.starts_with(start));
         for test in &*tests {
-            if let Some(task) = Group::of(name, test).left_out_by(group) {
+            if let Some(task) = groups.iter().find_map(|group| Group::of(name, test).left_out_by(*group)) {
                 let reason = format!("`cargo xtask {task}` runs it");
                 skips::report(test, &reason)
                     .map_err(|error| format!("can't list a skipped test: {error}"))?;
             }
         }
-        tests.retain(|test| Group::of(name, test) == group);
+        tests.retain(|test| groups.contains(&Group::of(name, test)));
     }
 
     programs.retain(|program| !program.tests.is_empty());
-    if programs.is_empty() {
+    // A crate may have only the example in its README, but a name that matches nothing is a mistake.
+    if programs.is_empty() && !start.is_empty() {
         return Err(format!("no test of this group has a name that begins with {start:?}"));
     }
     // The simulator takes longest, so it begins first.
@@ -137,13 +166,16 @@ fn select(group: Group, start: &str) -> Result<Vec<Program>, String> {
 
 /// Runs the tests that the arguments select. Returns true if they passed.
 pub(crate) fn run(arguments: &[String]) -> Result<bool, String> {
-    let (group, start) = match arguments {
-        [group] => (group, ""),
-        [group, start] => (group, start.as_str()),
-        _ => return Err("name one group".into()),
+    let mut parts = arguments.splitn(2, |word| word == "--");
+    let (groups, start) = match parts.next().unwrap_or_default() {
+        [groups] => (groups, ""),
+        [groups, start] => (groups, start.as_str()),
+        _ => return Err("name the groups, with commas between them".into()),
     };
-    let group = Group::named(group).ok_or_else(|| format!("there is no group {group:?}"))?;
-    let (councils, programs) = (councils()?, select(group, start)?);
+    let named = |name| Group::named(name).ok_or_else(|| format!("there is no group {name:?}"));
+    let groups = groups.split(',').map(named).collect::<Result<Vec<_>, _>>()?;
+    let councils = councils()?;
+    let programs = select(parts.next().map_or_else(build_all, build)?, &groups, start)?;
 
     let (waiting, computing): (Vec<_>, Vec<_>) = programs.iter().partition(|program| program.has_deadlines());
     let passed = thread::scope(|scope| {

@@ -1,6 +1,7 @@
 //! House rules that no linter checks. Each is a function over the files of the checkout.
 
 mod crates;
+mod figures;
 mod fuzzing;
 mod manifest;
 mod repository;
@@ -39,10 +40,12 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     text::nothing_that_does_not_belong,
     text::links_lead_somewhere,
     crates::versions_in_one_place,
+    crates::crates_require_exact_versions,
     crates::dependencies_point_up,
     crates::protocol_crates_do_no_io,
     crates::crates_introduce_themselves,
     crates::all_tests_are_built,
+    figures::tables_match_the_records,
     fuzzing::targets_are_complete,
     fuzzing::decoders_are_fuzzed,
 ];

@@ -142,14 +142,8 @@ fn beside_the_limits(report: &mut Report) -> Result<(), String> {
     report.figure("half load: attestations", half.rate, "/s");
     report.figure("half load: idle time of the cores", at_half.idle_percent(), "%");
     let half_median = half.percentile(50.0);
-    report.ratio(
-        "half load: median time to receipt",
-        half_median,
-        "ms",
-        "the median at light load",
-        light_median,
-    );
     let ideal = median_of_an_ideal_queue(light_median, singles.rate(), half.rate);
+    report.ratio("half load: median time to receipt", half_median, "ms", "an ideal queue", ideal);
     report.ratio(
         "half load: an ideal queue of batches",
         ideal,

@@ -148,7 +148,7 @@ fn equihash(report: &mut Report) {
     let base = report.figure("equihash: attempts", 1.0 / attempt, "/s");
     report.ratio("equihash: checks", 1.0 / check, "/s", "attempts", base);
     let base = report.figure("signatures checked one by one", 1.0 / signature, "/s");
-    report.ratio("equihash: checks", 1.0 / check, "/s", "signatures", base);
+    report.ratio("equihash: checks beside signatures", 1.0 / check, "/s", "signatures", base);
 }
 
 /// Measures making and checking a bulletin's stamp, for each function at the default effort.
@@ -187,7 +187,11 @@ fn inbox(report: &mut Report) {
         };
         report.figure(format!("a message to a node by {function}, one thread"), seconds(0), "s");
         let all: f64 = (0..MAX_UNREAD_MESSAGES).map(seconds).sum();
-        report.figure(format!("{MAX_UNREAD_MESSAGES} messages, which fill it"), all / 3_600.0, "hours");
+        report.figure(
+            format!("{MAX_UNREAD_MESSAGES} messages by {function}, which fill it"),
+            all / 3_600.0,
+            "hours",
+        );
     }
 }
 
@@ -370,7 +374,7 @@ fn from_peer(report: &mut Report) -> Result<(), String> {
         written = written.min(start.elapsed().as_secs_f64());
     }
     let count = postings.len() as f64;
-    let hashes = report.figure("the limit: one stamp hash a bulletin", 1.0 / hash, "/s");
+    let hashes = report.figure("the limit beside the disk: one stamp hash a bulletin", 1.0 / hash, "/s");
     let disk =
         report.figure("the limit: the same bytes, 64 at a time, with fdatasync", count / written, "/s");
     report.figure(
@@ -380,7 +384,7 @@ fn from_peer(report: &mut Report) -> Result<(), String> {
     );
     let what = "bulletins of 256 bytes from a member, checked and stored durably, 64 at a time";
     report.ratio(what, count / taken, "/s", "the hash", hashes);
-    report.ratio("the same", count / taken, "/s", "the disk", disk);
+    report.ratio(format!("{what}, beside the disk"), count / taken, "/s", "the disk", disk);
     Ok(())
 }
 

@@ -75,6 +75,14 @@ fn race(report: &mut Report, what: &str, count: u64, mut contenders: Vec<Contend
     for ((name, _), best) in contenders.iter().zip(&best).skip(1) {
         report.ratio(format!("{what}: {name}"), count as f64 / best, "/s", base, first);
     }
+
+    let rates = || contenders.iter().zip(&best).map(|((name, _), best)| (*name, count as f64 / best));
+    let Some((_, ours)) = rates().find(|(name, _)| name.starts_with("jurat-log")) else { return };
+    for peer in ["ct-merkle", "tlog_tiles"] {
+        if let Some((_, theirs)) = rates().find(|(name, _)| name.starts_with(peer)) {
+            report.ratio(format!("{what}: beside {peer}"), ours, "/s", peer, theirs);
+        }
+    }
 }
 
 /// All hashes that tlog_tiles stores, in its order.

@@ -1,6 +1,6 @@
 //! Benchmarks, peers and physical limits side by side in one run.
 //!
-//! `cargo xtask bench [--quick] [--commit] [NAME]`. Figures are data first (JSON, with the revision and the machine),
+//! `cargo xtask bench [--quick] [NAME]`. Figures are data first (a record, with the revision and the machine),
 //! tables second. Ratios compare what ran in the same minutes on the same machine; absolute figures
 //! mean little elsewhere.
 
@@ -22,7 +22,7 @@ mod turns;
 
 use std::process::{Command, ExitCode};
 
-use report::{Options, Report};
+use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
@@ -67,20 +67,9 @@ const BENCHES: [Bench; 9] = [
 ];
 
 fn main() -> ExitCode {
-    let mut options = Options::default();
     let mut wanted: Vec<String> = std::env::args().skip(1).collect();
-    wanted.retain(|argument| {
-        match argument.as_str() {
-            "--quick" => options.quick = true,
-            "--commit" => options.commit = true,
-            _ => return true,
-        }
-        false
-    });
-    if options.quick && options.commit {
-        eprintln!("figures to compare with take the whole run: leave out --quick or --commit");
-        return ExitCode::from(2);
-    }
+    let is_quick = wanted.iter().any(|argument| argument == "--quick");
+    wanted.retain(|argument| argument != "--quick");
     if let Some(unknown) = wanted.iter().find(|name| !BENCHES.iter().any(|(known, ..)| known == name)) {
         eprintln!("no benchmark {unknown:?}; there are:");
         for (name, about, _) in BENCHES {
@@ -91,7 +80,7 @@ fn main() -> ExitCode {
     let mut failed = false;
     for bench @ (name, ..) in BENCHES {
         if wanted == [name] {
-            failed |= !run(bench, options);
+            failed |= !run(bench, is_quick);
         } else if (wanted.is_empty() && name != compare::NAME) || wanted.iter().any(|wanted| wanted == name) {
             failed |= !run_apart(name);
         }
@@ -100,9 +89,9 @@ fn main() -> ExitCode {
 }
 
 /// Runs a benchmark, and returns true if it succeeded.
-fn run((name, about, bench): Bench, options: Options) -> bool {
+fn run((name, about, bench): Bench, is_quick: bool) -> bool {
     println!("## {name}: {about}\n");
-    let mut report = Report::new(name, options);
+    let mut report = Report::new(name, is_quick);
     let result = bench(&mut report).inspect_err(|error| eprintln!("{name} failed: {error}"));
     if let repeated @ 1.. = attest::repeated_requests() {
         report.figure("requests repeated after a second, because a node was overloaded", repeated as f64, "");

@@ -1,40 +1,24 @@
-//! Results: one JSON object a run, and a table for people.
+//! Results: the lines of a record, and a table for people.
 //!
 //! The table's last column compares each figure with the committed one, so that a slowdown shows in review.
 //! Ratios are compared on any machine, other figures only on the machine where the committed ones come from.
 
 use std::{fs, path::PathBuf, process::Command};
 
-use serde::Serialize;
-use serde_json::Value;
-
-/// How thoroughly to measure, and what to do with the figures.
-#[derive(Clone, Copy, Default)]
-pub struct Options {
-    /// Measure for seconds instead of minutes, and skip the slow parts.
-    pub quick: bool,
-    /// Replace the committed figures.
-    pub commit: bool,
-}
+/// The committed records. `cargo xtask bench --commit` replaces them.
+const RECORDS: [&str; 2] = [include_str!("../records/speed.tsv"), include_str!("../records/long-log.tsv")];
 
 /// The figures of one benchmark.
-#[derive(Serialize)]
 pub struct Report {
     benchmark: &'static str,
     revision: String,
     machine: String,
     figures: Vec<Figure>,
     /// Files to write beside the figures: the suffix of each name, and the content.
-    #[serde(skip)]
     attached: Vec<(&'static str, String)>,
-    #[serde(skip)]
-    options: Options,
-    /// The committed figures, if there are any.
-    #[serde(skip)]
-    committed: Option<Value>,
+    is_quick: bool,
 }
 
-#[derive(Serialize)]
 struct Figure {
     what: String,
     value: f64,
@@ -44,22 +28,20 @@ struct Figure {
 }
 
 impl Report {
-    pub fn new(benchmark: &'static str, options: Options) -> Self {
-        let committed = fs::read(committed_dir().join(format!("{benchmark}.json")));
+    pub fn new(benchmark: &'static str, is_quick: bool) -> Self {
         Self {
             benchmark,
             revision: revision(),
             machine: machine(),
             figures: Vec::new(),
             attached: Vec::new(),
-            options,
-            committed: committed.ok().and_then(|json| serde_json::from_slice(&json).ok()),
+            is_quick,
         }
     }
 
     /// Returns true if the run should end within a minute or two.
     pub const fn is_quick(&self) -> bool {
-        self.options.quick
+        self.is_quick
     }
 
     /// Notes a figure and prints its row at once.
@@ -86,17 +68,14 @@ impl Report {
 
     /// The ratio of a new figure to the committed one.
     fn change(&self, figure: &Figure) -> Option<f64> {
-        let committed = self.committed.as_ref()?;
-        // Several figures may have one name.
-        let earlier = self.figures.iter().filter(|noted| noted.what == figure.what).count();
-        let same = committed["figures"]
-            .as_array()?
-            .iter()
-            .filter(|known| known["what"] == figure.what)
-            .nth(earlier)?;
+        let start = format!("\n{}\t{}\t", self.benchmark, figure.what);
+        let (head, rest) = RECORDS.iter().find_map(|record| record.split_once(&start))?;
+        let field = |place| rest.lines().next()?.split('\t').nth(place)?.parse::<f64>().ok();
         match &figure.ratio {
-            Some((_, ratio)) => Some(ratio / same["ratio"][1].as_f64()?),
-            None if committed["machine"] == self.machine => Some(figure.value / same["value"].as_f64()?),
+            Some((_, ratio)) => Some(ratio / field(2)?),
+            None if head.lines().any(|line| line.strip_prefix("machine\t") == Some(&self.machine)) => {
+                Some(figure.value / field(0)?)
+            }
             None => None,
         }
     }
@@ -106,28 +85,23 @@ impl Report {
         self.attached.push((name, content));
     }
 
-    /// Writes the JSON and the attachments beside the build, and prints their location.
+    /// Writes the figures and the attachments below `tests/bench/target`, and prints their location.
     pub fn finish(&self) {
         println!("\n{}, revision {}", self.machine, self.revision);
-        let mut json = serde_json::to_string_pretty(self).unwrap_or_default();
-        json.push('\n');
-        let mut places = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/target/figures"))];
-        if self.options.commit {
-            places.push(committed_dir());
+        let mut record = format!("revision\t{}\nmachine\t{}\n", self.revision, self.machine);
+        for Figure { what, value, unit, ratio } in &self.figures {
+            let ratio = ratio.as_ref().map_or("\t".into(), |(of, times)| format!("{times}\t{of}"));
+            record.push_str(&format!("{}\t{what}\t{value}\t{unit}\t{ratio}\n", self.benchmark));
         }
-        for dir in places {
-            write(dir.join(format!("{}.json", self.benchmark)), &json);
-            for (name, content) in &self.attached {
-                write(dir.join(format!("{}-{name}", self.benchmark)), content);
-            }
+        // The package in `ordering` has this file too, and writes to the same folder.
+        let dir =
+            PathBuf::from(env!("CARGO_MANIFEST_DIR").trim_end_matches("/ordering")).join("target/figures");
+        write(dir.join(format!("{}.tsv", self.benchmark)), &record);
+        for (name, content) in &self.attached {
+            write(dir.join(format!("{}-{name}", self.benchmark)), content);
         }
         println!();
     }
-}
-
-/// The location of the committed figures, with which later ones are compared.
-fn committed_dir() -> PathBuf {
-    concat!(env!("CARGO_MANIFEST_DIR"), "/figures").into()
 }
 
 fn write(path: PathBuf, content: &str) {
@@ -142,14 +116,23 @@ fn number(value: f64) -> String {
     if value >= 100.0 { format!("{value:.0}") } else { format!("{value:.2}") }
 }
 
-/// Names the measured code. Figures don't count as changes, since an earlier benchmark may just have written them.
+/// Names the measured code. Records and pages don't count as changes, since another run may just have written them.
 fn revision() -> String {
     let git = |arguments: &[&str]| {
         let output = Command::new("git").args(arguments).output().ok()?;
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
     };
     let Some(revision) = git(&["describe", "--always"]) else { return "unknown".into() };
-    let changed = git(&["diff", "--name-only", "HEAD", "--", ":/", ":/!tests/bench/*figures/*"]);
+    let changed = git(&[
+        "diff",
+        "--name-only",
+        "HEAD",
+        "--",
+        ":/",
+        ":/!tests/bench/records",
+        ":/!docs",
+        ":/!README.md",
+    ]);
     if changed.is_some_and(|names| names.is_empty()) { revision } else { revision + "-dirty" }
 }
 

@@ -32,7 +32,7 @@ const SANS_IO: &[&str] = &[
 ];
 
 /// Members of the workspace in addition to `crates/*`.
-const OTHER_MEMBERS: &[&str] = &["tests", "tests/sim", "xtask"];
+const OTHER_MEMBERS: &[&str] = &["tests", "tests/features", "tests/sim", "xtask"];
 
 /// Versions are in the workspace's table, so that two crates can't require different ones.
 pub(super) fn versions_in_one_place(repository: &Repository) -> Vec<Finding> {
@@ -120,6 +120,15 @@ pub(super) fn crates_introduce_themselves(repository: &Repository) -> Vec<Findin
     findings
 }
 
+/// Crates use each other's hidden items, which may change in any version, so they require one exact version.
+pub(super) fn crates_require_exact_versions(repository: &Repository) -> Vec<Finding> {
+    let table = dependencies(repository.text("Cargo.toml").unwrap_or_default());
+    let is_loose =
+        |own: &&Dependency<'_>| own.value.contains("\"crates/") && !own.value.contains("version = \"=");
+    let message = "a crate of the workspace is required in its exact version: `version = \"=...\"`";
+    table.iter().filter(is_loose).map(|own| Finding::new("Cargo.toml", own.line, message)).collect()
+}
+
 /// Where a folder of tests is one program, a file or folder that is not among its modules would never run.
 pub(super) fn all_tests_are_built(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -152,6 +161,14 @@ mod tests {
         ]);
         let found = all_tests_are_built(&repository);
         assert_eq!(found.iter().map(|finding| &finding.path).collect::<Vec<_>>(), ["tests/suites/b.rs"]);
+    }
+
+    #[test]
+    fn a_crate_that_accepts_other_versions_is_found() {
+        let table = "[workspace.dependencies]\na = { path = \"crates/a\", version = \"=1.0.0\" }\n\
+                     b = { path = \"crates/b\", version = \"1.0.0\" }\nserde = \"1\"\n";
+        let found = crates_require_exact_versions(&Repository::of([("Cargo.toml", table)]));
+        assert_eq!(found.iter().map(|finding| finding.line).collect::<Vec<_>>(), [3]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Ordering alone: jurat-pbft beside `commonware-consensus` and `hotstuff_rs`, in one run.
 //!
-//! `cargo xtask bench [--quick] [--commit] consensus`. Every library gets the same clients, links, pool of
+//! `cargo xtask bench [--quick] consensus`. Every library gets the same clients, links, pool of
 //! requests and batch limit, and syncs before it sends a vote or answers a client. The module of each library
 //! explains its settings.
 //!
@@ -26,7 +26,7 @@ use std::{
     time::Duration,
 };
 
-use report::{Options, Report};
+use report::Report;
 use simplex::Leaders;
 use table::{DECISIONS, MEDIAN, Measure, REQUESTS, TAIL};
 use trial::{Load, Outcome, Trial};
@@ -58,16 +58,11 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let result = match arguments[..] {
-        [] => compare(Options::default()),
-        ["--quick"] => compare(Options { quick: true, commit: false }),
-        ["--commit"] => compare(Options { quick: false, commit: true }),
+        [] => compare(false),
+        ["--quick"] => compare(true),
         ["trial", library, load, milliseconds, dir] => run_trial(library, load, milliseconds, dir.into()),
-        ["--quick", "--commit"] | ["--commit", "--quick"] => {
-            eprintln!("figures to compare with take the whole run: leave out --quick or --commit");
-            return ExitCode::from(2);
-        }
         _ => {
-            eprintln!("expected --quick, --commit, or trial LIBRARY LOAD MILLISECONDS EMPTY_DIRECTORY");
+            eprintln!("expected --quick, or trial LIBRARY LOAD MILLISECONDS EMPTY_DIRECTORY");
             return ExitCode::from(2);
         }
     };
@@ -78,9 +73,9 @@ fn main() -> ExitCode {
 }
 
 /// Runs every library under every load. If a trial fails, no figures are written.
-fn compare(options: Options) -> Result<()> {
+fn compare(is_quick: bool) -> Result<()> {
     println!("## consensus: ordering alone, beside commonware-consensus and hotstuff_rs\n");
-    let mut report = Report::new("consensus", options);
+    let mut report = Report::new("consensus", is_quick);
     let (milliseconds, rounds) = if report.is_quick() { ("600", 1) } else { ("2000", 3) };
     for (load, about, _, measures) in LOADS {
         let mut outcomes = LIBRARIES.map(|(_, name, _)| (name, Vec::new()));

@@ -30,8 +30,12 @@ impl Measure {
         let mut figures = outcomes.iter().map(|(library, trials)| (*library, median(trials)));
         let Some((jurat, ours)) = figures.next() else { return };
         let Some(best) = figures.clone().map(|(_, figure)| figure).reduce(self.better) else { return };
-        let what = |library| format!("{load}, {}: {library}", self.name);
+        let what = |library: &str| format!("{load}, {}: {library}", self.name);
         report.ratio(what(jurat), ours, self.unit, "the best peer", best);
+        let settings = figures.clone().filter(|(library, _)| library.contains("simplex"));
+        if let Some(simplex) = settings.map(|(_, figure)| figure).reduce(self.better) {
+            report.ratio(what("the best setting of simplex"), simplex, self.unit, jurat, ours);
+        }
         for (peer, theirs) in figures {
             report.ratio(what(peer), theirs, self.unit, jurat, ours);
         }

@@ -46,11 +46,11 @@ pub fn run(
         most,
     );
     let each = (cpu_seconds_of_commands() - before) * 1e6 / f64::from(files);
-    report.figure("`attest -r`: its own processor time for a file", each, "µs");
     council.wait_until_stored(council.members.len())?;
     let least = limits::file_seconds(council.path()).map_err(|error| error.to_string())?;
     let shared = 1.0 / (1.0 / most + least / limits::cores() as f64);
-    report.figure("reading a file, signing, and creating another file", 1e6 * least, "µs");
+    let work = report.figure("reading a file, signing, and creating another file", 1e6 * least, "µs");
+    report.ratio("`attest -r`: its own processor time for a file", each, "µs", "that work", work);
     report.ratio("`attest -r`: files", rate, "/s", "the council and that work on the same cores", shared);
 
     if limits::cores() < 2 {
