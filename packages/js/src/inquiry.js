@@ -6,7 +6,7 @@ import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
 import { Listing, MAX_LISTED_ENTRIES, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
-import { decide, isStale } from "./outcome.js";
+import { decide, isStale, stands } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
 import { UNPROVEN } from "./proof.js";
 import { signerIn } from "./redaction.js";
@@ -293,6 +293,8 @@ class Inquiry {
       /** The decisive claim, then theirs, then all others. */
       claims,
       atHand,
+      /** Their standing statements, the oldest first. */
+      standing: statements.flatMap((one) => (one.claim && one.isTheirs && stands(one) ? [one.claim] : [])),
       /** The outcome that each genuine claim would give alone. @type {Map<Claim, api.Outcome>} */
       alone: new Map(
         claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),

@@ -48,7 +48,7 @@ const REASONS = {
 export const isStale = (time, now) => !(now - Date.parse(time ?? "") <= STALE_MS);
 
 /** @param {Statement} statement */
-const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
+export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
 
 /**
  * Applies the first rule that fits, and returns the statement that decides.

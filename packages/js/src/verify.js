@@ -7,6 +7,7 @@ import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
 import { inquire, judgementOf } from "./inquiry.js";
 import { Lookup } from "./lookup.js";
+import { warnOfUnknown } from "./options.js";
 import { UNPROVEN } from "./proof.js";
 import { Source } from "./source.js";
 
@@ -19,6 +20,7 @@ const DEFAULT_LIMIT = 100;
 
 /** @type {typeof api.verify} */
 export async function verify(file, receipt, anchor, options = {}) {
+  warnOfUnknown("verify", options);
   const { manifest } = options;
   const named = { ...options, name: nameOf(file, options) };
   return verifyOne(anchor, named, (trusted) => checkFile(file, { receipt, manifest }, trusted, named));
@@ -26,6 +28,7 @@ export async function verify(file, receipt, anchor, options = {}) {
 
 /** @type {typeof api.verifyFolder} */
 export async function verifyFolder(entries, manifest, receipt, anchor, options = {}) {
+  warnOfUnknown("verifyFolder", options);
   return verifyOne(anchor, options, (trusted) => checkFolder(entries, { receipt, manifest }, trusted, options));
 }
 
@@ -44,6 +47,7 @@ async function verifyOne(anchor, options, check) {
 
 /** @type {typeof api.judge} */
 export async function judge(file, evidence, anchor, options = {}) {
+  warnOfUnknown("judge", options);
   const ruling = await ruleOnFile(await checkedDigest(file, options), evidence, anchor, {
     ...options,
     name: nameOf(file, options),
@@ -60,6 +64,7 @@ export async function judge(file, evidence, anchor, options = {}) {
 
 /** @type {typeof api.find} */
 export async function find(file, node, anchor, { limit = DEFAULT_LIMIT, ...options } = {}) {
+  warnOfUnknown("find", options);
   const sha256 = await checkedDigest(file, options);
   const ruling = await ruleOnFile(sha256, [], anchor, { ...options, node, limit, name: nameOf(file, options) });
   const judgement = judgementOf(ruling);
@@ -81,7 +86,7 @@ export async function find(file, node, anchor, { limit = DEFAULT_LIMIT, ...optio
 }
 
 /** The digest becomes part of a URL. @param {api.Content} file @param {api.Options} options */
-async function checkedDigest(file, options) {
+export async function checkedDigest(file, options) {
   const sha256 = await digest(file, options);
   if (!parseHexHash(sha256)) throw new TypeError("a digest has 64 lower-case hex digits");
   return sha256;
@@ -93,7 +98,7 @@ async function checkedDigest(file, options) {
  * @param {api.Text | api.Anchor} anchor
  * @param {api.VerifyOptions & { limit?: number }} options
  */
-const ruleOnFile = (sha256, evidence, anchor, options) =>
+export const ruleOnFile = (sha256, evidence, anchor, options) =>
   rule(anchor, options, async (trusted) => {
     const claims = [];
     for (const one of evidence) claims.push(await checkFile({ sha256 }, one, trusted, options));
@@ -105,7 +110,7 @@ const ruleOnFile = (sha256, evidence, anchor, options) =>
  * @param {api.VerifyOptions} options
  * @param {(anchor: Anchor) => Promise<Evidence>} gather
  */
-async function rule(anchor, options, gather) {
+export async function rule(anchor, options, gather) {
   const { node, signal } = options;
   try {
     const known = readAnchor(anchor, options);

@@ -28,6 +28,8 @@ class Conclusion:
     decisive: Claim | None
     claims: list[Claim]
     """The decisive claim, then theirs, then all others."""
+    standing: list[Genuine]
+    """Their standing statements, the oldest first."""
 
 
 class Inquiry:
@@ -222,7 +224,8 @@ class Inquiry:
             strangers=len(statements) - len(theirs),
         )
         ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *genuine, *flawed) if claim)
-        return Conclusion(judgement, decisive, list(ordered))
+        standing = [earliest[facts.id] for facts in statements if facts.is_theirs and facts.stands]
+        return Conclusion(judgement, decisive, list(ordered), standing)
 
 
 def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:

@@ -1,0 +1,28 @@
+// Warnings. JavaScript ignores a misspelt option, which could publish a file or skip a check without a word.
+
+const READING = ["progress", "signal"];
+const NETWORK = [...READING, "network"];
+const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers", "type", "name", "now"];
+const VERIFYING = [...DEMANDS, "node"];
+
+const KNOWN = {
+  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private"],
+  export: ["passphrase"],
+  find: [...DEMANDS, "limit"],
+  judge: VERIFYING,
+  readKey: ["passphrase"],
+  trusted: [...VERIFYING, "manifest"],
+  verify: [...VERIFYING, "manifest"],
+  verifyFolder: VERIFYING,
+  withdraw: NETWORK,
+  withdrawAll: [...NETWORK, "keep"],
+};
+
+/** @param {string} message */
+export const warn = (message) => console.warn(`jurat: ${message}`);
+
+/** @param {keyof typeof KNOWN} call @param {object} options */
+export function warnOfUnknown(call, options) {
+  const unknown = Object.keys(options).filter((name) => !KNOWN[call].includes(name));
+  if (unknown.length > 0) warn(`${call}() ignores ${unknown.join(", ")}; its options are ${KNOWN[call].join(", ")}`);
+}
