@@ -1,15 +1,20 @@
 // Attesting and withdrawing at a node, whose answers are checked against the caller's anchor.
 
+import { randomBytes } from "@noble/hashes/utils.js";
 import { readAnchor } from "./anchor.js";
-import { toBytes, utf8 } from "./bytes.js";
+import { hex, toBytes, utf8 } from "./bytes.js";
 import { nameOf } from "./claim.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
+import { fingerprint } from "./identity.js";
 import { fieldsOf } from "./json.js";
 import { Lookup, receiptIn } from "./lookup.js";
+import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
 import { PLAIN_TYPE } from "./nature.js";
+import { warn, warnOfUnknown } from "./options.js";
 import { readReceipt } from "./receipt.js";
-import { Source } from "./source.js";
+import { refuseSecrets } from "./secrets.js";
+import { Source, unusable } from "./source.js";
 import { submitAndPay } from "./stamp.js";
 import {
   leafHash,
@@ -19,72 +24,198 @@ import {
   withdrawalSubject,
   writeEnvelope,
 } from "./statement.js";
-import { verify } from "./verify.js";
+import { checkedDigest, judge, ruleOnFile, verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
 import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 
+/** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
-/** Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI. */
-const SECRETS = [
-  /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+/,
-  /PRIVATE KEY( BLOCK)?-----/,
-  /(AGE-SECRET-KEY-|MC4CAQAwBQYDK2V|b3BlbnNzaC1rZXktdj|UFJJVkFURStLRVkr)[\w+/]{20}/,
-  /\b(ghp_|ghs_|github_pat_|glpat-|pypi-AgE)[\w-]{20}/,
-];
+const SALT_BYTES = 32;
+
+/** @type {Record<Exclude<api.Status, "stands">, string>} */
+const STATUS_WARNINGS = {
+  withdrawn: "was withdrawn, which is final; to vouch for the file again, give it another caption",
+  corrected: "was logged before, and you gave the file another caption since; to go back, use other words",
+  unknown: "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
+};
 
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
-  const trusted = readAnchor(anchor, options);
+  warnOfUnknown("attest", options);
+  const writer = new Writer(key, new Source(node, options.signal), readAnchor(anchor, options));
+  const { type = PLAIN_TYPE } = options;
+  const predicate = predicateOf(options);
   const sha256 = await digest(file, options);
-  const envelope = sign({ name: nameOf(file, options) ?? undefined, digest: { sha256 } }, key, options);
-  // A statement that the log would refuse is not sent.
-  const leaf = leafHash(parseAttestation(utf8(envelope)));
+  const subject = { name: nameOf(file, options) ?? undefined, digest: { sha256 } };
+  if (options.private) return attestPrivately(writer, subject, type, predicate);
 
-  const source = new Source(node, options.signal);
-  const answer = await submitAndPay(source, envelope, leaf);
-  const receipt = receiptIn(answer, utf8(envelope));
-  /** @param {api.Anchor} history */
-  const check = (history) => verify({ sha256 }, receipt, history, { attestors: [key.vkey] });
-  let verdict = await check(trusted);
-  if (verdict.failed === "epoch") verdict = await check((await Lookup.updated(source, trusted)).anchor);
-  if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
-  return { receipt, verdict };
-}
-
-/** @param {object} subject @param {api.Key} key @param {api.AttestOptions} options */
-function sign(subject, key, { type = PLAIN_TYPE, predicate = {} }) {
-  if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
-  const statement = JSON.stringify({
-    _type: STATEMENT_TYPE,
-    subject: [subject],
-    predicateType: type,
-    predicate: { attestor: key.vkey, ...predicate },
-  });
-  if (SECRETS.some((secret) => secret.test(statement))) {
-    throw new Failure("attestation", "the statement has a secret key in it, and the log is public");
-  }
-
-  const unsigned = { payloadType: PAYLOAD_TYPE, payload: utf8(statement) };
-  return writeEnvelope(key.vkey, { ...unsigned, signature: key.sign(signedMessage(unsigned)) });
+  const logged = await writer.log(subject, type, predicate);
+  const status = await statusOf(writer, sha256, logged);
+  if (status !== "stands") warn(`the statement in entry ${logged.verdict.index} ${STATUS_WARNINGS[status]}`);
+  return { ...logged, status };
 }
 
 /** @type {typeof api.withdraw} */
-export async function withdraw(receipt, reason, key, node, anchor, { network, signal } = {}) {
-  const lookup = await Lookup.updated(new Source(node, signal), readAnchor(anchor, { network }));
-  const trusted = lookup.anchor;
-  const { extra } = readReceipt(toBytes(receipt));
-  const attestation = parseAttestation(extra);
+export async function withdraw(receipt, reason, key, node, anchor, options = {}) {
+  warnOfUnknown("withdraw", options);
+  const lookup = await Lookup.updated(new Source(node, options.signal), readAnchor(anchor, options));
+  const attestation = attestationIn(receipt);
   const { attestor, statement } = attestation;
   if (statement.predicateType === WITHDRAWAL_TYPE) throw new Failure("type", "a withdrawal is final");
-  const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, trusted);
+  const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, lookup.anchor);
   if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
 
   const own = parseVkey(key.vkey);
   if (!own || !(await mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor)))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
-  const options = { type: WITHDRAWAL_TYPE, predicate: { reason }, signal };
-  return attest({ sha256: withdrawalSubject(attestation) }, key, node, trusted, options);
+  return new Writer(key, lookup.source, lookup.anchor).withdraw(withdrawalSubject(attestation), reason);
+}
+
+/** @type {typeof api.withdrawAll} */
+export async function withdrawAll(file, reason, key, node, anchor, options = {}) {
+  warnOfUnknown("withdrawAll", options);
+  const { keep, signal } = options;
+  const writer = new Writer(key, new Source(node, signal), readAnchor(anchor, options));
+  const spared = keep && withdrawalSubject(attestationIn(keep));
+  const sha256 = await checkedDigest(file, options);
+  const { claims, list } = await ruleOnFile(sha256, [], writer.anchor, { attestors: [key.vkey], node, signal });
+
+  const own = claims.filter(({ verdict }) => verdict.plain && verdict.fingerprint === fingerprint(key.vkey));
+  const standing = own.filter(({ verdict }) => verdict.failed !== "withdrawn");
+  const withdrawals = [];
+  for (const id of new Set(standing.map(({ signed }) => signed?.id))) {
+    if (id && id !== spared) withdrawals.push(await writer.withdraw(id, reason));
+  }
+
+  if (!list?.complete) {
+    const cause = list?.reason ?? "the node doesn't list them all";
+    throw unusable(`statements about the file may still stand: ${cause}; try again, or ask another node`);
+  }
+  if (own.length === 0) {
+    const advice = "withdraw a finding or a private statement by its receipt";
+    throw new Failure("subject", `the log has no plain statement by this key about the file; ${advice}`);
+  }
+  return withdrawals;
+}
+
+/** @param {api.Text} receipt */
+const attestationIn = (receipt) => parseAttestation(readReceipt(toBytes(receipt)).extra);
+
+/** A key that signs for one node. */
+class Writer {
+  /** @param {api.Key} key @param {Source} source @param {Anchor} anchor */
+  constructor(key, source, anchor) {
+    this.key = key;
+    this.source = source;
+    this.anchor = anchor;
+  }
+
+  /**
+   * Signs a statement, has it logged, and checks the receipt.
+   * @param {{ name?: string, digest: { sha256: string } }} subject
+   * @param {string} type
+   * @param {object} predicate
+   */
+  async log(subject, type, predicate) {
+    const { vkey } = this.key;
+    const payload = utf8(writeStatement(subject, type, { attestor: vkey, ...predicate }));
+    const unsigned = { payloadType: PAYLOAD_TYPE, payload };
+    const envelope = writeEnvelope(vkey, { ...unsigned, signature: this.key.sign(signedMessage(unsigned)) });
+    // A statement that the log would refuse is not sent.
+    const leaf = leafHash(parseAttestation(utf8(envelope)));
+
+    const receipt = receiptIn(await submitAndPay(this.source, envelope, leaf), utf8(envelope));
+    const check = () => verify(subject.digest, receipt, this.anchor, { attestors: [vkey] });
+    let verdict = await check();
+    if (verdict.failed === "epoch") {
+      this.anchor = (await Lookup.updated(this.source, this.anchor)).anchor;
+      verdict = await check();
+    }
+    if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
+    return { receipt, verdict };
+  }
+
+  /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
+  withdraw(sha256, reason) {
+    return this.log({ digest: { sha256 } }, WITHDRAWAL_TYPE, { reason });
+  }
+}
+
+/** @param {object} subject @param {string} predicateType @param {object} predicate */
+function writeStatement(subject, predicateType, predicate) {
+  const statement = JSON.stringify({ _type: STATEMENT_TYPE, subject: [subject], predicateType, predicate });
+  refuseSecrets(statement);
+  return statement;
+}
+
+/** @param {api.AttestOptions} options @returns {Record<string, unknown>} */
+function predicateOf({ predicate = {}, caption, finding }) {
+  if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
+  // A form sends an empty caption if there is none. But leaving out an empty finding would endorse the file.
+  if (finding === "" || finding === null) throw new TypeError("the finding is empty");
+
+  const whole = { ...predicate };
+  for (const [name, text] of Object.entries({ caption, finding })) {
+    if (text === undefined || text === null || text === "") continue;
+    if (typeof text !== "string") throw new TypeError(`a ${name} is a string`);
+    if (name in predicate) throw new TypeError(`the predicate has a ${name} too; give only one`);
+    whole[name] = text;
+  }
+  return whole;
+}
+
+/**
+ * Logs only the digest of a salted manifest, so the statement is always a new one.
+ * @param {Writer} writer
+ * @param {object} subject
+ * @param {string} type
+ * @param {object} predicate
+ * @returns {Promise<api.Attested>}
+ */
+async function attestPrivately(writer, subject, type, predicate) {
+  const manifest = writeStatement({ ...subject, annotations: { salt: hex(randomBytes(SALT_BYTES)) } }, type, predicate);
+  // A manifest that readers would refuse is not logged.
+  parseManifest(utf8(manifest));
+  if ("finding" in predicate) warn("the finding is private, so no reader will find it without its manifest");
+
+  const logged = await writer.log({ digest: { sha256: await digest(manifest) } }, MANIFEST_TYPE, {});
+  return { ...logged, manifest, status: "stands" };
+}
+
+/**
+ * The log answers a repeated statement with its first receipt, whatever has happened since.
+ * @param {Writer} writer
+ * @param {string} sha256
+ * @param {{ receipt: string, verdict: api.Valid }} logged
+ * @returns {Promise<api.Status>}
+ */
+async function statusOf({ key, source, anchor }, sha256, { receipt, verdict }) {
+  // Two proofs settle the usual case, a file's first statement.
+  const lookup = new Lookup(source, anchor);
+  /** @param {string} subject */
+  const entriesAbout = async (subject) => (await lookup.open(subject)).proven.entries;
+  try {
+    const withdrawals = await entriesAbout(withdrawalSubject(attestationIn(receipt)));
+    if (withdrawals === 0 && (await entriesAbout(sha256)) === 1) return "stands";
+  } catch (error) {
+    if (error instanceof Failure) return "unknown";
+    throw error;
+  }
+
+  const options = { attestors: [key.vkey], node: source.url, signal: source.signal };
+  const { verdicts, doubt } = await judge({ sha256 }, [{ receipt }], anchor, options);
+  const own = verdicts.find(({ index }) => index === verdict.index);
+  if (own?.failed === "withdrawn") return "withdrawn";
+
+  /** @param {api.Verdict} one */
+  const captionOf = (one) => fieldsOf(one.predicate).caption;
+  const [latest] = verdicts
+    .flatMap((one) => (one.valid && one.pinned && one.plain && captionOf(one) ? [one] : []))
+    .sort((one, other) => other.index - one.index);
+  const isCorrected = latest && latest.index > verdict.index && captionOf(latest) !== captionOf(verdict);
+  if (verdict.plain && isCorrected) return "corrected";
+  return own?.valid && doubt !== "incomplete" ? "stands" : "unknown";
 }

@@ -290,6 +290,64 @@ export interface AttestOptions extends NetworkOptions {
   name?: string | null;
   type?: string;
   predicate?: Record<string, unknown>;
+  /** Your words about the file. An empty caption is left out. */
+  caption?: string | null;
+  /** Disputes the file: readers who trust the key get the outcome `disputed`. */
+  finding?: string;
+  /** Logs only the digest of a salted manifest, which has the file's digest and name, and your words. */
+  private?: boolean;
+}
+
+/** What has become of a statement. The log answers a repeated one with its first receipt. */
+export type Status =
+  | "stands"
+  // A withdrawal is final, so the file needs another caption.
+  | "withdrawn"
+  // The key has given the file another caption since.
+  | "corrected"
+  // The statement is logged, but the node doesn't prove what became of it.
+  | "unknown";
+
+export interface Attested {
+  receipt: string;
+  /** The verdict on the receipt alone. With a manifest, it is about that. */
+  verdict: Valid;
+  status: Status;
+  /** Present if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it. */
+  manifest?: string;
+}
+
+/** Everything in a folder. */
+export interface Folder {
+  folder: Iterable<FolderEntry>;
+}
+
+/** A statement that vouches for a file. */
+export interface Statement {
+  /** The signer's vkey. */
+  attestor: string;
+  /** The name under which the file was signed. */
+  name: string | null;
+  caption: string | null;
+  predicate_type: string;
+  predicate: Predicate;
+  /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
+  no_later_than: string | null;
+  /** The verdict on its receipt, which also says what the log was asked. */
+  verdict: Valid;
+}
+
+/** The reason why `trusted` refuses a file. */
+export class NotTrusted extends Error {
+  readonly kind:
+    | "outcome"
+    // The file was signed under another name. It may be an old release in the place of a new one.
+    | "renamed"
+    // The statement says more than a caption, so it may say that the file is false. Ask for its `type`.
+    | "not-plain";
+  /** It is `trusted` unless `kind` is "outcome". */
+  readonly outcome: Outcome;
+  readonly doubt: Doubt | null;
 }
 
 /** What a subject proof shows. It covers files attested by their own digest, not files inside manifests. */
@@ -346,6 +404,18 @@ export interface Key {
 }
 
 /**
+ * Returns the standing statement by which a pinned key vouches for a file or folder, and otherwise rejects with
+ * `NotTrusted`. It says yes exactly when `jurat verify --strict` does. The statement may be another than the receipt's.
+ * `evidence` is one receipt, or a list, which may be empty if there is a `node`.
+ */
+export function trusted(
+  file: Content | Folder,
+  evidence: Text | Iterable<Evidence>,
+  anchor: Text | Anchor,
+  options?: Omit<VerifyOptions, "strangers">,
+): Promise<Statement>;
+
+/**
  * Checks a file against its receipt: who said what about it, in which log, and whether the organisations that the anchor
  * asks for stand behind it. Works offline unless `node` is given. Rejects only for an unreadable file or a malformed pin.
  */
@@ -384,14 +454,17 @@ export function find(
   options?: Demands & { limit?: number },
 ): Promise<Found>;
 
-/** Signs a statement and has it logged. Rejects unless the node gives a valid receipt; trying again is harmless. */
+/**
+ * Signs a statement and has it logged. Rejects if it has a secret key in it, or unless the node gives a valid receipt;
+ * trying again is harmless. Warns on the console unless the `status` is "stands".
+ */
 export function attest(
   file: Content,
   key: Key,
   node: string | URL,
   anchor: Text | Anchor,
   options?: AttestOptions,
-): Promise<{ receipt: string; verdict: Valid }>;
+): Promise<Attested>;
 
 /** Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation. */
 export function withdraw(
@@ -402,6 +475,19 @@ export function withdraw(
   anchor: Text | Anchor,
   options?: NetworkOptions,
 ): Promise<{ receipt: string; verdict: Valid }>;
+
+/**
+ * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
+ * Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
+ */
+export function withdrawAll(
+  file: Content,
+  reason: string,
+  key: Key,
+  node: string | URL,
+  anchor: Text | Anchor,
+  options?: NetworkOptions & { keep?: Text },
+): Promise<{ receipt: string; verdict: Valid }[]>;
 
 /** Reads a policy, or verifies a council's history from its genesis on. Throws if it is neither. */
 export function readAnchor(anchor: Text | Anchor, options?: { network?: string }): Anchor;

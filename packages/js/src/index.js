@@ -1,7 +1,8 @@
 export { describePolicy, readAnchor, updateAnchor } from "./anchor.js";
-export { attest, withdraw } from "./client.js";
+export { attest, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
 export { fetchFederation, fingerprint } from "./identity.js";
 export { generateKey, readKey } from "./key.js";
 export { verifyProof } from "./proof.js";
+export { NotTrusted, trusted } from "./trusted.js";
 export { find, judge, verify, verifyFolder } from "./verify.js";

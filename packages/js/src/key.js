@@ -5,6 +5,7 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { argon2idAsync } from "@noble/hashes/argon2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { concat, fromBase64, fromUtf8, toBase64, toBytes, u32, utf8 } from "./bytes.js";
+import { warnOfUnknown } from "./options.js";
 import { Reader } from "./reader.js";
 import { restoreText } from "./saved.js";
 import { isKeyName, LOG, writeVkey } from "./vkey.js";
@@ -27,7 +28,9 @@ export function generateKey(name) {
 }
 
 /** @type {typeof api.readKey} */
-export async function readKey(file, { passphrase } = {}) {
+export async function readKey(file, options = {}) {
+  warnOfUnknown("readKey", options);
+  const { passphrase } = options;
   const line = keyLine(toBytes(file));
   const [, name, id, base64] = PLAIN.exec(SEALED.test(line) ? await unseal(line, passphrase) : line) ?? [];
   const typed = fromBase64(base64 ?? "");
@@ -51,7 +54,10 @@ function keyOf(name, secret) {
     name,
     vkey,
     sign: (message) => ed25519.sign(message, secret),
-    export: async ({ passphrase } = {}) => (passphrase === undefined ? line : seal(name, line, passphrase)),
+    async export(options = {}) {
+      warnOfUnknown("export", options);
+      return options.passphrase === undefined ? line : seal(name, line, options.passphrase);
+    },
   };
 }
 

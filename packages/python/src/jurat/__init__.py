@@ -1,14 +1,17 @@
 """Attests files in a Jurat log, finds attestations with proof, and verifies receipts offline."""
 
 from ._anchor import Anchor, read_anchor, update_anchor
-from ._client import Attested, Found, attest, find, withdraw
+from ._client import Attested, Found, Status, attest, find, withdraw, withdraw_all
+from ._content import Digest
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
 from ._outcome import Doubt, Outcome
+from ._place import save_receipt
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
 from ._text import Failure
+from ._trusted import NotTrusted, Statement, trusted
 from ._verdict import Cosignature, Judgement, Verdict, Withdrawal
 from ._verify import Evidence, Ruling, judge, verify
 
@@ -16,6 +19,7 @@ __all__ = [
     "Anchor",
     "Attested",
     "Cosignature",
+    "Digest",
     "Doubt",
     "Evidence",
     "Failure",
@@ -24,11 +28,14 @@ __all__ = [
     "Judgement",
     "Key",
     "Manifest",
+    "NotTrusted",
     "Outcome",
     "ProofVerdict",
     "Redacted",
     "Ruling",
     "Standing",
+    "Statement",
+    "Status",
     "Verdict",
     "Voucher",
     "Withdrawal",
@@ -40,8 +47,11 @@ __all__ = [
     "judge",
     "read_anchor",
     "read_key",
+    "save_receipt",
+    "trusted",
     "update_anchor",
     "verify",
     "verify_proof",
     "withdraw",
+    "withdraw_all",
 ]

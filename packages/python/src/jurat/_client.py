@@ -2,39 +2,56 @@
 
 import datetime
 import json
+import secrets
+import warnings
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from types import EllipsisType
+from typing import Literal
 
 from ._anchor import Anchor, read_anchor
 from ._claim import Checker, Genuine, failed
-from ._content import SECRET, Content, digest, name_of, read
-from ._identity import Federation, Pins
+from ._content import Content, Digest, digest, name_of, read
+from ._identity import Federation, Pins, fingerprint
 from ._inquiry import Inquiry
-from ._json import without_nulls
+from ._json import fields_of, without_nulls
 from ._key import Key
-from ._lookup import Listing, Lookup, receipt_in
+from ._lookup import Listing, Lookup, Search, receipt_in
+from ._manifest import MANIFEST_TYPE, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
-from ._source import Source
+from ._secrets import contains_secret
+from ._source import Source, unusable
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
 from ._text import Failure
 from ._verdict import Judgement, Verdict, judged
-from ._verify import Question
+from ._verify import Evidence, Question, judge
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
+SALT_BYTES = 32
+
+Status = Literal["stands", "withdrawn", "corrected", "unknown"]
+STATUS_WARNINGS: dict[Status, str] = {
+    "withdrawn": "was withdrawn, which is final; to vouch for the file again, give it another caption",
+    "corrected": "was logged before, and you gave the file another caption since; to go back, use other words",
+    "unknown": "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
+}
 
 
 @dataclass(frozen=True)
 class Attested:
-    """A receipt, to be saved as NAME.jurat, and the verdict on it. It is true only if the verdict is."""
+    """A receipt, for `save_receipt`, and the verdict on it. It is true only if the verdict is."""
 
     receipt: bytes
     verdict: Verdict
+    status: Status | None = None
+    """Set by `attest`: what has become of the statement. The log answers a repeated one with its first receipt."""
+    manifest: bytes | None = field(default=None, repr=False)
+    """Set if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it."""
 
     def __bool__(self) -> bool:
         return self.verdict.valid
@@ -66,16 +83,40 @@ def attest(
     name: str | EllipsisType | None = ...,
     type: str = PLAIN_TYPE,
     predicate: Mapping[str, object] | None = None,
+    caption: str | None = None,
+    finding: str | None = None,
+    private: bool = False,
 ) -> Attested:
     """Signs a statement and has it logged.
 
-    The file's `name` is public for ever. It is by default that in its path; `None` leaves it out.
-    Raises `Failure` unless the node gives a valid receipt. Trying again is harmless.
+    - The file's `name` is public for ever. It is by default that in its path; `None` leaves it out.
+    - `caption` has your words about the file, and a `finding` disputes it.
+    - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
+
+    Raises `Failure` if the statement has a secret key in it, or unless the node gives a valid receipt. Trying again is
+    harmless. Warns unless the result's `status` is `stands`.
     """
-    trusted = read_anchor(anchor)
+    checker = Checker(read_anchor(anchor), Pins([key.vkey]))
+    words = _predicate_of(predicate or {}, caption, finding)
     sha256 = digest(file)
-    envelope = sign(sha256, name_of(file) if isinstance(name, EllipsisType) else name, key, type, predicate or {})
-    return _submit(envelope, sha256, Source(node), Checker(trusted, Pins([key.vkey])))
+    name = name_of(file) if isinstance(name, EllipsisType) else name
+    if private:
+        salted = _subject(sha256, name) | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}
+        manifest = _write_statement(salted, type, words)
+        # A manifest that readers would refuse is not logged.
+        parse_manifest(manifest)
+        if "finding" in words:
+            warnings.warn("the finding is private, so no reader will find it without its manifest", stacklevel=2)
+        subject = digest(manifest)
+        logged = _submit(sign(subject, None, key, MANIFEST_TYPE, {}), subject, Source(node), checker)
+        # The salt makes the statement a new one.
+        return replace(logged, manifest=manifest, status="stands")
+
+    logged = _submit(sign(sha256, name, key, type, words), sha256, Source(node), checker)
+    status = _status_of(logged, sha256, key, node, checker.anchor)
+    if status != "stands":
+        warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
+    return replace(logged, status=status)
 
 
 def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content | Anchor) -> Attested:
@@ -94,6 +135,35 @@ def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content
     if not may_withdraw(lookup.standing, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
     return _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
+
+
+def withdraw_all(
+    file: Content, reason: str, key: Key, node: str, anchor: Content | Anchor, *, keep: Content | None = None
+) -> list[Attested]:
+    """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
+
+    Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node doesn't prove its
+    list.
+    """
+    checker = Checker(read_anchor(anchor), Pins([key.vkey]))
+    spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
+    inquiry = Question(Digest(digest(file)), None, Pins([key.vkey]), None).inquire([], checker.anchor, None, node)
+    claims = [claim for claim in inquiry.conclude().claims if isinstance(claim, Genuine)]
+
+    own = [claim for claim in claims if claim.verdict.plain and claim.verdict.fingerprint == fingerprint(key.vkey)]
+    standing = dict.fromkeys(claim.id for claim in own if claim.verdict.failed != "withdrawn" and claim.id != spared)
+    withdrawals = [
+        _submit(sign(id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), id, Source(node), checker) for id in standing
+    ]
+
+    answer = inquiry.answer
+    if not isinstance(answer, Listing) or not answer.is_complete:
+        cause = answer if isinstance(answer, Failure) else "the node doesn't list them all"
+        raise unusable(f"statements about the file may still stand: {cause}; try again, or ask another node")
+    if not own:
+        advice = "withdraw a finding or a private statement by its receipt"
+        raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
+    return withdrawals
 
 
 def find(
@@ -125,27 +195,77 @@ def find(
         return replace(found, checked=False, failed=refusal.failed, reason=refusal.reason)
 
     search = answer.search
-    proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven) if field.name != "as_of"}
+    proven = {each.name: getattr(search.proven, each.name) for each in fields(Proven) if each.name != "as_of"}
     complete = answer.is_complete and len(shown) + len(answer.redacted) == search.proven.entries
     return replace(found, **proven, proof=search.proof, complete=complete, redacted=tuple(answer.redacted))
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
-    statement = {
-        "_type": STATEMENT_TYPE,
-        "subject": [without_nulls({"name": name, "digest": {"sha256": sha256}})],
-        "predicateType": predicate_type,
-        "predicate": {"attestor": key.vkey, **predicate},
-    }
-    text = json.dumps(statement, separators=(",", ":"), ensure_ascii=False)
-    if SECRET.search(text):
-        raise Failure("attestation", "the statement has a secret key in it, and the log is public")
-
-    payload = text.encode()
+    payload = _write_statement(_subject(sha256, name), predicate_type, {"attestor": key.vkey, **predicate})
     envelope = write_envelope(key.vkey, key.sign(signed_message(PAYLOAD_TYPE, payload)), PAYLOAD_TYPE, payload)
     # A statement that the log would refuse is not sent.
     parse_attestation(envelope)
     return envelope
+
+
+def _subject(sha256: str, name: str | None) -> dict[str, object]:
+    return without_nulls({"name": name, "digest": {"sha256": sha256}})
+
+
+def _write_statement(subject: Mapping[str, object], predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    statement = {"_type": STATEMENT_TYPE, "subject": [subject], "predicateType": predicate_type, "predicate": predicate}
+    text = json.dumps(statement, separators=(",", ":"), ensure_ascii=False)
+    if contains_secret(text):
+        raise Failure("attestation", "the statement has a secret key or token in it, so it was not sent")
+    return text.encode()
+
+
+def _predicate_of(predicate: Mapping[str, object], caption: str | None, finding: str | None) -> dict[str, object]:
+    # A form sends an empty caption if there is none. But leaving out an empty finding would endorse the file.
+    if finding == "":
+        raise ValueError("the finding is empty")
+
+    whole = dict(predicate)
+    for name, text in (("caption", caption), ("finding", finding)):
+        if text is None or text == "":
+            continue
+        if not isinstance(text, str):
+            raise TypeError(f"a {name} is a string")
+        if name in predicate:
+            raise TypeError(f"the predicate has a {name} too; give only one")
+        whole[name] = text
+    return whole
+
+
+def _id_of(receipt: bytes) -> str:
+    return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
+
+
+def _status_of(logged: Attested, sha256: str, key: Key, node: str, anchor: Anchor) -> Status:
+    """The log answers a repeated statement with its first receipt, whatever has happened since."""
+    try:
+        # Two proofs settle the usual case, a file's first statement.
+        lookup = Lookup(Source(node), anchor)
+        if Search(lookup, _id_of(logged.receipt)).proven.entries == 0 and Search(lookup, sha256).proven.entries == 1:
+            return "stands"
+    except Failure:
+        return "unknown"
+
+    verdict = logged.verdict
+    ruling = judge(Digest(sha256), [Evidence(logged.receipt)], lookup.anchor, attestors=[key.vkey], node=node)
+    own = next((each for each in ruling.verdicts if each.index == verdict.index), None)
+    if own is not None and own.failed == "withdrawn":
+        return "withdrawn"
+
+    captions = (each for each in ruling.verdicts if each.valid and each.pinned and each.plain and _caption_of(each))
+    latest = max((verdict, *captions), key=lambda each: each.index or 0)
+    if verdict.plain and _caption_of(latest) != _caption_of(verdict):
+        return "corrected"
+    return "stands" if own is not None and own.valid and ruling.doubt != "incomplete" else "unknown"
+
+
+def _caption_of(verdict: Verdict) -> object:
+    return fields_of(verdict.predicate).get("caption")
 
 
 def _submit(envelope: bytes, sha256: str, source: Source, checker: Checker) -> Attested:

@@ -1,30 +1,49 @@
-"""Arguments that are a path, or the content itself."""
+"""Arguments that are a path, an open file, or the content itself."""
 
+import contextlib
 import hashlib
+import io
 import os
-import re
-from typing import BinaryIO
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import BinaryIO, Protocol
 
-Path = str | os.PathLike[str]
-Content = bytes | Path
+from ._secrets import contains_secret
+from ._text import parse_hex_hash
 
 PIECE_BYTES = 1 << 20
-# Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI.
-SECRET = re.compile(
-    r"(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+"
-    r"|PRIVATE KEY( BLOCK)?-----"
-    r"|(AGE-SECRET-KEY-|MC4CAQAwBQYDK2V|b3BlbnNzaC1rZXktdj|UFJJVkFURStLRVkr)[\w+/]{20}"
-    r"|\b(ghp_|ghs_|github_pat_|glpat-|pypi-AgE)[\w-]{20}"
-)
+
+
+@dataclass(frozen=True)
+class Digest:
+    """A file's SHA-256 digest in hex, to be given in place of the file."""
+
+    sha256: str
+
+    def __post_init__(self) -> None:
+        if not parse_hex_hash(self.sha256):
+            raise ValueError("a digest has 64 lower-case hex digits")
+
+
+class Readable(Protocol):
+    """A file object in binary mode. If it can seek, it is read from its start and keeps its position."""
+
+    def read(self, size: int, /) -> bytes: ...
+
+
+Path = str | os.PathLike[str]
+Content = bytes | Path | Readable | Digest
 
 
 def read(content: Content, limit: int) -> bytes:
     """Reads at most one byte more than the limit, which is enough to refuse the content."""
     if isinstance(content, bytes | bytearray | memoryview):
         return bytes(content[: limit + 1])
+    if isinstance(content, Digest):
+        raise TypeError("a digest can stand only for the attested file")
     data = bytearray()
-    with _open(content) as stream:
-        while piece := stream.read(min(PIECE_BYTES, limit + 1 - len(data))):
+    with _stream(content) as stream:
+        while piece := _read_piece(stream, min(PIECE_BYTES, limit + 1 - len(data))):
             data += piece
     return bytes(data)
 
@@ -32,24 +51,52 @@ def read(content: Content, limit: int) -> bytes:
 def digest(file: Content) -> str:
     if isinstance(file, bytes | bytearray | memoryview):
         return hashlib.sha256(file).hexdigest()
+    if isinstance(file, Digest):
+        return file.sha256
     hasher = hashlib.sha256()
-    with _open(file) as stream:
-        while piece := stream.read(PIECE_BYTES):
+    with _stream(file) as stream:
+        while piece := _read_piece(stream, PIECE_BYTES):
             hasher.update(piece)
     return hasher.hexdigest()
 
 
 def name_of(file: Content) -> str | None:
-    if isinstance(file, bytes | bytearray | memoryview):
-        return None
-    return os.fsencode(os.path.basename(file)).decode(errors="replace")
+    path = _own_path(file)
+    return None if path is None else os.fsencode(os.path.basename(path)).decode(errors="replace")
 
 
 def path_of(file: Content) -> str | None:
     """A file's whole path, with `/` as in a manifest."""
-    if isinstance(file, bytes | bytearray | memoryview):
-        return None
-    return os.fsencode(os.path.abspath(file)).decode(errors="replace").replace(os.sep, "/")
+    path = _own_path(file)
+    return None if path is None else os.fsencode(os.path.abspath(path)).decode(errors="replace").replace(os.sep, "/")
+
+
+def _own_path(file: Content) -> Path | None:
+    # The `name` of other file objects may be that of a form's field, or a random one.
+    if type(file) is io.BufferedReader and isinstance(name := getattr(file, "name", None), str):
+        return name if os.path.isfile(name) else None
+    return file if isinstance(file, str | os.PathLike) else None
+
+
+def _read_piece(stream: Readable, size: int) -> bytes:
+    piece = stream.read(size)
+    if not isinstance(piece, bytes | bytearray):
+        raise TypeError("a file object has to block and give bytes: open it with 'rb'")
+    return piece
+
+
+@contextlib.contextmanager
+def _stream(file: Path | Readable) -> Iterator[Readable]:
+    with contextlib.ExitStack() as stack:
+        if isinstance(file, str | os.PathLike):
+            file = stack.enter_context(_open(file))
+        elif hasattr(file, "seek") and hasattr(file, "tell"):
+            # An upload that was just saved is at its end, and would pass for an empty file. A pipe can't seek.
+            with contextlib.suppress(OSError):
+                position = file.tell()
+                file.seek(0)
+                stack.callback(file.seek, position)
+        yield file
 
 
 def _open(path: Path) -> BinaryIO:
@@ -57,6 +104,6 @@ def _open(path: Path) -> BinaryIO:
         return open(path, "rb")
     except OSError:
         # The system's error quotes the path.
-        if SECRET.search(str(path)):
+        if contains_secret(str(path)):
             raise OSError("a secret key was given as a path; content has to be bytes") from None
         raise

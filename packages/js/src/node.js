@@ -1,0 +1,90 @@
+// Saving receipts beside their files, under the names that `jurat verify` looks for. Only this module needs Node.js.
+
+// @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
+import { constants, copyFile, link, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { randomBytes } from "@noble/hashes/utils.js";
+import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
+import { parseCheckpoint } from "./checkpoint.js";
+import { Failure } from "./failure.js";
+import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
+import { leafHash, parseAttestation } from "./statement.js";
+
+/** Other users of the machine must not read a private manifest's salt. */
+const PRIVATE_MODE = 0o600;
+const PUBLIC_MODE = 0o666;
+
+/** @type {typeof import("./node.js").saveReceipt} */
+export async function saveReceipt(path, { receipt, manifest }) {
+  const bytes = toBytes(receipt);
+  const { attestor, entry } = identify(bytes);
+  const base = manifest === undefined ? path : await saveManifest(path, toBytes(manifest));
+
+  const places = [`${base}.jurat`, `${base}.${attestor.id}.jurat`, `${base}.${idOf(entry)}.jurat`];
+  return saveAtFirst(places, bytes, PUBLIC_MODE, (known) => isReceiptOf(known, entry));
+}
+
+/** @param {string} path @param {Uint8Array} manifest */
+function saveManifest(path, manifest) {
+  const places = [`${path}.jurat.json`, `${path}.${idOf(hash(manifest))}.jurat.json`];
+  return saveAtFirst(places, manifest, PRIVATE_MODE, (known) => equal(known, manifest));
+}
+
+/** @param {Uint8Array} digest */
+const idOf = (digest) => hex(digest.subarray(0, 4));
+
+/** Returns a receipt's signer, and a hash of its log and entry. @param {Uint8Array} receipt */
+function identify(receipt) {
+  const { extra, note } = readReceipt(receipt);
+  const attestation = parseAttestation(extra);
+  const { origin } = parseCheckpoint(note.text);
+  return { attestor: attestation.attestor, entry: hash(leafHash(attestation), utf8(origin)) };
+}
+
+/** @param {Uint8Array} file @param {Uint8Array} entry */
+function isReceiptOf(file, entry) {
+  try {
+    return equal(identify(file).entry, entry);
+  } catch (error) {
+    if (error instanceof Failure) return false;
+    throw error;
+  }
+}
+
+/**
+ * Returns the place that already has the same thing, or else writes to the first free one.
+ * @param {string[]} places
+ * @param {Uint8Array} content
+ * @param {number} mode
+ * @param {(known: Uint8Array) => boolean} isSame
+ */
+async function saveAtFirst(places, content, mode, isSame) {
+  /** @param {string} place */
+  async function hasIt(place) {
+    const there = await stat(place).catch(() => null);
+    const mayBeSame = there?.isFile() && there.size <= Math.max(content.length, MAX_RECEIPT_BYTES);
+    return mayBeSame && isSame(await readFile(place));
+  }
+  for (const place of places) if (await hasIt(place)) return place;
+
+  // A reader never sees half a file, and of two writers only one gets a name.
+  const draft = `${places[0]}.${hex(randomBytes(8))}.tmp`;
+  try {
+    await writeFile(draft, content, { flag: "wx", mode, flush: true });
+    for (const place of places) if ((await putNew(draft, place)) || (await hasIt(place))) return place;
+  } finally {
+    await rm(draft, { force: true });
+  }
+  throw new Error(`${places[0]} and the places beside it are taken by other files`);
+}
+
+/** Returns false if the place is taken. @param {string} draft @param {string} place */
+async function putNew(draft, place) {
+  try {
+    // Some file systems have no hard links.
+    await link(draft, place).catch(() => copyFile(draft, place, constants.COPYFILE_EXCL));
+    return true;
+  } catch (error) {
+    if (/** @type {{ code?: string }} */ (error).code === "EEXIST") return false;
+    throw error;
+  }
+}

@@ -1,0 +1,87 @@
+// One yes or no for programs, as `jurat verify --strict` gives it.
+
+import { checkFolder, nameOf } from "./claim.js";
+import { judgementOf } from "./inquiry.js";
+import { fieldsOf, textOf } from "./json.js";
+import { warnOfUnknown } from "./options.js";
+import { checkedDigest, rule, ruleOnFile } from "./verify.js";
+
+/** @import * as api from "./index.js" */
+
+const MAX_QUOTED_CHARACTERS = 200;
+
+/** @implements {api.NotTrusted} */
+export class NotTrusted extends Error {
+  /** @param {api.NotTrusted["kind"]} kind @param {string} message @param {api.Judgement} judgement */
+  constructor(kind, message, { outcome, doubt }) {
+    super(message);
+    this.name = "NotTrusted";
+    this.kind = kind;
+    this.outcome = outcome;
+    this.doubt = doubt;
+  }
+}
+
+/** @type {typeof api.trusted} */
+export async function trusted(file, evidence, anchor, options = {}) {
+  warnOfUnknown("trusted", options);
+  const ruling = await ruleOn(file, listOf(evidence, options), anchor, options);
+  const judgement = judgementOf(ruling);
+  const { outcome, outcome_reason } = judgement;
+  if (outcome !== "trusted") throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, judgement);
+
+  const standing = ruling.standing.map(({ verdict }) => /** @type {api.Valid} */ ({ ...verdict, ...judgement }));
+  const named = standing.filter(({ renamed }) => !renamed);
+  if (named.length === 0) {
+    const { name } = statementIn(standing[0]);
+    throw new NotTrusted("renamed", `the file was signed under another name: ${quoted(name)}`, judgement);
+  }
+  const plain = named.find(({ plain }) => plain);
+  const statement = statementIn(plain ?? named[0]);
+  if (!plain && options.type === undefined) {
+    const problem = "the statement says more than a caption, and you did not ask for its type";
+    throw new NotTrusted("not-plain", `${problem}, ${quoted(statement.predicate_type)}`, judgement);
+  }
+  return statement;
+}
+
+/** @param {api.Text | Iterable<api.Evidence>} evidence @param {api.VerifyOptions} options @returns {api.Evidence[]} */
+function listOf(evidence, { manifest }) {
+  const isReceipt = typeof evidence === "string" || evidence instanceof ArrayBuffer || ArrayBuffer.isView(evidence);
+  if (isReceipt) return [{ receipt: /** @type {api.Text} */ (evidence), manifest }];
+  if (manifest !== undefined) throw new TypeError("in a list of evidence, each manifest goes with its receipt");
+  return [...evidence];
+}
+
+/**
+ * @param {api.Content | api.Folder} file
+ * @param {api.Evidence[]} evidence
+ * @param {api.Text | api.Anchor} anchor
+ * @param {api.VerifyOptions} options
+ */
+async function ruleOn(file, evidence, anchor, options) {
+  if (typeof file === "string" || !("folder" in file)) {
+    return ruleOnFile(await checkedDigest(file, options), evidence, anchor, {
+      ...options,
+      name: nameOf(file, options),
+    });
+  }
+  const { receipt, manifest } = evidence[0] ?? {};
+  if (evidence.length !== 1 || manifest === undefined)
+    throw new TypeError("a folder needs one receipt and its manifest");
+  return rule(anchor, options, async (known) => ({
+    claims: [await checkFolder(file.folder, { receipt, manifest }, known, options)],
+  }));
+}
+
+/** With a manifest, the signer's words are in it, and not in the logged entry. @param {api.Valid} verdict */
+function statementIn(verdict) {
+  const { attestor, no_later_than, manifest } = verdict;
+  const { predicate_type, predicate } = manifest ?? verdict;
+  const name = manifest ? manifest.name : verdict.subject_name;
+  const caption = textOf(fieldsOf(predicate).caption) || null;
+  return { attestor, name, caption, predicate_type, predicate, no_later_than, verdict };
+}
+
+/** An error's message may be printed, so it has no control characters. @param {string | null} text */
+const quoted = (text) => (text ?? "").slice(0, MAX_QUOTED_CHARACTERS).replace(/\p{C}/gu, " ");

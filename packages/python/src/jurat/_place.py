@@ -1,0 +1,92 @@
+"""Saving receipts beside their files, under the names that `jurat verify` looks for."""
+
+import contextlib
+import os
+import pathlib
+import secrets
+from collections.abc import Callable
+
+from ._checkpoint import parse_checkpoint
+from ._client import Attested
+from ._content import Path, digest, read
+from ._receipt import MAX_RECEIPT_BYTES, read_receipt
+from ._statement import parse_attestation
+from ._text import Failure
+
+# Other users of the machine must not read a private manifest's salt.
+PRIVATE_MODE = 0o600
+PUBLIC_MODE = 0o666
+ID_DIGITS = 8
+
+
+def save_receipt(path: Path, attested: Attested) -> pathlib.Path:
+    """Saves what `attest` returned beside the file at `path`, and returns the receipt's path.
+
+    That is `NAME.jurat` unless another receipt has this name: no file is ever replaced. A manifest is saved too,
+    readable only by its owner.
+    """
+    key_id, entry = _identify(attested.receipt)
+    base = os.fspath(path)
+    if manifest := attested.manifest:
+        places = [f"{base}.jurat.json", f"{base}.{digest(manifest)[:ID_DIGITS]}.jurat.json"]
+        base = _save_at_first(places, manifest, PRIVATE_MODE, lambda place: read(place, len(manifest)) == manifest)
+
+    places = [f"{base}.jurat", f"{base}.{key_id}.jurat", f"{base}.{entry[:ID_DIGITS]}.jurat"]
+    return pathlib.Path(_save_at_first(places, attested.receipt, PUBLIC_MODE, lambda place: _is_of(place, entry)))
+
+
+def _identify(data: bytes) -> tuple[str, str]:
+    """Returns the id of a receipt's key, and a hash of its log and entry."""
+    receipt = read_receipt(data)
+    attestation = parse_attestation(receipt.extra)
+    origin = parse_checkpoint(receipt.note.text).origin
+    return attestation.attestor.key_id.hex(), digest(attestation.leaf_hash() + origin.encode())
+
+
+def _is_of(place: str, entry: str) -> bool:
+    try:
+        return _identify(read(place, MAX_RECEIPT_BYTES))[1] == entry
+    except Failure:
+        return False
+
+
+def _save_at_first(places: list[str], content: bytes, mode: int, is_same: Callable[[str], bool]) -> str:
+    """Returns the place that already has the same thing, or else writes to the first free one."""
+
+    def has_it(place: str) -> bool:
+        return os.path.isfile(place) and is_same(place)
+
+    if known := next(filter(has_it, places), None):
+        return known
+
+    # A reader never sees half a file, and of two writers only one gets a name.
+    draft = f"{places[0]}.{secrets.token_hex(8)}.tmp"
+    try:
+        _write_new(draft, content, mode)
+        for place in places:
+            if _put_new(draft, place, content, mode) or has_it(place):
+                return place
+    finally:
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(draft)
+    raise FileExistsError(f"{places[0]} and the places beside it are taken by other files")
+
+
+def _put_new(draft: str, place: str, content: bytes, mode: int) -> bool:
+    """Returns `False` if the place is taken."""
+    try:
+        try:
+            os.link(draft, place)
+        except OSError:
+            # Some file systems have no hard links.
+            _write_new(place, content, mode)
+    except FileExistsError:
+        return False
+    return True
+
+
+def _write_new(path: str, content: bytes, mode: int) -> None:
+    with open(path, "xb", opener=lambda path, flags: os.open(path, flags, mode)) as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
