@@ -1,0 +1,258 @@
+// Draws a story about one photo from a seed: events that a log accepts, and readers' questions after each chapter.
+
+import { createHash } from "node:crypto";
+import { isFolder, Model } from "./model.js";
+
+/** @import { Event, Question } from "./model.js" */
+
+const CHAPTERS = 3;
+const EVENTS_IN_A_CHAPTER = [4, 5, 6, 7];
+const QUESTIONS_IN_A_CHAPTER = 3;
+/** Asking is slow and most questions are alike, so this many are drawn, and only those with new traits are asked. */
+const CANDIDATES = 60;
+const MIN_NEW_TRAITS = 2;
+
+const STAFF = ["desk", "laptop"];
+const PAPER = "fed:paper";
+const RIVAL = "fed:rival";
+const ADMINS = { [PAPER]: "admin", [RIVAL]: "rival" };
+
+export const SOURCES = /** @type {const} */ (["offline", "node", "replay", "pack"]);
+export const FORMS = ["entry", "manifest", "private", "folder", "private-folder"];
+
+/** How often each kind of event is drawn. */
+export const WEIGHTS = {
+  attest: 12,
+  withdraw: 6,
+  copy: 1,
+  erase: 2,
+  register: 1,
+  enrol: 2,
+  rotate: 2,
+  retire: 1,
+  report: 3,
+  revoke: 2,
+  admit: 1,
+  suspend: 2,
+  reinstate: 2,
+  dissolve: 1,
+};
+
+class Dice {
+  throws = 0;
+
+  /** @param {number} seed */
+  constructor(seed) {
+    this.seed = seed;
+  }
+
+  next = () =>
+    createHash("sha256")
+      .update(`${this.seed} ${this.throws++}`)
+      .digest()
+      .readUInt32BE() /
+    2 ** 32;
+  /** @param {number} probability */
+  chance = (probability) => this.next() < probability;
+  /** @template T @param {readonly T[]} items */
+  pick = (items) => items[Math.floor(this.next() * items.length)];
+  /** @param {Record<string, number>} weights */
+  weighted = (weights) => this.pick(Object.entries(weights).flatMap(([name, times]) => Array(times).fill(name)));
+}
+
+/**
+ * Returns all events that the log would accept next, by kind. Repeated ones are more likely.
+ * @param {Model} model
+ * @param {number} chapter
+ * @param {Dice} dice
+ */
+function possibleEvents(model, chapter, dice) {
+  const names = [...new Set([...STAFF, "stranger", ...Object.keys(model.keys)])];
+  const keys = names.map((key) => ({ key, ...model.key(key) }));
+  const canSign = (/** @type {string} */ key) => model.lineOf(key).every(({ retired }) => retired > model.at);
+  const signers = keys.filter(({ key }) => canSign(key));
+  const statements = model.statements.map((one, statement) => ({ ...one, statement }));
+
+  const living = Object.keys(model.federations).filter((id) => model.federations[id].status !== "dissolved");
+  const withStatus = (/** @type {string} */ status) => living.filter((id) => model.federations[id].status === status);
+  const led = living.filter((id) => canSign(model.federations[id].admin));
+  const attestors = keys.filter(({ role, federation }) => role === "attestor" && led.includes(federation));
+  const since = () => dice.pick([...Array(chapter + 1).keys(), chapter]);
+
+  /** @param {string} key */
+  function attestation(key) {
+    const form = dice.weighted({ entry: 9, manifest: 1, private: 3, folder: 2, "private-folder": 1 });
+    // A repeated statement would be no new entry, and only words tell two statements apart.
+    const isFirst = form === "entry" && !statements.some((one) => one.key === key && one.says === "nothing");
+    const finding = statements.length === 0 ? 0 : form === "entry" ? 8 : 1;
+    const says = dice.weighted({ nothing: isFirst ? 2 : 0, caption: 10, finding, remark: 1, review: 1 });
+    const name = form === "entry" ? dice.weighted({ own: 8, none: 1, other: 1 }) : "own";
+    return { number: statements.length, key, form, says, name };
+  }
+
+  /** @param {{ key: string, role?: string }} signer @param {(typeof statements)[number]} withdrawn */
+  function withdrawals({ key, role }, { statement, key: author, says }) {
+    const times = (key === author ? 8 : role === "admin" ? 4 : 1) * (says === "finding" ? 4 : 1);
+    return Array(times).fill({ key, statement });
+  }
+
+  return {
+    attest: signers.flatMap(({ key, role }) =>
+      Array(role === "admin" || key === "stranger" ? 1 : 4).fill(attestation(key)),
+    ),
+    withdraw: signers.flatMap((signer) => statements.flatMap((one) => withdrawals(signer, one))),
+    // The model has no erased statement with a copy, whose first entry no reader could identify.
+    copy: statements
+      .filter(({ key, form, isCopied, isErased }) => form === "entry" && canSign(key) && !isCopied && !isErased)
+      .map(({ statement }) => ({ statement })),
+    erase: statements
+      .filter(({ isCopied, isErased }) => !isCopied && !isErased)
+      .map(({ statement }) => ({ statement })),
+    register: model.federations[RIVAL] ? [] : [{ federation: RIVAL, key: ADMINS[RIVAL] }],
+    enrol: signers
+      .filter(({ role }) => !role)
+      .flatMap(({ key }) =>
+        withStatus("active").flatMap((federation) => (led.includes(federation) ? { key, federation } : [])),
+      ),
+    // A successor can't be rotated on its first day.
+    rotate: signers
+      .filter(({ key, federation, successor }) => living.includes(federation) && !successor && !key.startsWith("new-"))
+      .map(({ key, federation }) => ({ key, federation, successor: `new-${key}` })),
+    retire: attestors.filter(({ key }) => canSign(key)).map(({ key, federation }) => ({ key, federation })),
+    report: attestors.map(({ key, federation }) => ({
+      key,
+      federation,
+      since: since(),
+      withSuccessors: dice.chance(0.5),
+    })),
+    revoke: keys
+      .filter(({ key, ownClaim }) => !ownClaim && key !== "stranger")
+      .map(({ key }) => ({ key, since: dice.chance(0.7) ? since() : null })),
+    admit: living.filter((id) => !model.federations[id].isAdmitted).map((federation) => ({ federation })),
+    suspend: withStatus("active").map((federation) => ({ federation })),
+    reinstate: withStatus("suspended").map((federation) => ({ federation })),
+    dissolve: led.map((federation) => ({ federation })),
+  };
+}
+
+/** @param {Model} model @param {Dice} dice @returns {Question} */
+function question(model, dice) {
+  const numbers = [...model.statements.keys()];
+  const albums = numbers.filter((number) => isFolder(model.statements[number]));
+  const about = albums.length > 0 && dice.chance(0.25) ? "album" : "photo";
+  const album = albums.length > 0 && (about === "album" || dice.chance(0.2)) ? [dice.pick(albums)] : [];
+  const own = numbers.filter((number) => about === "photo" && !albums.includes(number) && dice.chance(0.4));
+  const held = [...own, ...album];
+
+  const pins = dice.weighted({ keys: 9, federation: 9, nobody: 1 });
+  const staff = Object.keys(model.keys).filter((key) => STAFF.includes(key.replace("new-", "")));
+  const some = staff.filter(() => dice.chance(0.75));
+  return {
+    about,
+    held,
+    hasCopies: held.some((number) => model.statements[number].isCopied) && dice.chance(0.5),
+    isChanged: held.length > 0 && dice.chance(0.002),
+    attestors: pins === "keys" ? (some.length > 0 ? some : staff) : [],
+    federations: pins === "federation" ? [PAPER] : [],
+    wantsReview: model.statements.some(({ says }) => says === "review") && dice.chance(0.15),
+  };
+}
+
+/** @param {Event[]} events */
+function modelOf(events) {
+  const model = new Model();
+  for (const event of events) model.apply(event);
+  return model;
+}
+
+/**
+ * Adds the model's answers to a question, and its traits: the forms of evidence that meet in it, and the events without
+ * which an answer would differ.
+ * @param {Question} question
+ * @param {Model} model
+ * @param {{ kind: string, without: Model }[]} omissions
+ */
+function withAnswers(question, model, omissions) {
+  const answers = Object.fromEntries(SOURCES.map((source) => [source, model.answer(question, source)]));
+  /** @param {{ outcome: string, doubt: string | null }} answer */
+  const resultOf = ({ outcome, doubt }) => doubt ?? outcome;
+  const result = resultOf(answers.node);
+  const deciding = omissions.filter(({ without }) => resultOf(without.answer(question, "node")) !== result);
+  const held = question.held.map((number) => model.statements[number]);
+  const forms = new Set(held.map(({ form }) => form));
+  const needsLog = forms.has("private") && forms.has("entry") && held.every(({ says }) => says !== "finding");
+  const traits = [
+    result,
+    `${result} for ${question.about} by ${question.federations.length > 0 ? "federation" : "keys"}`,
+    `${result}, and by replay ${resultOf(answers.replay)}`,
+    ...deciding.flatMap(({ kind }) => [`${kind} decides`, `${kind} gives ${result}`]),
+    ...(needsLog ? [`${result} beside a private manifest`] : []),
+    ...(question.hasCopies ? ["a copy is held"] : []),
+  ];
+  return { ...question, answers, traits: [...new Set(traits)] };
+}
+
+/**
+ * Returns the questions that have the most new traits.
+ * @param {Event[]} events The story so far.
+ * @param {Dice} dice
+ * @param {Set<string>} known The traits of the story's earlier questions.
+ */
+function drawQuestions(events, dice, known) {
+  const model = modelOf(events);
+  // Later events refer to statements and federations, so those can't be left out.
+  const omissions = events
+    .filter(({ kind }) => kind !== "attest" && kind !== "register")
+    .map((event) => ({ kind: event.kind, without: modelOf(events.filter((other) => other !== event)) }));
+  const candidates = Array.from({ length: CANDIDATES }, () => withAnswers(question(model, dice), model, omissions));
+
+  /** @param {{ traits: string[] }} candidate */
+  const novelty = ({ traits }) => traits.filter((trait) => !known.has(trait)).length;
+  const chosen = [];
+  while (chosen.length < QUESTIONS_IN_A_CHAPTER) {
+    const [best] = candidates.sort((one, other) => novelty(other) - novelty(one));
+    if (novelty(best) < MIN_NEW_TRAITS) break;
+    for (const trait of best.traits) known.add(trait);
+    chosen.push(best);
+  }
+  return chosen;
+}
+
+/** @param {number} seed */
+export function drawStory(seed) {
+  const dice = new Dice(seed);
+  const model = new Model();
+  const known = new Set();
+  /** @type {Event[]} */
+  const events = [];
+  // Each story leaves out some kinds of event and has more of others, so that rare ones meet.
+  const mix = Object.entries(WEIGHTS).map(([kind, weight]) => [
+    kind,
+    weight * (kind === "attest" ? 1 : dice.pick([0, 1, 2])),
+  ]);
+
+  return Array.from({ length: CHAPTERS }, (_, chapter) => {
+    /** @param {string} kind @param {object} details */
+    function add(kind, details) {
+      events.push({ kind, chapter, ...details });
+      model.apply(events.at(-1));
+    }
+
+    if (chapter === 0) {
+      add("register", { federation: PAPER, key: ADMINS[PAPER] });
+      for (const key of STAFF) if (dice.chance(0.8)) add("enrol", { key, federation: PAPER });
+    }
+    for (let left = dice.pick(EVENTS_IN_A_CHAPTER); left > 0; left -= 1) {
+      const possible = possibleEvents(model, chapter, dice);
+      const allowed = mix.filter(
+        ([kind]) => possible[kind].length > 0 && (kind === "attest" || model.statements.length > 0),
+      );
+      const kind = dice.weighted(Object.fromEntries(allowed));
+      if (kind) add(kind, dice.pick(possible[kind]));
+    }
+    return {
+      events: events.filter((event) => event.chapter === chapter),
+      questions: drawQuestions(events, dice, known),
+    };
+  });
+}

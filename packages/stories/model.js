@@ -1,0 +1,220 @@
+// What a reader must be told, from docs/verifying.md and the story alone. It shares no code with a verifier.
+//
+// The model has no clock. `at` numbers the events, and the date of a theft is the start of a chapter.
+
+/**
+ * @typedef {object} Statement
+ * @property {number} number Its place among the statements, which is also all that its words say.
+ * @property {number} at
+ * @property {number} chapter
+ * @property {string} key
+ * @property {"entry" | "manifest" | "private" | "folder" | "private-folder"} form An entry names the photo's digest.
+ * @property {"nothing" | "caption" | "finding" | "remark" | "review"} says A review has a type of its own.
+ * @property {"own" | "none" | "other"} name
+ * @property {{ at: number, chapter: number, key: string }[]} withdrawals
+ * @property {boolean} isCopied
+ * @property {boolean} isErased
+ *
+ * @typedef {object} Key
+ * @property {string} [federation]
+ * @property {"admin" | "attestor"} [role]
+ * @property {number} enrolled
+ * @property {number} ended When it was first rotated or revoked.
+ * @property {number} retired When it was first revoked.
+ * @property {string} [successor]
+ * @property {{ since: number | null }} [ownClaim]
+ * @property {{ since: number | null }} [adminsClaim]
+ *
+ * @typedef {{ admin: string, status: string, recorded: number, isAdmitted: boolean }} Federation
+ * @typedef {{ kind: string, chapter: number, [detail: string]: any }} Event
+ *
+ * @typedef {object} Question
+ * @property {"photo" | "album"} about The photo lies in the album.
+ * @property {number[]} held The statements whose evidence the reader has.
+ * @property {boolean} hasCopies Whether the reader has the receipts of copies, in place of the first ones.
+ * @property {boolean} isChanged
+ * @property {string[]} attestors
+ * @property {string[]} federations
+ * @property {boolean} wantsReview
+ *
+ * @typedef {"offline" | "node" | "replay" | "pack"} Source
+ */
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** @param {Statement} statement */
+export const isFolder = ({ form }) => form.endsWith("folder");
+/** @param {Statement} statement */
+const isPrivate = ({ form }) => form.startsWith("private");
+/** @param {Statement} statement */
+const isEntry = ({ form }) => form === "entry";
+/** @param {Statement} statement */
+const isFinding = ({ says }) => says === "finding";
+
+export class Model {
+  at = 0;
+  /** @type {Statement[]} */
+  statements = [];
+  /** @type {Record<string, Key>} */
+  keys = {};
+  /** @type {Record<string, Federation>} */
+  federations = {};
+
+  /** @param {string} name */
+  key(name) {
+    this.keys[name] ??= { enrolled: NEVER, ended: NEVER, retired: NEVER };
+    return this.keys[name];
+  }
+
+  /** A key and all that replaced it. @param {string} name @returns {Key[]} */
+  lineOf(name) {
+    const key = this.key(name);
+    return key.successor ? [key, ...this.lineOf(key.successor)] : [key];
+  }
+
+  /** @param {Event} event */
+  apply(event) {
+    const { kind, chapter, key, federation, since = null } = event;
+    const at = ++this.at;
+    const statement = this.statements[event.statement];
+    /** @param {Key} revoked @param {"ownClaim" | "adminsClaim"} claim */
+    const revoke = (revoked, claim) =>
+      Object.assign(revoked, {
+        ended: Math.min(revoked.ended, at),
+        retired: Math.min(revoked.retired, at),
+        [claim]: { since },
+      });
+    /** @param {Partial<Federation>} change */
+    const record = (change) => Object.assign(this.federations[federation], change, { recorded: at });
+
+    const effects = {
+      attest: () => this.statements.push({ ...event, at, withdrawals: [], isCopied: false, isErased: false }),
+      copy: () => Object.assign(statement, { isCopied: true }),
+      erase: () => Object.assign(statement, { isErased: true }),
+      withdraw: () => statement.withdrawals.push({ at, chapter, key }),
+      register: () => {
+        this.federations[federation] = { admin: key, status: "active", recorded: at, isAdmitted: false };
+        Object.assign(this.key(key), { federation, role: "admin", enrolled: at });
+      },
+      enrol: () => Object.assign(this.key(key), { federation, role: "attestor", enrolled: at }),
+      rotate: () => {
+        const { role } = Object.assign(this.key(key), { ended: at, successor: event.successor });
+        Object.assign(this.key(event.successor), { federation, role, enrolled: at });
+        if (role === "admin") this.federations[federation].admin = event.successor;
+      },
+      retire: () => revoke(this.key(key), "adminsClaim"),
+      report: () =>
+        (event.withSuccessors ? this.lineOf(key) : [this.key(key)]).map((one) => revoke(one, "adminsClaim")),
+      revoke: () => revoke(this.key(key), "ownClaim"),
+      admit: () => record({ isAdmitted: true }),
+      suspend: () => record({ status: "suspended" }),
+      reinstate: () => record({ status: "active" }),
+      dissolve: () => record({ status: "dissolved" }),
+    };
+    effects[kind]();
+  }
+
+  /** Whether a thief may have made a signature. @param {{ key: string, chapter: number }} signed */
+  mayBeStolen({ key, chapter }) {
+    const { ownClaim, adminsClaim, federation } = this.key(key);
+    const admins = adminsClaim?.since ?? NEVER;
+    if (!ownClaim) return chapter >= admins;
+    if (admins === NEVER) return chapter >= (ownClaim.since ?? 0);
+    if (this.federations[federation]?.isAdmitted) return chapter >= admins;
+    return chapter >= Math.min(admins, ownClaim.since ?? NEVER);
+  }
+
+  /** The event after which a key's federation vouches for nothing. @param {string} name */
+  endOfFederation(name) {
+    const federation = this.federations[this.key(name).federation];
+    return federation && federation.status !== "active" ? federation.recorded : NEVER;
+  }
+
+  /** @param {Statement} statement @param {Question} question */
+  isByTrustedKey({ key: name, at }, { attestors, federations }) {
+    const { federation, role, enrolled, retired } = this.key(name);
+    const isInTerm = enrolled < at && at < Math.min(retired, this.endOfFederation(name));
+    return attestors.includes(name) || (federations.includes(federation) && role === "attestor" && isInTerm);
+  }
+
+  /** The withdrawals by the signer, and by the admins of its federation. @param {Statement} statement */
+  withdrawalsOf({ key: signer, withdrawals }) {
+    const isAdmin = (/** @type {Key} */ key) => key.role === "admin" && key.federation === this.key(signer).federation;
+    return withdrawals.filter(({ key }) => key === signer || isAdmin(this.key(key)));
+  }
+
+  /** Whether a finding was withdrawn in a way that no thief can have arranged. @param {Statement} finding */
+  isCleared(finding) {
+    return this.withdrawalsOf(finding).some((withdrawal) => {
+      const { key, at } = withdrawal;
+      const isInUse = at < Math.min(this.key(key).ended, this.endOfFederation(key)) && !this.mayBeStolen(withdrawal);
+      return isInUse && (key === finding.key || this.key(finding.key).enrolled < finding.at);
+    });
+  }
+
+  /** What a source lets a reader see. @param {Question} question @param {Source} source */
+  view(question, source) {
+    const { about, attestors, federations } = question;
+    let evidence = question.held.map((number) => this.statements[number]);
+    // A pack takes the private manifest of the folder around a file only if that is named.
+    if (source === "pack" && about === "photo") evidence = evidence.filter(({ form }) => form !== "private-folder");
+
+    const isSecret = source === "node" && evidence.some(isPrivate) && !evidence.some(isEntry);
+    const hasPins = attestors.length + federations.length > 0;
+    const isSearched = source !== "offline" && !isSecret && (about === "photo" || hasPins);
+    const logged = isSearched ? this.statements.filter(isEntry) : [];
+
+    // A pack has the log's receipts, and not the reader's.
+    const held = source === "pack" ? evidence.filter(({ isErased }) => !isErased) : evidence;
+    const found = logged.filter((one) => !one.isErased && (about === "photo" || isFinding(one)));
+    const erased = [...logged, ...evidence].filter((one) => one.isErased && !held.includes(one));
+    return { held, seen: [...new Set([...held, ...found])], erased, hasPins, isSecret, isSearched };
+  }
+
+  /**
+   * Returns the outcome, and the statements that a strict reader may be given.
+   * @param {Question} question
+   * @param {Source} source
+   */
+  answer(question, source) {
+    const { held, seen, erased, hasPins, isSecret, isSearched } = this.view(question, source);
+    const isOffline = source === "offline";
+    const notAsked = isOffline ? ["findings", "withdrawals", "keys"] : isSearched ? [] : ["findings"];
+    /** @param {string} outcome @param {string | null} doubt @param {Statement[]} vouchers */
+    const answer = (outcome, doubt = null, vouchers = []) => ({ outcome, doubt, vouchers, notAsked, isSecret });
+
+    if (source === "pack" && (question.isChanged || seen.length + erased.length === 0)) return answer("no pack");
+    if (question.isChanged) return answer("invalid");
+
+    // Without pins, withdrawal and theft are judged for the receipts' signers.
+    const signers = (source === "pack" ? seen : held).map(({ key }) => key);
+    const pins = {
+      attestors: hasPins ? question.attestors : signers,
+      federations: isOffline ? [] : question.federations,
+    };
+    const theirs = seen
+      .filter((one) => this.isByTrustedKey(one, pins))
+      .filter((one) => !question.wantsReview || one.says === "review" || isFinding(one));
+    const kept = theirs.filter((one) => isOffline || this.withdrawalsOf(one).length === 0);
+    const standing = kept.filter((one) => isOffline || !this.mayBeStolen(one));
+
+    if (hasPins && standing.some(isFinding)) return answer("disputed");
+    if (theirs.length > 0 && standing.length === 0) return answer(kept.length === 0 ? "withdrawn" : "stolen");
+
+    const isLastWord = (/** @type {Statement} */ gap) => standing.every(({ at }) => at < gap.at);
+    const doubts = {
+      "no-evidence": seen.length === 0,
+      incomplete: hasPins && isSecret && !standing.some(isPrivate),
+      "voided-finding": hasPins && theirs.some((one) => isFinding(one) && !this.isCleared(one)),
+      erased: hasPins && erased.some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
+      "key-unproven": isOffline && question.federations.length > 0,
+    };
+    const doubt = Object.keys(doubts).find((name) => doubts[name]);
+    if (doubt) return answer("unchecked", doubt);
+    if (!hasPins || standing.length === 0) return answer("unknown-signer");
+
+    const wanted = question.wantsReview ? ["review"] : ["nothing", "caption"];
+    const vouchers = standing.filter(({ says, name }) => wanted.includes(says) && name !== "other");
+    return answer("trusted", null, vouchers);
+  }
+}
