@@ -95,27 +95,41 @@ impl Evidence {
     /// A store has it under some end of its path, depending on which folder was named when it was attested.
     pub fn named(&mut self, file: &Path, below: &Path) -> Named {
         let file = &with_own_name(file);
-        let Some(store) = self.store.clone() else { return self.named_in(parent(file), file) };
+        match self.store.clone() {
+            Some(store) => self.named_in_store(&store, file, below),
+            None => self.named_in(parent(file), file),
+        }
+    }
 
-        let real = located(file).unwrap_or_else(|| file.clone());
+    /// Looks in a store under each end of a file's path, the longest first.
+    fn named_in_store(&mut self, store: &Path, file: &Path, below: &Path) -> Named {
+        let real = located(file).unwrap_or_else(|| file.into());
         let mut named = Named::default();
-        // The folder that the store mirrors. In it, a shorter path may be that of another file.
+        // The folder that the store mirrors, once that is known.
         let mut mirrored: Option<&Path> = None;
-        let mut is_settled = false;
+        let mut has_own_receipts = false;
+
         for (root, end) in ends(&real) {
             let is_expected = parent(end) == below;
-            if mirrored.is_none_or(|root| !root.join(end).exists()) {
+            // In the mirrored folder, a shorter path may be that of another file.
+            let is_of_other_file = mirrored.is_some_and(|mirrored| mirrored.join(end).exists());
+            if !is_of_other_file {
                 let found = self.named_in(parent(&store.join(end)), file);
-                if !found.is_empty() && (is_expected || !self.is_of_namesake(&store, root, end)) {
+                if !found.is_empty() && (is_expected || !self.is_of_namesake(store, root, end)) {
                     named.manifests.extend(found.manifests);
-                    named.receipts.extend(found.receipts.into_iter().filter(|_| !is_settled));
+                    // Receipts under a shorter path may be those of a file that was moved over this one.
+                    if !has_own_receipts {
+                        named.receipts.extend(found.receipts);
+                    }
                 }
             }
-            if !named.is_empty() || is_expected {
-                mirrored.get_or_insert(root);
+
+            if mirrored.is_none() && (is_expected || !named.is_empty()) {
+                mirrored = Some(root);
             }
-            // Receipts under a shorter path may be those of a file that was moved over this one.
-            is_settled |= is_expected && !named.receipts.is_empty();
+            if is_expected && !named.receipts.is_empty() {
+                has_own_receipts = true;
+            }
         }
         named
     }
@@ -123,11 +137,15 @@ impl Evidence {
     /// Returns true if the store's evidence at `end` is that of a deeper file. If the store mirrors `app`, its `app/x`
     /// stands for `app/app/x`.
     fn is_of_namesake(&mut self, store: &Path, root: &Path, end: &Path) -> bool {
-        let mut deeper = ends(end).skip(1).map(|(folder, _)| folder.join(end));
-        deeper.any(|path| {
-            let other = root.join(&path);
-            other.exists() && self.named_in(parent(&store.join(&path)), &other).is_empty()
-        })
+        for (folder, _) in ends(end).skip(1) {
+            let deeper = folder.join(end);
+            let namesake = root.join(&deeper);
+            // A namesake with evidence under its own path needs none from here.
+            if namesake.exists() && self.named_in(parent(&store.join(&deeper)), &namesake).is_empty() {
+                return true;
+            }
+        }
+        false
     }
 
     /// Returns the subfolder of the store that has a file's receipts, which is empty if none has.
@@ -144,8 +162,12 @@ impl Evidence {
             named.extend(Named::one(sidecar.kind, sidecar.path.clone()));
         }
         // Files in a directory that can't be listed may still be readable.
-        let usual = file.file_name().map(|name| receipt_path(&dir.join(name)));
-        named.receipts.extend(usual.filter(|usual| !named.receipts.contains(usual) && usual.is_file()));
+        if let Some(name) = file.file_name() {
+            let usual = receipt_path(&dir.join(name));
+            if !named.receipts.contains(&usual) && usual.is_file() {
+                named.receipts.insert(usual);
+            }
+        }
         named
     }
 
@@ -154,15 +176,22 @@ impl Evidence {
         let real = located(path).unwrap_or_default();
         let mut enclosing = Vec::new();
         for (folder, name) in ends(&real).rev() {
-            if !self.folders.contains_key(folder) {
-                let manifests = self.manifests_anywhere(folder);
-                self.folders.insert(folder.into(), manifests);
-            }
-            if let Some(manifests) = self.folders.get(folder).filter(|found| !found.is_empty()).cloned() {
+            let manifests = self.manifests_of_folder(folder);
+            if !manifests.is_empty() {
                 enclosing.push(Enclosing { folder: folder.into(), manifests, name: paths::spell(name) });
             }
         }
         enclosing
+    }
+
+    /// Like [`manifests_anywhere`](Self::manifests_anywhere), for a folder that many files ask about.
+    fn manifests_of_folder(&mut self, folder: &Path) -> BTreeSet<PathBuf> {
+        if let Some(known) = self.folders.get(folder) {
+            return known.clone();
+        }
+        let manifests = self.manifests_anywhere(folder);
+        self.folders.insert(folder.into(), manifests.clone());
+        manifests
     }
 
     /// Returns the manifests that are named after a file or folder, both beside it and in the store.
@@ -190,30 +219,41 @@ impl Evidence {
 
     /// Returns the receipts of a manifest. If none has its digest, those under its name show that it was altered.
     pub fn receipts_of_manifest(&mut self, manifest: &Loaded) -> Vec<PathBuf> {
-        let (path, dir) = (&manifest.path, parent(&manifest.path));
-        let (mut own, mut damaged, mut other) = (Vec::new(), Vec::new(), Vec::new());
-        for receipt in
-            self.named_in(dir, path).receipts.into_iter().filter(|receipt| !is_aside(receipt, path))
-        {
-            match Claimed::by(&receipt).map(|claimed| claimed.digests) {
-                None => damaged.push(receipt),
-                Some(digests) if digests.iter().any(|digest| manifest.has_digest(digest)) => {
-                    own.push(receipt);
-                }
-                Some(digests) if digests.iter().any(|digest| has_hidden_twin(path, digest)) => {}
-                Some(_) => other.push(receipt),
+        let path = &manifest.path;
+        let mut matching = Vec::new();
+        let mut mismatched = Vec::new();
+        let mut damaged = Vec::new();
+        for receipt in self.named_in(parent(path), path).receipts {
+            if is_aside(&receipt, path) {
+                continue;
+            }
+            let Some(Claimed { digests, .. }) = Claimed::by(&receipt) else {
+                damaged.push(receipt);
+                continue;
+            };
+            if digests.iter().any(|digest| manifest.has_digest(digest)) {
+                matching.push(receipt);
+            } else if !digests.iter().any(|digest| has_hidden_twin(path, digest)) {
+                mismatched.push(receipt);
             }
         }
 
-        if own.is_empty() {
-            let listing = self.listing(dir);
-            let receipts = listing.all.iter().filter(|sidecar| sidecar.kind == Kind::Receipt);
-            let pool =
-                self.receipts.entry(dir.into()).or_insert_with(|| Pool::new(receipts.cloned().collect()));
-            let found = pool.about(&manifest.trimmed_digest).into_iter().take(MAX_CANDIDATES);
-            own.extend(found.map(|sidecar| sidecar.path.clone()));
+        if matching.is_empty() {
+            matching = self.receipts_by_content(parent(path), &manifest.trimmed_digest);
         }
-        [if own.is_empty() { other } else { own }, damaged].concat()
+        let mut receipts = if matching.is_empty() { mismatched } else { matching };
+        receipts.extend(damaged);
+        receipts
+    }
+
+    /// Returns the receipts in a directory that claim to be about a digest, whatever their names.
+    fn receipts_by_content(&mut self, dir: &Path, digest: &Digest) -> Vec<PathBuf> {
+        let listing = self.listing(dir);
+        let pool = self.receipts.entry(dir.into()).or_insert_with(|| {
+            let receipts = listing.all.iter().filter(|sidecar| sidecar.kind == Kind::Receipt);
+            Pool::new(receipts.cloned().collect())
+        });
+        pool.about(digest).into_iter().take(MAX_CANDIDATES).map(|sidecar| sidecar.path.clone()).collect()
     }
 
     /// Returns the entries that the receipts of a manifest claim.
@@ -226,10 +266,15 @@ impl Evidence {
 
     /// Returns a folder's manifests that are gone from a directory, with the entries that their receipts claim.
     pub fn lost_manifests(&mut self, dir: &Path, folder: &Path) -> Vec<(PathBuf, Position)> {
-        let listing = self.listing(dir);
-        let own = listing.lost.iter().filter(|lost| lost.owner(folder) == folder);
-        own.filter_map(|lost| Some((lost.path.clone(), Claimed::by(&receipt_path(&lost.path))?.position)))
-            .collect()
+        let mut lost = Vec::new();
+        for manifest in &self.listing(dir).lost {
+            if manifest.owner(folder) == folder
+                && let Some(claimed) = Claimed::by(&receipt_path(&manifest.path))
+            {
+                lost.push((manifest.path.clone(), claimed.position));
+            }
+        }
+        lost
     }
 
     /// Returns the sidecars in the store, at any depth.
@@ -254,16 +299,21 @@ impl Evidence {
 
 /// Returns true if a manifest with this digest once had this path. Early releases hid it, and left its receipt.
 fn has_hidden_twin(manifest: &Path, digest: &Digest) -> bool {
-    let owners = Sidecar::of(manifest).map(|sidecar| sidecar.owners()).unwrap_or_default();
-    owners.iter().any(|owner| further_manifest(&affixed(".", owner, ""), digest).is_file())
+    let Some(sidecar) = Sidecar::of(manifest) else { return false };
+    sidecar.owners().iter().any(|owner| further_manifest(&affixed(".", owner, ""), digest).is_file())
 }
 
 /// Returns the ways to divide a path into a folder and a path inside it, the longest inner path first.
 pub fn ends(path: &Path) -> impl DoubleEndedIterator<Item = (&Path, &Path)> {
-    let folders: Vec<_> = path.ancestors().skip(1).collect();
-    let ends =
-        folders.into_iter().rev().filter_map(move |folder| Some((folder, path.strip_prefix(folder).ok()?)));
-    ends.filter(|(_, end)| end.iter().all(|part| part != ".."))
+    let mut ends = Vec::new();
+    for folder in path.ancestors().skip(1) {
+        if let Ok(end) = path.strip_prefix(folder)
+            && end.iter().all(|part| part != "..")
+        {
+            ends.push((folder, end));
+        }
+    }
+    ends.into_iter().rev()
 }
 
 /// Returns the directory of a path as it is spelled there, which is empty for a bare name.

@@ -37,78 +37,120 @@ pub struct Sidecar {
 impl Sidecar {
     pub fn of(path: &Path) -> Option<Self> {
         let extension = path.extension()?;
-        let (kind, rest) = if extension == "json" {
-            (Kind::Manifest, path.with_file_name(path.file_stem()?))
-        } else if is_id(extension) && is_hidden(path) {
-            // A receipt that was replaced is kept as `.NAME.jurat.ID`.
-            (Kind::Receipt, path.with_file_name(path.file_stem()?))
-        } else {
-            (Kind::Receipt, path.to_owned())
-        };
-        let stem = rest.with_file_name(rest.file_stem()?);
-        (rest.extension()? == RECEIPT_SUFFIX).then(|| Self { path: path.into(), kind, stem })
+        let kind = if extension == "json" { Kind::Manifest } else { Kind::Receipt };
+        // A receipt that was replaced is kept as `.NAME.jurat.ID`.
+        let is_replaced = is_id(extension) && is_hidden(path);
+        let up_to_suffix =
+            if kind == Kind::Manifest || is_replaced { without_extension(path)? } else { path.to_owned() };
+
+        if up_to_suffix.extension()? != RECEIPT_SUFFIX {
+            return None;
+        }
+        Some(Self { path: path.into(), kind, stem: without_extension(&up_to_suffix)? })
     }
 
-    /// Returns the files to which it could belong: for `a.0f1e2d3c.jurat`, both `a.0f1e2d3c` and `a`.
+    /// Returns the files to which it could belong, the most literal reading first: for `a.0f1e2d3c.jurat`, both
+    /// `a.0f1e2d3c` and `a`.
     pub fn owners(&self) -> Vec<PathBuf> {
-        let mut owners: Vec<_> = [self.stem.clone()].into_iter().chain(without_id(&self.stem)).collect();
-        owners.extend(self.former().iter().flat_map(Self::owners));
+        let mut owners = vec![self.stem.clone()];
+        owners.extend(without_id(&self.stem));
+        if let Some(former) = self.former() {
+            owners.extend(former.owners());
+        }
         owners
     }
 
-    /// Returns the file beside `near` to which it belongs. In `audit.log.20250131.jurat`, the digits are part of
-    /// the file's name, unless they happen to be this receipt's id.
+    /// Returns the file beside `near` to which it belongs, even if that is gone.
     pub fn owner(&self, near: &Path) -> PathBuf {
-        let mut owners: Vec<_> = self
-            .owners()
-            .iter()
-            .map(|owner| near.with_file_name(owner.file_name().unwrap_or_default()))
-            .collect();
+        let beside = |owner: &PathBuf| near.with_file_name(owner.file_name().unwrap_or_default());
+        let mut owners: Vec<_> = self.owners().iter().map(beside).collect();
         if owners.len() == 1 || owners[0].exists() {
             return owners.swap_remove(0);
         }
 
-        let signed = match self.kind {
-            Kind::Receipt => Claimed::by(&self.path).and_then(|claimed| {
-                let is_dated = |owner: &&PathBuf| date_of(owner).is_some_and(|date| !claimed.has_id(date));
-                if let Some(dated) = owners.iter().find(is_dated).cloned() {
-                    owners.retain(|owner| {
-                        owner.extension() == dated.extension()
-                            || owner.as_os_str().len() > dated.as_os_str().len()
-                    });
-                }
-                owners
-                    .iter()
-                    .position(|owner| files::name_of(owner).is_some_and(|name| claimed.names.contains(&name)))
-            }),
+        match self.kind {
+            Kind::Receipt => self.owner_of_receipt(owners),
             Kind::Manifest if self.has_own_id() => {
                 // A manifest's name has one id at most, and perhaps a dot before it.
                 owners.truncate(3);
-                None
+                first_existing(owners)
             }
-            Kind::Manifest => Some(0),
-        };
-        // The file `.a` doesn't get the hidden receipts of `a`.
-        let fits = |owner: &PathBuf| {
-            owner.exists() && signed.is_none_or(|signed| is_hidden(owner) == is_hidden(&owners[signed]))
-        };
-        let place = owners.iter().position(fits).into_iter().chain(signed).min();
-        owners.swap_remove(place.unwrap_or(owners.len() - 1))
+            // The digits are part of the file's name.
+            Kind::Manifest => owners.swap_remove(0),
+        }
     }
 
-    /// Returns true if the digits in a manifest's name begin its digest. Its receipt knows that of an altered one.
+    /// Chooses among several possible owners by what the receipt claims.
+    fn owner_of_receipt(&self, mut owners: Vec<PathBuf>) -> PathBuf {
+        let Some(claimed) = Claimed::by(&self.path) else { return first_existing(owners) };
+
+        // In `audit.log.20250131.jurat`, the digits are part of the file's name, unless they happen to be this
+        // receipt's id. Then no reading that drops them is right.
+        let is_dated = |owner: &&PathBuf| date_of(owner).is_some_and(|date| !claimed.has_id(date));
+        if let Some(dated) = owners.iter().find(is_dated).cloned() {
+            owners.retain(|owner| {
+                owner.extension() == dated.extension() || owner.as_os_str().len() > dated.as_os_str().len()
+            });
+        }
+
+        let is_signed =
+            |owner: &PathBuf| files::name_of(owner).is_some_and(|name| claimed.names.contains(&name));
+        let Some(place) = owners.iter().position(is_signed) else { return first_existing(owners) };
+        let signed = &owners[place];
+
+        // A file that exists under a more literal reading comes before the signed name.
+        for owner in &owners[..place] {
+            // The file `.a` doesn't get the hidden receipts of `a`.
+            if owner.exists() && is_hidden(owner) == is_hidden(signed) {
+                return owner.clone();
+            }
+        }
+        signed.clone()
+    }
+
+    /// Returns true if the digits in a manifest's name begin its digest.
     fn has_own_id(&self) -> bool {
-        let fits = |digest: &Digest| self.stem.extension().is_some_and(|digits| *digits == *id(digest));
-        Claimed::by(&receipt_path(&self.path)).is_some_and(|claimed| claimed.digests.iter().any(fits))
-            || manifest::read(&self.path).is_ok_and(|bytes| fits(&Digest::of(manifest::trimmed(&bytes))))
+        let Some(digits) = self.stem.extension() else { return false };
+        let fits = |digest: &Digest| *digits == *id(digest);
+
+        // The receipt still knows the digest of a manifest that was altered or lost.
+        if let Some(claimed) = Claimed::by(&receipt_path(&self.path))
+            && claimed.digests.iter().any(fits)
+        {
+            return true;
+        }
+        manifest::read(&self.path).is_ok_and(|bytes| fits(&Digest::of(manifest::trimmed(&bytes))))
     }
 
-    /// Returns it under its former name, if this name is like that of one that was set aside.
+    /// Returns this sidecar under its former name, if it is named like one that was set aside.
     fn former(&self) -> Option<Self> {
-        let suffix = if self.kind == Kind::Receipt { ".jurat" } else { MANIFEST_SUFFIX };
-        let hidden =
-            without_id(&self.path).or_else(|| Some(affixed("", &without_id(&self.stem)?, suffix)))?;
-        Self::of(&hidden.with_file_name(hidden.file_name()?.to_str()?.strip_prefix('.')?))
+        // The id follows the suffix, as in `.a.jurat.ID`, or comes before it, as in `.a.ID.jurat`.
+        let hidden = match without_id(&self.path) {
+            Some(path) => path,
+            None => {
+                let suffix = if self.kind == Kind::Receipt { ".jurat" } else { MANIFEST_SUFFIX };
+                affixed("", &without_id(&self.stem)?, suffix)
+            }
+        };
+        let visible = hidden.file_name()?.to_str()?.strip_prefix('.')?;
+        Self::of(&hidden.with_file_name(visible))
+    }
+
+    /// Returns the manifest of which this is the receipt, if that is gone, and was not just hidden.
+    fn lost_manifest(&self) -> Option<Self> {
+        let manifest = Self::of(&self.stem)?;
+        let is_lost = manifest.kind == Kind::Manifest
+            && !manifest.path.exists()
+            && !affixed(".", &manifest.path, "").exists();
+        is_lost.then_some(manifest)
+    }
+}
+
+/// Returns the first of these paths that exists, or else the last.
+fn first_existing(mut owners: Vec<PathBuf>) -> PathBuf {
+    match owners.iter().position(|owner| owner.exists()) {
+        Some(place) => owners.swap_remove(place),
+        None => owners.pop().unwrap_or_default(),
     }
 }
 
@@ -117,6 +159,7 @@ impl Sidecar {
 pub struct Listing {
     /// All of them, sorted by name.
     pub all: Vec<Sidecar>,
+    /// The places in `all` of those that could belong to each file's name.
     by_owner: HashMap<OsString, Vec<usize>>,
     /// The manifests that are gone, although their receipts are there.
     pub lost: Vec<Sidecar>,
@@ -127,11 +170,12 @@ impl Listing {
     pub fn of(dir: &Path) -> Self {
         let mut listing = Self::default();
         for entry in fs::read_dir(dir.join(".")).into_iter().flatten().flatten() {
-            // Opening a pipe would wait for its writer.
-            let is_file = |sidecar: &Sidecar| {
-                entry.file_type().is_ok_and(|kind| kind.is_file()) || sidecar.path.is_file()
-            };
-            listing.all.extend(Sidecar::of(&dir.join(entry.file_name())).filter(is_file));
+            let Some(sidecar) = Sidecar::of(&dir.join(entry.file_name())) else { continue };
+            // Opening a pipe would wait for its writer. The entry's type needs no system call, but doesn't follow links.
+            let is_plain_file = entry.file_type().is_ok_and(|kind| kind.is_file());
+            if is_plain_file || sidecar.path.is_file() {
+                listing.all.push(sidecar);
+            }
         }
         listing.all.sort_by(|one, other| one.path.as_os_str().cmp(other.path.as_os_str()));
 
@@ -139,10 +183,7 @@ impl Listing {
             for owner in sidecar.owners() {
                 listing.by_owner.entry(owner.file_name().unwrap_or_default().into()).or_default().push(place);
             }
-            let is_gone = |path: &Path| !path.exists() && !affixed(".", path, "").exists();
-            listing.lost.extend(
-                Sidecar::of(&sidecar.stem).filter(|it| it.kind == Kind::Manifest && is_gone(&it.path)),
-            );
+            listing.lost.extend(sidecar.lost_manifest());
         }
         listing
     }
@@ -156,15 +197,12 @@ impl Listing {
 
 /// Returns true if a file's sidecar was set aside under a hidden name.
 pub fn is_aside(sidecar: &Path, file: &Path) -> bool {
-    let dots = |path: &Path| {
-        path.file_name()
-            .unwrap_or_default()
-            .as_encoded_bytes()
-            .iter()
-            .take_while(|byte| **byte == b'.')
-            .count()
-    };
-    dots(sidecar) > dots(file)
+    leading_dots(sidecar) > leading_dots(file)
+}
+
+fn leading_dots(path: &Path) -> usize {
+    let name = path.file_name().unwrap_or_default().as_encoded_bytes();
+    name.iter().take_while(|byte| **byte == b'.').count()
 }
 
 /// Returns true if a path is named like a sidecar of this kind.
@@ -197,8 +235,10 @@ pub fn entry_id(attestation: &Attestation, origin: &str) -> String {
 
 /// Returns the end of a name like `audit.log.20250131`.
 fn date_of(path: &Path) -> Option<&str> {
-    let digits = path.extension().filter(|end| is_id(end))?.to_str()?;
-    matches!(digits.parse::<u32>(), Ok(19_000_000..21_000_000)).then_some(digits)
+    let end = path.extension()?;
+    let digits = end.to_str()?;
+    let is_date = is_id(end) && matches!(digits.parse::<u32>(), Ok(19_000_000..21_000_000));
+    is_date.then_some(digits)
 }
 
 fn is_id(text: &OsStr) -> bool {
@@ -210,5 +250,9 @@ fn id(digest: &Digest) -> String {
 }
 
 fn without_id(path: &Path) -> Option<PathBuf> {
-    path.file_stem().filter(|_| path.extension().is_some_and(is_id)).map(|name| path.with_file_name(name))
+    if is_id(path.extension()?) { without_extension(path) } else { None }
+}
+
+fn without_extension(path: &Path) -> Option<PathBuf> {
+    Some(path.with_file_name(path.file_stem()?))
 }
