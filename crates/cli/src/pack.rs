@@ -1,58 +1,32 @@
 //! `jurat pack`
 
-mod collector;
-mod selection;
-
 use std::{
-    io,
     path::{Path, PathBuf},
+    sync::OnceLock,
 };
 
 use clap::Args;
+use jurat_client::internal::Servers;
 use jurat_server::internal::PageSettings;
 use jurat_verify::{
-    Anchor, Verdict, Verifier,
-    internal::{
-        PackScope, Report,
-        pack::{
-            Pack,
-            bag::BagWriter,
-            contents::{Contents, PAGE, SUMMARY, is_named_zip},
-        },
-    },
+    Draft, Location, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip,
 };
 use serde::Serialize;
-use tempfile::TempPath;
 
-use self::{collector::Collector, selection::Selection};
 use crate::{
-    Failure,
-    advice::with_flags,
-    files,
+    Failure, files,
     history::{TypedNetwork, read_pinned_history},
-    log_source::warn_if_stale,
-    manifest::paths,
     names,
     output::Output,
-    sidecar::MANIFEST_SUFFIX,
     signers,
-    verify::{describe_scope, printing},
 };
-
-/// The folder below which a summary shows the files.
-const ROOT: &str = "files";
-
-const INSTRUCTIONS: &str = "\
-This summary is not signed. To check the evidence, get the council's history from a source that
-you trust, not from this archive, and run: jurat verify --pack ARCHIVE.zip --council council.json
-A valid statement shows that a key signed a file's digest by a certain time. It does not show that
-the file is true, who holds the key, or whether the key was revoked.";
 
 /// Put files and all that the log says about them into one ZIP, for a court or an archive
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others, the\n\
-    council's history, the page and a summary to print. 'jurat verify --pack evidence.zip' checks it offline.\n\n\
+    records of their keys, the council's history, the page and a summary to print.\n\
+    'jurat verify --pack evidence.zip' checks it offline.\n\n\
     The files' manifests are packed too, even private ones. A file that has changed, or that nobody attested, is refused.\n\
     The node learns the digest of every file, so pack private ones with a node that you trust.")]
 pub(super) struct Arguments {
@@ -103,131 +77,80 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let history = read_pinned_history(node, arguments.network)?;
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    let mut anchor = anchor.unwrap_or_else(|| history.clone().into());
+    let anchor = anchor.unwrap_or_else(|| history.clone().into());
     if anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network()) {
         return Err(Failure::False("the node belongs to another network than --council".into()));
     }
-    signers::update(&mut anchor, node.as_ref())?;
 
-    let verifier = Verifier::new(anchor.clone());
-    let selection = Selection::of(&arguments.files, arguments.receipts.as_deref(), &verifier, output)?;
-    let contents =
-        Contents { history: history.to_json().into(), ..collect(&selection, node, &anchor, output)? };
-    let pack = Pack::new(contents, verifier)
-        .map_err(|failure| failure.about(&"the node's evidence does not hold"))?;
-    let verdicts = pack.verdicts(ROOT.as_ref());
-    let doubts = accept(&verdicts, &selection)?;
+    let packer = Packer::new(anchor).recognise_keys(files::holds_key);
+    let packer = arguments.receipts.iter().fold(packer, Packer::receipts);
+    let draft = collect(&packer, arguments, output)?;
+    let spoiled = draft.folder_spoiled_by(out);
 
+    let unwritable = |error| files::unwritable(out, &error);
+    let temporary = files::unsynced(out, &[]).map_err(unwritable)?.into_temp_path();
     let page = PageSettings::of_history(&history).verify_page();
-    let draft =
-        write(out, &pack.contents, &selection, [(PAGE, &page), (SUMMARY, &summary(&pack, &verdicts))]);
-    if !files::put_new(draft.map_err(|error| files::unwritable(out, &error))?, out)? {
+    draft
+        .write(&temporary, &out.file_stem().unwrap_or_default().to_string_lossy(), Some(&page))
+        .map_err(unwritable)?;
+    if !files::put_new(temporary, out)? {
         return Err(taken());
     }
-    let written = Written { file: out, scope: pack.scope().clone() };
-    output.result(&written, || {
-        format!("wrote {}\n{}", names::shown(out), describe_scope(pack.scope()).trim_end())
-    });
 
-    output.complain_of(doubts.iter().map(|report| format!("readers will be told of {}", reason(report))));
-    if !pack.scope().is_complete() {
+    let scope = draft.pack().scope();
+    let written = Written { file: out, scope: scope.clone() };
+    output.result(&written, || format!("wrote {}\n{scope}", names::shown(out)).trim_end().into());
+    if let Some(folder) = spoiled {
+        let [zip, folder] = [out, &folder].map(|path| names::shown(path));
+        output.complain(&format!(
+            "{zip} is inside the attested folder {folder}, which won't verify until you move it out"
+        ));
+    }
+    if !scope.has_keys {
+        output.complain(
+            "the node proves no records of keys, as under rules 1 to 4, so this pack can't show a theft",
+        );
+    }
+    output.complain_of(draft.bad_news().iter().map(|news| format!("readers will be told of {news}")));
+
+    if !scope.is_complete() {
         return Err(Failure::Unreachable(
             "the node withholds entries, so readers can't check this pack: use another node".into(),
         ));
     }
-    if doubts.iter().any(|report| report.withdrawal.is_none()) {
+    if !draft.has_statements_of_all() {
         return Err(Failure::Unreachable("readers can't check every file in this pack".into()));
     }
     Ok(())
 }
 
-/// Refuses a pack in which a reader would find a file not valid. Returns the reports of withdrawals and of erased
-/// entries, since a pack is also the way to prove those.
-fn accept(verdicts: &[Verdict], selection: &Selection) -> Result<Vec<Report>, Failure> {
-    let mut failed = Vec::new();
-    for verdict in verdicts {
-        let reports = verdict.reports();
-        // The log may know a later version under the file's name, whose receipt is not at hand.
-        let is_named =
-            |report: &Report| !report.renamed && (report.subject_name.is_some() || report.manifest.is_some());
-        match verdict.path().strip_prefix(ROOT).ok().and_then(|name| selection.changed.get(name)) {
-            Some(changed) if !reports.iter().any(is_named) => failed.push(changed.clone()),
-            _ => failed.extend(reports.into_iter().filter(|report| !report.valid)),
+/// Collects the pack with progress bars, and adds the remedy to a refusal.
+fn collect(packer: &Packer, arguments: &Arguments, output: Output) -> Result<Draft, Failure> {
+    // A directory answers no questions.
+    Servers::parse(&arguments.node).map_err(Failure::Usage)?;
+
+    let hashed = output.hashing();
+    let collecting = OnceLock::new();
+    let draft = packer.collect(&arguments.files, Location::new(&arguments.node)?, &|event| match event {
+        PackEvent::Notice(notice) => output.complain(notice),
+        PackEvent::Hashed(files) => hashed(files),
+        PackEvent::Collected(files) => {
+            let bar = collecting.get_or_init(|| output.progress(files as u64, "collecting"));
+            bar.inc(1);
+            if bar.position() == files as u64 {
+                bar.finish_and_clear();
+            }
         }
-    }
+        _ => {}
+    });
 
-    let mut invalid = failed.iter().filter(|report| report.checked && report.withdrawal.is_none());
-    match invalid.next() {
-        Some(first) => Err(refused(first, invalid.count())),
-        None => Ok(failed),
-    }
-}
-
-fn refused(first: &Report, others: usize) -> Failure {
-    let others = if others > 0 { format!(" (and {others} more)") } else { String::new() };
-    Failure::False(format!(
-        "no pack was written, since it would not verify: {}{others}; attest it, leave it out, or give --receipts if it was attested with -o",
-        reason(first)
-    ))
-}
-
-fn reason(report: &Report) -> String {
-    format!("{}: {}", names::shown(&report.file), with_flags(report.reason.as_deref().unwrap_or_default()))
-}
-
-fn summary(pack: &Pack, verdicts: &[Verdict]) -> String {
-    let scope = describe_scope(pack.scope());
-    let mut summary =
-        format!("EVIDENCE FROM A JURAT LOG\n\n{scope}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n");
-    for (name, digest) in &pack.contents.files {
-        summary += &format!("{digest}  {}\n", names::shown(name.as_ref()));
-    }
-    summary += "\nSTATEMENTS\n";
-    summary.extend(verdicts.iter().flat_map(printing::describe).map(|text| format!("\n{text}\n")));
-    summary
-}
-
-fn collect(selection: &Selection, node: &str, anchor: &Anchor, output: Output) -> Result<Contents, Failure> {
-    let mut collector = Collector::new(node, anchor, &selection.receipts)?;
-    warn_if_stale(&collector.lookup, output);
-    if selection.sources.keys().any(|name| name.ends_with(MANIFEST_SUFFIX)) {
-        output.complain(
-            "manifests are packed whole, even private ones, and the node learns each file's digest",
-        );
-    }
-
-    let bar = output.progress(selection.sources.len() as u64, "collecting");
-    bar.wrap_iter(selection.sources.iter()).try_for_each(|(name, source)| collector.add(name, source))?;
-    bar.finish_and_clear();
-
-    let packed = &collector.contents.files;
-    let unsent = selection.sources.iter().filter(|(name, _)| !packed.contains_key(*name));
-    output.complain_of(
-        unsent.map(|(_, source)| format!("left out: {} (not in this log)", names::shown(&source.path))),
-    );
-    if packed.is_empty() {
-        return Err(Failure::Usage("there is no file to pack".into()));
-    }
-    Ok(collector.contents)
-}
-
-/// Writes the pack to a temporary file and reads it back, which detects a file that changed after it was hashed.
-fn write(
-    out: &Path,
-    contents: &Contents,
-    selection: &Selection,
-    texts: [(&str, &str); 2],
-) -> io::Result<TempPath> {
-    let draft = files::unsynced(out, &[])?;
-    let mut bag =
-        BagWriter::new(draft.as_file(), &paths::spell(out.file_stem().unwrap_or_default().as_ref()))?;
-    contents.write(&mut bag, |name| &selection.sources[name].path)?;
-    for (name, text) in texts {
-        bag.add_bytes(name, text.as_bytes())?;
-    }
-    bag.finish()?;
-
-    draft.as_file().sync_all()?;
-    Contents::read(draft.path())?;
-    Ok(draft.into_temp_path())
+    draft.map_err(|error| match error {
+        PackError::Failed(failure) => failure,
+        PackError::NotValid { .. } => Failure::False(format!(
+            "{error}; attest it, leave it out, or give --receipts if it was attested with -o"
+        )),
+        PackError::NoManifest(_) => Failure::False(format!("{error}; 'jurat verify' says why")),
+        PackError::SecretKey(_) => Failure::False(format!("{error}: attest its folder again with --exclude")),
+        _ => Failure::False(error.to_string()),
+    })
 }

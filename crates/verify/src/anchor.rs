@@ -216,7 +216,7 @@ impl Anchor {
     }
 }
 
-fn has_only_members(policy: &Policy) -> bool {
+pub(crate) fn has_only_members(policy: &Policy) -> bool {
     let is_member = |name: &str| policy.origins().any(|origin| name.starts_with(&format!("{origin}/")));
     policy.witnesses().iter().all(|witness| is_member(witness.vkey.name().as_str()))
 }

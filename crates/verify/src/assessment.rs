@@ -8,7 +8,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
 
-use crate::{anchor::Rule, report::Report, statement::Nature};
+use crate::{anchor::Rule, manifest, matching::states::States, report::Report, statement::Nature};
 
 /// A genuine receipt.
 #[derive(Debug, Clone)]
@@ -23,6 +23,13 @@ pub struct Holds {
 }
 
 impl Holds {
+    /// Returns true if the statement endorses a manifest's contents. A finding never does, whatever its type.
+    pub(crate) fn is_endorsement(&self) -> bool {
+        let statement = &self.verified.statement;
+        let kind = statement.predicate_type();
+        kind == manifest::PREDICATE_TYPE && Nature::of(kind, statement.predicate()) != Nature::Finding
+    }
+
     pub(crate) fn logged_by(&self) -> Option<UnixMillis> {
         CosignedTimes::of(&self.verified.endorsement, &self.rule.policy).map(|times| times.no_later_than)
     }
@@ -49,11 +56,23 @@ pub struct Assessment {
     pub is_unwanted: bool,
     /// True if it counts for the outcome, but is reported only if no valid receipt is better.
     pub is_spare: bool,
+    /// True if a private manifest lists the file, even one that is not reported.
+    pub(crate) is_private: bool,
+    /// All evidence about the folder, if this is about one.
+    pub(crate) states: Option<Arc<States>>,
 }
 
 impl Assessment {
     pub fn failed(report: Report, source: &Path) -> Self {
-        Self { report, source: source.into(), holds: None, is_unwanted: false, is_spare: false }
+        Self {
+            report,
+            source: source.into(),
+            holds: None,
+            is_unwanted: false,
+            is_spare: false,
+            is_private: false,
+            states: None,
+        }
     }
 
     /// Stands for the evidence of a file that has none.

@@ -5,7 +5,6 @@ pub use crate::{
     left_out::LeftOut,
     matching::Matcher,
     omissions::{Omissions, Root, is_litter},
-    pack_scope::PackScope,
     secrets::without_values,
     targets::{Request, Target, Targets},
 };

@@ -1,15 +1,12 @@
 //! Facts that no receipt can hold, since they may come later: withdrawals, and the standing of keys.
 
+mod answers;
 mod attestor_key;
 mod keys;
 mod node;
 mod records;
 
-use std::{
-    cell::{Cell, RefCell},
-    collections::BTreeMap,
-    time::Duration,
-};
+use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use jurat_api::{
     registry_json::{AsOf, KeyShown},
@@ -19,25 +16,28 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
     Attestation, Checkpoint, Entry, Note, ReadError, Receipt, TILE_WIDTH, UnixMillis, Verified,
-    internal::{CosignedTimes, Redaction, withdrawal_subject},
+    internal::{CosignedTimes, Redaction},
     verify_leaf,
 };
+use jurat_trust::FederationId;
 
-use self::records::Records;
 use crate::{
-    Anchor, Failure,
+    Anchor, Failure, Statement,
     advice::Advice,
     anchor::checkpoint,
     replay::Replayed,
     search::Search,
     source::SharedSource,
     tiles::{OpenedLog, Tiles, redactions::withheld_warning},
-    withdrawal::{Claim, Seen, Status, Withdrawal},
+    withdrawal::{Seen, Withdrawal},
 };
 
+pub(crate) use answers::Answers;
 pub use attestor_key::{AttestorKey, describe_federation};
+pub(crate) use keys::{Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, by_attestor};
+pub(crate) use records::Records;
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
 const STALE_AFTER: Duration = Duration::from_hours(1);
@@ -50,16 +50,10 @@ pub struct Lookup {
     pub log: OpenedLog,
     pub claims: Claims,
     node: Node,
-    replayed: Option<Box<Replayed>>,
+    keys: Keys,
     search: RefCell<Search>,
     /// The time for which the members vouch, if their signatures were checked.
     pub(crate) as_of: Option<UnixMillis>,
-    /// A node's proofs about keys, if the members vouch for the checkpoint.
-    records: Option<Box<Records>>,
-    /// Number of questions about keys that got no proven answer.
-    unproven: Cell<u64>,
-    /// A node's word on the keys that it doesn't prove.
-    keys: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
     /// The bundle that was read last, with its index.
     bundle: RefCell<Option<(u64, Bundle)>>,
     /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
@@ -82,16 +76,15 @@ impl Lookup {
         let is_trusted = |note: &Note| anchor.is_none_or(|anchor| anchor.endorse(note).is_ok());
         let log = Tiles::new(source.clone()).open_newest(is_trusted)?;
         let endorsed = anchor.map(|anchor| anchor.endorse(&log.note)).transpose()?;
+        let as_of = endorsed.and_then(|(_, times)| Some(times?.as_of));
+        let node = Node::new(source);
         Ok(Self {
+            keys: Keys::new(log.checkpoint.clone(), as_of, Some(node.clone())),
             log,
             claims: Claims::Partial(Seen::default()),
-            node: Node::new(source),
-            replayed: None,
-            as_of: endorsed.and_then(|(_, times)| Some(times?.as_of)),
+            node,
+            as_of,
             search: RefCell::default(),
-            records: None,
-            unproven: Cell::new(0),
-            keys: RefCell::default(),
             bundle: RefCell::default(),
             erasures: RefCell::default(),
         })
@@ -99,7 +92,7 @@ impl Lookup {
 
     /// Opens the latest checkpoint of a node, which is asked for proofs.
     pub fn open(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let lookup = Self::of_log(source, anchor)?;
+        let mut lookup = Self::of_log(source, anchor)?;
         if let Some(anchor) = anchor
             && !anchor.endorse(&lookup.log.note)?.0.extensions_agreed
         {
@@ -107,23 +100,27 @@ impl Lookup {
         }
 
         lookup.node.announce(lookup.size());
-        let records =
-            anchor.map(|_| Box::new(Records::new(lookup.node.clone(), lookup.log.checkpoint.clone())));
-        Ok(Self { claims: Claims::Node, records, ..lookup })
+        // Records prove something only if the members vouch for the checkpoint.
+        if anchor.is_some() {
+            let node = lookup.node.clone();
+            lookup.keys.prove_with(move |subject, checkpoint| node.proof(subject, checkpoint));
+        }
+        Ok(Self { claims: Claims::Node, ..lookup })
     }
 
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.
     pub fn replay(source: SharedSource, anchor: &Anchor, history: &CouncilHistory) -> Result<Self, Failure> {
-        let lookup = Self::of_log(source, Some(anchor))?;
+        let mut lookup = Self::of_log(source, Some(anchor))?;
         let mut seen = Seen::default();
         let replayed =
             Replayed::of(&lookup.log, anchor, history, &mut |index, entry| seen.note_any(index, entry))?;
         replayed.confirm()?;
-        Ok(Self { claims: Claims::All(seen), replayed: Some(Box::new(replayed)), ..lookup })
+        lookup.keys.replayed = Some(Box::new(replayed));
+        Ok(Self { claims: Claims::All(seen), ..lookup })
     }
 
     pub fn replayed(&self) -> Option<&Replayed> {
-        self.replayed.as_deref()
+        self.keys.replayed.as_deref()
     }
 
     pub const fn size(&self) -> u64 {
@@ -139,7 +136,9 @@ impl Lookup {
         let age = Duration::from_millis(now.0.saturating_sub(self.as_of?.0));
         let as_of = self.as_of().filter(|_| age > STALE_AFTER)?;
         Some(format!(
-            "the checkpoint is stale: nothing after {as_of} is known; try another node or a newer copy"
+            "the checkpoint is stale: nothing after {as_of} is known, and this computer's clock says {}; check the \
+             clock, or try another node or a newer copy",
+            rfc3339_seconds(now.0 / 1000)
         ))
     }
 
@@ -215,36 +214,58 @@ impl Lookup {
         entry.cloned().ok_or_else(|| no_attestation(index))
     }
 
-    /// Returns the time by which an attestation was logged, if the source has a receipt that proves one.
-    pub(crate) fn logged_by(&self, attestation: &Attestation, anchor: &Anchor) -> Option<UnixMillis> {
-        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
-        let receipt = self.log.source.receipt(&leaf).ok()??;
-        let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
-        self.has_in_history(&checkpoint).ok()?.then_some(())?;
-
-        let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
-        let verified = verify_leaf(receipt.as_bytes(), &leaf, &policy).ok()?;
-        Some(CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than)
-    }
-
     /// Finds out whether the signer or their federation has withdrawn a statement.
     pub fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
-        let (found, is_proven) = self.proves_keys(|| self.find_withdrawal(attestation, &|_| true));
-        match found {
-            Ok(found) => {
-                let is_hearsay = !is_proven && (found.ignored > 0 || found.federation.is_some());
-                Withdrawal { as_of: self.as_of(), log_size: Some(self.size()), is_hearsay, ..found }
-            }
-            Err(failure) => Withdrawal::unknown(failure.message()),
-        }
+        <dyn Answers>::withdrawal(self, attestation)
     }
 
-    /// Returns the entries that may be about a subject, and the reason if some may be missing.
-    pub(crate) fn entries_about(
+    /// Returns the registry's record of a key, proven if possible. A published log answers no such query.
+    pub fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
+        self.keys.key(key)
+    }
+
+    /// Returns the standing of a key, for the attestation at an index, which existed by the given time.
+    pub fn standing(
         &self,
-        subject: &Digest,
-        preferred: Option<&Vkey>,
-    ) -> (Vec<u64>, Option<Failure>) {
+        key: &VerifyingKey,
+        index: u64,
+        existed_by: Option<UnixMillis>,
+    ) -> Option<AttestorKey> {
+        self.keys.standing(key, index, existed_by)
+    }
+
+    /// Returns the signer's federation if the other key is one of its admins.
+    pub fn administers(
+        &self,
+        other: &VerifyingKey,
+        signer: &VerifyingKey,
+    ) -> Result<Option<FederationId>, Failure> {
+        self.keys.administers(other, signer)
+    }
+}
+
+impl Answers for Lookup {
+    fn checkpoint(&self) -> &Checkpoint {
+        &self.log.checkpoint
+    }
+
+    fn time(&self) -> Option<UnixMillis> {
+        self.as_of
+    }
+
+    fn keys(&self) -> Option<&Keys> {
+        Some(&self.keys)
+    }
+
+    fn reaches(&self, receipt: &Checkpoint) -> bool {
+        self.mismatch(receipt).is_none()
+    }
+
+    fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String> {
+        Self::has_in_history(self, receipt)
+    }
+
+    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>) {
         let gap = |reason: &str| Failure::Unreachable(format!("{reason}; {}", Advice::Replay));
         match &self.claims {
             Claims::All(seen) => (seen.about(subject), None),
@@ -260,49 +281,29 @@ impl Lookup {
         }
     }
 
-    /// Looks for a withdrawal that counts, and whose index `accept` approves.
-    pub(crate) fn find_withdrawal(
-        &self,
-        attestation: &Attestation,
-        accept: &dyn Fn(u64) -> bool,
-    ) -> Result<Withdrawal, Failure> {
-        let subject = withdrawal_subject(attestation);
-        let signer = attestation.attestor();
-
-        // One withdrawal that counts settles the question, whatever else is missing.
-        let (indexes, mut doubt) = self.entries_about(&subject, Some(signer));
-        let mut ignored = 0;
-        for index in indexes {
-            match self.judge_claim(index, &subject, signer.key()) {
-                Ok(found) if found.status == Status::Withdrawn && accept(index) => return Ok(found),
-                Ok(found) => ignored += found.ignored,
-                Err(failure) => doubt = doubt.or(Some(failure)),
-            }
-        }
-        doubt.map_or(Ok(Withdrawal { status: Status::NotWithdrawn, ignored, ..Withdrawal::default() }), Err)
+    fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
+        Self::attestation(self, index)
     }
 
-    /// Returns the effect of one entry on a statement.
-    fn judge_claim(
-        &self,
-        index: u64,
-        subject: &Digest,
-        signer: &VerifyingKey,
-    ) -> Result<Withdrawal, Failure> {
-        // A council never erases a withdrawal.
-        if self.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some()) {
-            return Ok(Withdrawal::default());
-        }
-        let attestation = self.attestation(index)?;
-        let claim = Claim::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
-        let Some(claim) = claim else { return Ok(Withdrawal::default()) };
+    fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure> {
+        Self::redaction(self, index)
+    }
 
-        let is_own = claim.by.key() == signer;
-        let federation = if is_own { None } else { self.administers(claim.by.key(), signer)? };
-        if !(is_own || federation.is_some()) || attestation.verify_signature().is_err() {
-            return Ok(Withdrawal { ignored: 1, ..Withdrawal::default() });
+    fn erased_by(&self, receipt: &Verified) -> Option<u64> {
+        Self::erased_by(self, receipt)
+    }
+
+    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis> {
+        let leaf = Entry::Attestation(statement.attestation.clone()).leaf_hash();
+        let receipt = self.log.source.receipt(&leaf).ok()??;
+        let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
+        if self.has_in_history(&checkpoint) != Ok(true) {
+            return None;
         }
-        Ok(claim.upheld(federation))
+
+        let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
+        let verified = verify_leaf(receipt.as_bytes(), &leaf, &policy).ok()?;
+        Some(CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than)
     }
 }
 

@@ -16,7 +16,11 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::{RawValue, to_raw_value};
 
 use self::exclusions::{Exclusions, MAX_PATTERNS};
-pub use self::{endorsement::Endorsed, loaded::Loaded, report::ManifestReport};
+pub use self::{
+    endorsement::Endorsed,
+    loaded::Loaded,
+    report::{Earlier, ManifestReport},
+};
 use crate::{Failure, files};
 
 /// The predicate type by which an attestor endorses the content of a manifest.

@@ -1,7 +1,8 @@
 //! Which evidence decides about a file. Its own does: whatever is named after it, and the manifests of the folders
 //! above it that list its path. Only a file without any is matched by content.
 
-pub(crate) mod folders;
+mod folders;
+pub(crate) mod states;
 
 use std::{
     collections::HashMap,
@@ -118,6 +119,7 @@ struct Own {
     reserve: Vec<Assessment>,
     /// Manifests without a receipt, which are no evidence.
     unsent: Vec<PathBuf>,
+    /// True if a private manifest lists the file with its present content.
     is_private: bool,
 }
 
@@ -151,18 +153,18 @@ impl<'a> Matcher<'a> {
         self.evidence.manifest(path)
     }
 
-    /// Returns the assessments of a target, and its digest if a log may be asked about it.
+    /// Returns the assessments of a target, and its digest if it is a file.
     pub fn assess(&mut self, target: &Target) -> Result<(Option<Digest>, Vec<Assessment>), Failure> {
         let Target { file, named, .. } = target;
         if let Some(problem) = &target.problem {
             return Err(Failure::Unreachable(problem.clone()));
         }
         let (digest, mut assessments) = match target.digest {
-            Some(digest) => self.file(target, digest),
+            Some(digest) => (Some(digest), self.file(target, digest)),
             None if !named.manifests.is_empty() && file.is_dir() => (None, self.folder(target)?),
             // Without any receipt there is no need to wait for the writer of a pipe.
             None if named.is_empty() && file.exists() && !file.is_file() => (None, Vec::new()),
-            None => self.hashes.file(file).map(|digest| self.file(target, digest))?,
+            None => self.hashes.file(file).map(|digest| (Some(digest), self.file(target, digest)))?,
         };
 
         let are_several = assessments.iter().filter(|one| !one.is_spare).count() > 1;
@@ -179,11 +181,23 @@ impl<'a> Matcher<'a> {
         Ok((digest, assessments))
     }
 
-    fn file(&mut self, target: &Target, digest: Digest) -> (Option<Digest>, Vec<Assessment>) {
+    fn file(&mut self, target: &Target, digest: Digest) -> Vec<Assessment> {
+        let is_placed = target.is_open && checksums::typed(&target.file).is_none();
+        let above = if is_placed { self.evidence.enclosing(&target.file) } else { Vec::new() };
+        let own = self.own(target, &digest, &above);
+
+        let is_private = own.is_private;
+        let mut assessments = self.choose(own, target, digest, &above);
+        for assessment in &mut assessments {
+            assessment.is_private = is_private;
+        }
+        assessments
+    }
+
+    /// Returns the assessments to report: those of the file's own evidence, or else those that match its content.
+    fn choose(&mut self, own: Own, target: &Target, digest: Digest, above: &[Enclosing]) -> Vec<Assessment> {
         let file = &target.file;
-        let is_placed = target.is_open && checksums::typed(file).is_none();
-        let above = if is_placed { self.evidence.enclosing(file) } else { Vec::new() };
-        let Own { mut shown, mut reserve, unsent, is_private } = self.own(target, &digest, &above);
+        let Own { mut shown, mut reserve, unsent, .. } = own;
         reserve.sort_by_cached_key(|one| {
             (!one.is_unwanted, Claimed::by(&one.source).map(|it| it.position.index))
         });
@@ -196,12 +210,12 @@ impl<'a> Matcher<'a> {
         }
         if shown.iter().any(|one| one.holds.is_some()) {
             self.add_strays(&mut shown, target, &digest);
-            return (Some(digest), shown);
+            return shown;
         }
 
-        let others = if target.is_open { self.by_content(file, &digest, &above) } else { Vec::new() };
+        let others = if target.is_open { self.by_content(file, &digest, above) } else { Vec::new() };
         if shown.is_empty() && !others.is_empty() {
-            return (Some(digest), others);
+            return others;
         }
         for changed in shown.iter_mut().filter(|one| one.is_about_other_content()) {
             if let (Some(reason), Some(other)) = (&mut changed.report.reason, others.first()) {
@@ -212,11 +226,10 @@ impl<'a> Matcher<'a> {
             }
         }
         if shown.is_empty() {
-            shown = unsent
-                .last()
-                .map_or_else(|| self.unlisted(file, &above), |path| vec![unfinished(file, path)]);
+            shown =
+                unsent.last().map_or_else(|| self.unlisted(file, above), |path| vec![unfinished(file, path)]);
         }
-        ((!is_private).then_some(digest), shown)
+        shown
     }
 
     fn own(&mut self, target: &Target, digest: &Digest, above: &[Enclosing]) -> Own {
@@ -239,7 +252,7 @@ impl<'a> Matcher<'a> {
             };
             let subject = self.subject(&endorsed.manifest, file, digest);
             let is_current = !is_spare(path) && (subject.is_some() || endorsed.manifest.parsed.is_err());
-            own.is_private |= endorsed.manifest.is_private();
+            own.is_private |= endorsed.manifest.is_private() && subject.is_some();
             match (endorsed.receipts.is_empty(), is_current) {
                 (true, true) => own.shown.push(unfinished(file, path)),
                 (true, false) => own.unsent.push(path.clone()),
@@ -252,7 +265,7 @@ impl<'a> Matcher<'a> {
             // A link's text says nothing about the file behind it.
             let is_own = |item: &&Item| matches!(item.content, Content::File(_)) || !file.is_symlink();
             let Some(item) = endorsed.manifest.at(name).filter(is_own) else { continue };
-            own.is_private |= endorsed.manifest.is_private();
+            own.is_private |= endorsed.manifest.is_private() && item.is_file(digest);
             own.unsent.extend(endorsed.receipts.is_empty().then(|| endorsed.manifest.path.clone()));
             spares.extend(endorsed.of_file(file, Some(item).filter(|item| item.is_file(digest))));
         }
@@ -358,7 +371,7 @@ impl<'a> Matcher<'a> {
         self.verifier.assess(file, receipt, self.verifier.judge_receipt(file, receipt, digest), None)
     }
 
-    fn endorsed(&mut self, path: &Path) -> Result<Rc<Endorsed>, Failure> {
+    pub(crate) fn endorsed(&mut self, path: &Path) -> Result<Rc<Endorsed>, Failure> {
         if let Some(known) = self.endorsed.get(path) {
             return Ok(known.clone());
         }

@@ -48,6 +48,19 @@ pub enum Doubt {
     KeyUnproven,
 }
 
+/// Something that only the log can tell about a file. See [`Verdict::not_asked`](crate::Verdict::not_asked).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Question {
+    /// Whether the log has findings or other statements about the file, or about the files of the folder.
+    Findings,
+    /// Whether a statement was withdrawn.
+    Withdrawals,
+    /// Whether a key was reported stolen, and whose it is.
+    Keys,
+}
+
 /// Writes the outcome as JSON has it, such as `unknown-signer`.
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -79,8 +92,7 @@ pub(crate) struct Facts {
     /// Index of their last statement that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     pub(crate) strangers: usize,
-    /// True if the log was searched for findings about the files of a folder.
-    pub(crate) covers_parts: bool,
+    pub(crate) not_asked: Vec<Question>,
     /// The reason why a statement by a key that the reader named is not theirs.
     pub(crate) near_miss: Option<String>,
 }

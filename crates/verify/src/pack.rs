@@ -2,70 +2,90 @@
 
 #[doc(hidden)]
 pub mod bag;
+mod collector;
 mod completeness;
 #[doc(hidden)]
 pub mod contents;
+mod packer;
+mod recording;
+#[doc(hidden)]
+pub mod records;
+mod selection;
+mod summary;
 mod verdicts;
 
-use std::path::Path;
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+};
 
 use jurat_council::CouncilHistory;
 
-use self::{completeness::Statements, contents::Contents};
+pub use self::packer::{Draft, PackError, PackEvent, Packer};
+use self::{contents::Contents, recording::Recording};
 use crate::{Failure, PackScope, Verdict, Verifier, statement::shortened};
 
-/// The reason why a pack with a withheld entry can't be checked.
-pub const INCOMPLETE: &str =
-    "it lacks withheld entries, which could say anything; get a pack from another node";
-
-/// A pack that is proven to account for every entry about its files.
-#[doc(hidden)]
+/// A pack that is proven to account for every entry about its files, from [`Verifier::open_pack`].
+///
+/// Anyone can make a pack of true files, at any checkpoint, and leave out its records of keys. So check that it has the
+/// files that you expect, and read its [scope](Self::scope).
 pub struct Pack {
-    pub contents: Contents,
-    /// The reader's verifier, with the later epochs that the pack proves.
-    pub verifier: Verifier,
-    statements: Statements,
+    /// The path below which the files are shown.
+    root: PathBuf,
+    contents: Contents,
+    verifier: Verifier,
+    recording: Recording,
 }
 
 impl Verifier {
-    /// Checks a ZIP that `jurat pack` wrote, or the directory into which it was unpacked, and returns a verdict for
-    /// each file and attested folder in it. It works offline, and knows the withdrawals up to the pack's date.
+    /// Opens a ZIP that `jurat pack` or a [`Packer`] wrote, or the directory into which it was unpacked. It works offline.
     ///
-    /// An error means that the pack is damaged, or lacks a statement about one of its files. Anyone can make a pack
-    /// of true files, so check that it has the ones that you expect.
+    /// [`Failure::False`] means that the pack is damaged, or lacks a statement about one of its files. Any other failure
+    /// means that this anchor can't check it, as when a policy demands a witness that has not cosigned it.
+    pub fn open_pack(&self, path: impl AsRef<Path>) -> Result<Pack, Failure> {
+        let path = path.as_ref();
+        let contents = Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))?;
+        Pack::new(path, contents, self.clone())
+    }
+
+    /// Returns the [verdicts](Pack::verdicts) on a pack. Unlike [`open_pack`](Self::open_pack), this refuses one that is
+    /// not [complete](PackScope::is_complete).
     pub fn verify_pack(&self, path: impl AsRef<Path>) -> Result<Vec<Verdict>, Failure> {
-        let pack = Pack::open(path.as_ref(), self.clone())?;
-        if !pack.scope().is_complete() {
-            return Err(Failure::Unreachable(INCOMPLETE.into()));
-        }
-        Ok(pack.verdicts(path.as_ref()))
+        let pack = self.open_pack(path)?;
+        pack.scope().check_complete()?;
+        Ok(pack.verdicts())
     }
 }
 
-#[doc(hidden)]
 impl Pack {
-    pub fn open(path: &Path, verifier: Verifier) -> Result<Self, Failure> {
-        Self::new(
-            Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))?,
-            verifier,
-        )
-    }
-
-    pub fn new(contents: Contents, mut verifier: Verifier) -> Result<Self, Failure> {
+    fn new(root: &Path, contents: Contents, mut verifier: Verifier) -> Result<Self, Failure> {
         let offered = CouncilHistory::from_json(&contents.history)
             .map_err(|error| Failure::False(format!("its council.json is not valid: {error}")))?;
         // The pack's history can only continue the reader's, by steps that the reader's council signed.
         verifier.anchor.extend(offered)?;
-        let statements = Statements::verify(&contents, &verifier.anchor)?;
-        Ok(Self { contents, verifier, statements })
+        let recording = completeness::verify(&contents, &verifier.anchor)?;
+        Ok(Self { root: root.into(), contents, verifier, recording })
     }
 
+    /// The pack's date and size, and what it can't show.
     pub const fn scope(&self) -> &PackScope {
-        &self.statements.scope
+        &self.recording.scope
     }
 
-    /// Returns the verdicts on the folders and files, which are shown below `root`.
-    pub fn verdicts(&self, root: &Path) -> Vec<Verdict> {
-        verdicts::of(self, root)
+    /// The reader's verifier, with the later epochs that the pack proves. It can [confirm](Verifier::confirm) the verdicts.
+    pub const fn verifier(&self) -> &Verifier {
+        &self.verifier
+    }
+
+    /// Judges each attested folder and each file, as a node would have at the pack's date. A file inside such a folder
+    /// has a verdict only if it has statements of its own.
+    pub fn verdicts(&self) -> Vec<Verdict> {
+        verdicts::of(self)
+    }
+}
+
+impl fmt::Debug for Pack {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pack").field("root", &self.root).field("scope", self.scope()).finish_non_exhaustive()
     }
 }

@@ -1,10 +1,18 @@
 //! The extent of a pack. A report can carry it without the feature `pack`.
 
+use std::fmt;
+
 use jurat_api::internal::RedactedEntry;
 use serde::Serialize;
 
+use crate::{Failure, manifest::NOT_DISCOVERED, names};
+
+/// Width of the column of labels, in characters.
+pub(crate) const LABEL_WIDTH: usize = 13;
+
 /// The extent of a pack, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
 pub struct PackScope {
     /// The number of files in the pack.
     pub files: usize,
@@ -16,6 +24,8 @@ pub struct PackScope {
     pub log_size: u64,
     /// The time at which the log had this size.
     pub as_of: Option<String>,
+    /// True if the pack has the records of its keys. Without them, it can't show a theft, or who is in a federation.
+    pub has_keys: bool,
     /// The erased and withheld entries, if there are any. A withheld one makes the pack incomplete.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub redacted: Vec<RedactedEntry>,
@@ -26,4 +36,40 @@ impl PackScope {
     pub fn is_complete(&self) -> bool {
         self.redacted.iter().all(|entry| entry.decision.is_some())
     }
+
+    /// Like [`is_complete`](Self::is_complete), with the reason why such a pack can't be checked.
+    pub fn check_complete(&self) -> Result<(), Failure> {
+        if self.is_complete() {
+            return Ok(());
+        }
+        Err(Failure::unreachable(
+            "it lacks withheld entries, which could say anything; get a pack from another node",
+        ))
+    }
+}
+
+/// Describes the extent in indented lines, with control characters escaped.
+impl fmt::Display for PackScope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut write = |label: &str, value: &str| f.write_str(&line(label, value));
+        write("files", &self.files.to_string())?;
+        write("statements", &self.statements.to_string())?;
+        for RedactedEntry { index, decision, reason, .. } in &self.redacted {
+            let kind = if decision.is_some() { "" } else { "withheld: " };
+            write("missing", &format!("entry {index} is {kind}{reason}"))?;
+        }
+
+        let extent = if self.is_complete() { "complete" } else { "INCOMPLETE" };
+        let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
+        write(extent, &format!("{as_of}when {} had {} entries", self.origin, self.log_size))?;
+        if !self.has_keys {
+            write("NOT SHOWN", "whether a key was stolen, or whose it is: the pack has no records of keys")?;
+        }
+        write("scope", NOT_DISCOVERED)
+    }
+}
+
+/// Formats a labelled line. No value can start another line.
+pub(crate) fn line(label: &str, value: &str) -> String {
+    format!("  {label:<LABEL_WIDTH$}{}\n", names::printable(value))
 }

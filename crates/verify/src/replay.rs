@@ -113,7 +113,7 @@ impl Replayed {
         KeyShown::of(&self.registry, key)
     }
 
-    /// Returns the places in the log at which a key's standing changed.
+    /// Returns the places in the log at which a key's standing changed. The end of its federation retires it.
     pub fn term(&self, key: &KeyBytes) -> Term {
         self.standings.term(key)
     }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::{
-    Doubt, Outcome, PackScope, Statement,
+    Doubt, Outcome, PackScope, Question, Statement,
     anchor::Rule,
     assessment::Holds,
     lookup::AttestorKey,
@@ -84,11 +84,11 @@ pub struct Report {
     /// Only with `--council`: the network whose genesis verification started from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
-    /// Only with `--registry` or `--node`: the standing of the attestor's key. Fields without a value
+    /// Only with `--registry`, `--node` or `--pack`: the standing of the attestor's key. Fields without a value
     /// are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attestor_key: Option<AttestorKey>,
-    /// Only with `--registry` or `--node`: whether the statement was withdrawn. If a node proves no keys, the status
+    /// Only with `--registry`, `--node` or `--pack`: whether the statement was withdrawn. If a node proves no keys, the status
     /// is only the node's word if `ignored` is above 0 or `federation` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<Withdrawal>,
@@ -135,8 +135,10 @@ pub struct Conclusion {
     pub doubt: Option<Doubt>,
     /// True if the verdict was to be confirmed by `--registry` or `--node`.
     pub log_asked: bool,
-    /// The [time](formats.md#times) up to which that log is known, or null.
+    /// The [time](formats.md#times) up to which the log is known, from that source or from the pack, or null.
     pub as_of: Option<String>,
+    /// What neither the log nor a pack was [asked](verifying.md#what-happened-since), so that the outcome may miss it.
+    pub not_asked: Vec<Question>,
     /// Number of statements about the file that are not by a key that you trust.
     pub strangers: usize,
     /// The statement on which the outcome rests, or null. It may be one that only the log has.
@@ -217,11 +219,6 @@ impl Report {
             self.reason = Some(withdrawal.describe());
         }
         Self { withdrawal: Some(withdrawal), ..self }
-    }
-
-    /// Forgets a pack's answer about the withdrawal.
-    pub(crate) fn without_withdrawal(self) -> Self {
-        Self { valid: true, checked: true, failed: None, reason: None, withdrawal: None, ..self }
     }
 
     /// Turns this into the report of a failed check on the same receipt.

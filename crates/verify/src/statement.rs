@@ -13,7 +13,7 @@ use serde_json::{
 use unicode_normalization::UnicodeNormalization as _;
 
 pub use self::logged::Statement;
-pub(crate) use self::logged::system_time;
+pub(crate) use self::logged::{system_time, unix_millis};
 use crate::names::printable;
 
 /// The predicate type of a statement that only vouches for a file.
@@ -76,7 +76,7 @@ pub fn shortened(text: &str) -> String {
 }
 
 /// Removes white space and needless escapes from JSON. Parsing it would round numbers and hide repeated members.
-fn compact(mut json: &str) -> String {
+pub(crate) fn compact(mut json: &str) -> String {
     let mut compact = String::with_capacity(json.len());
     while let Some(quote) = json.find('"') {
         let (between, rest) = json.split_at(quote);

@@ -10,22 +10,22 @@ mod tests;
 use std::{
     fmt,
     path::{Path, PathBuf},
-    time::{SystemTime, UNIX_EPOCH},
+    time::SystemTime,
 };
 
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::Digest;
-use jurat_log::{UnixMillis, internal::Redaction};
+use jurat_log::{Checkpoint, UnixMillis};
 
 use crate::{
-    Doubt, Failure, Log, Outcome, Statement, Verifier,
+    Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
-    lookup::Lookup,
+    lookup::{Answers, Keys, Lookup},
     names,
     outcome::{Decision, Facts, Fate},
     report::{Conclusion, Report},
-    statement::{shortened, system_time},
+    statement::{shortened, system_time, unix_millis},
 };
 
 /// The verdict on a file or folder. Call [`trusted`](Self::trusted) for a yes or no.
@@ -38,6 +38,8 @@ pub struct Verdict {
     facts: Facts,
     decision: Decision,
     log_asked: bool,
+    /// True if the answers are those of the file's pack.
+    is_by_pack: bool,
     as_of: Option<UnixMillis>,
 }
 
@@ -48,16 +50,35 @@ struct Case {
     file: PathBuf,
     digest: Option<Digest>,
     assessments: Vec<Assessment>,
-    /// The entries about the file for which its pack has only stand-ins.
-    missing: Vec<Redaction>,
+    /// The checkpoint of the pack that has the file.
+    pack: Option<Checkpoint>,
+    /// The digests of the pack's manifests that list the file, and whose entries are erased or withheld.
+    unread_manifests: Vec<Digest>,
 }
 
 /// A log that is asked about a case.
 #[derive(Clone, Copy)]
 struct Asked<'a> {
-    lookup: Result<&'a Lookup, &'a Failure>,
-    is_replay: bool,
-    now: UnixMillis,
+    answers: Result<&'a dyn Answers, &'a Failure>,
+    way: Way,
+    /// The reason why the answers may be out of date.
+    staleness: Option<&'a str>,
+}
+
+/// The way in which a log is asked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Way {
+    /// A node answers, and so learns each question.
+    Node,
+    Replay,
+    /// A pack has recorded the answers.
+    Pack,
+}
+
+impl<'a> Asked<'a> {
+    fn keys(self) -> Option<&'a Keys> {
+        self.answers.ok()?.keys()
+    }
 }
 
 /// The reason why [`Verdict::trusted`] says no.
@@ -78,15 +99,52 @@ pub enum NotTrusted {
 impl Verifier {
     /// Judges a file again, with what a log says: withdrawals, findings, thefts, and statements whose receipts are not at
     /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
+    ///
+    /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        // The log may have been opened for a reader who relies on another council.
-        let foreign = log.lookup.as_ref().ok().and_then(|lookup| self.anchor.endorse(&lookup.log.note).err());
-        let lookup = foreign.as_ref().map_or(log.lookup.as_ref(), Err);
-        let now =
-            now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
+        let lookup = log.lookup.as_ref().map_err(Failure::clone);
+        let lookup = lookup.and_then(|lookup| self.check_source(lookup, &verdict.case).map(|()| lookup));
+        let staleness = lookup.as_ref().ok().and_then(|lookup| match lookup.as_of {
+            Some(_) => lookup.staleness(unix_millis(now)),
+            None => Some("the policy proves no time of the log's answer".into()),
+        });
+        let asked = Asked {
+            answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),
+            way: if log.is_replay { Way::Replay } else { Way::Node },
+            staleness: staleness.as_deref(),
+        };
 
-        let case = Case { verifier: self.clone(), ..verdict.case };
-        case.judge(Some(Asked { lookup, is_replay: log.is_replay, now: UnixMillis(now) }))
+        let is_bad_news =
+            matches!(verdict.outcome(), Outcome::Disputed | Outcome::Withdrawn | Outcome::Stolen);
+        let by_pack = (verdict.is_by_pack && is_bad_news).then(|| verdict.clone());
+        let confirmed = Case { verifier: self.clone(), ..verdict.case }.judge(Some(asked));
+        match (by_pack, confirmed.doubt()) {
+            (Some(by_pack), Some(Doubt::Incomplete | Doubt::KeyUnproven)) => {
+                Verdict { log_asked: true, ..by_pack }
+            }
+            _ => confirmed,
+        }
+    }
+
+    /// Refuses a log that can't speak about a case.
+    fn check_source(&self, lookup: &Lookup, case: &Case) -> Result<(), Failure> {
+        // The log may have been opened for a reader who relies on another council.
+        self.anchor.endorse(&lookup.log.note)?;
+
+        let Some(pack) = &case.pack else { return Ok(()) };
+        if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
+            return Err(Failure::Unreachable(format!(
+                "the log ends with {} entries, before the pack with {}: bring the copy up to date, or name another source",
+                lookup.size(),
+                pack.size()
+            )));
+        }
+        if lookup.has_in_history(pack).map_err(Failure::Unreachable)? {
+            return Ok(());
+        }
+        Err(Failure::False(
+            "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
+        ))
     }
 
     /// Returns the offline verdict on a file, from all of its evidence.
@@ -96,22 +154,52 @@ impl Verifier {
         digest: Option<Digest>,
         assessments: Vec<Assessment>,
     ) -> Verdict {
-        Case { verifier: self.clone(), file: file.into(), digest, assessments, missing: Vec::new() }
-            .judge(None)
+        Case {
+            verifier: self.clone(),
+            file: file.into(),
+            digest,
+            assessments,
+            pack: None,
+            unread_manifests: Vec::new(),
+        }
+        .judge(None)
+    }
+
+    /// Returns the verdict on a file in a pack, from its evidence and the answers that the pack has recorded.
+    #[cfg(feature = "pack")]
+    pub(crate) fn conclude_by_pack(
+        &self,
+        file: &Path,
+        digest: Option<Digest>,
+        assessments: Vec<Assessment>,
+        unread_manifests: Vec<Digest>,
+        pack: &dyn Answers,
+    ) -> Verdict {
+        let checkpoint = Some(pack.checkpoint().clone());
+        let case = Case {
+            verifier: self.clone(),
+            file: file.into(),
+            digest,
+            assessments,
+            pack: checkpoint,
+            unread_manifests,
+        };
+        case.judge(Some(Asked { answers: Ok(pack), way: Way::Pack, staleness: None }))
     }
 }
 
 impl Case {
-    fn judge(self, asked: Option<Asked<'_>>) -> Verdict {
-        let gather = || {
-            let answered: Vec<_> =
-                self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
-            (inquiry::gather(&self, &answered, asked), answered)
-        };
-        let ((mut facts, answered), are_keys_proven) = match asked.and_then(|asked| asked.lookup.ok()) {
-            Some(lookup) => lookup.proves_keys(gather),
-            None => (gather(), true),
-        };
+    fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
+        let keys = asked.and_then(Asked::keys);
+        let unproven_before = keys.map(Keys::unproven);
+        if let Some(keys) = keys {
+            self.settle_folder(keys);
+        }
+        let answered: Vec<_> =
+            self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
+        let mut facts = inquiry::gather(&self, &answered, asked);
+
+        let are_keys_proven = keys.map(Keys::unproven) == unproven_before;
         if !are_keys_proven && facts.has_pins {
             let open = if facts.theirs.is_empty() {
                 "whose key signed it"
@@ -123,13 +211,32 @@ impl Case {
                 .push((Doubt::KeyUnproven, format!("this source can't prove {open}; {}", Advice::Replay)));
         }
 
+        let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
         Verdict {
             case: self,
             lines: lines::sift(answered),
             decision: facts.decide(),
             facts,
-            log_asked: asked.is_some(),
-            as_of: asked.and_then(|asked| asked.lookup.ok()?.as_of),
+            log_asked: asked.is_some() && !is_by_pack,
+            is_by_pack,
+            as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
+        }
+    }
+
+    /// Chooses again among a folder's manifests, now that it is known whose keys signed them.
+    fn settle_folder(&mut self, keys: &Keys) {
+        let Some(states) = self.assessments.iter().find_map(|given| given.states.clone()) else { return };
+        if self.verifier.federations.is_empty() {
+            return;
+        }
+        let were_named = self.assessments.iter().any(|given| given.report.receipt.is_some());
+        self.assessments = states.assess(&self.file, &self.verifier, Some(keys));
+
+        let are_several = self.assessments.iter().filter(|given| !given.is_spare).count() > 1;
+        if were_named || are_several {
+            for given in &mut self.assessments {
+                given.report.receipt = Some(given.source.clone());
+            }
         }
     }
 }
@@ -180,12 +287,20 @@ impl Verdict {
         self.facts.strangers
     }
 
-    /// False if the verdict rests only on the evidence at hand.
+    /// False if the verdict rests only on the evidence at hand, which may be a pack.
     pub const fn log_asked(&self) -> bool {
         self.log_asked
     }
 
-    /// The time up to which the log is known, if it was asked and has proven one.
+    /// The questions that neither a log nor a pack was asked. The outcome may miss bad news of these kinds.
+    ///
+    /// Offline, that is all of them. A node is not asked for findings about a private file, since it would learn the
+    /// digest. A pack [may have no records of keys](crate::PackScope::has_keys).
+    pub fn not_asked(&self) -> &[Question] {
+        &self.facts.not_asked
+    }
+
+    /// The time up to which the log is known, if the log or a pack has proven one.
     pub fn as_of(&self) -> Option<SystemTime> {
         self.as_of.and_then(system_time)
     }
@@ -193,12 +308,6 @@ impl Verdict {
 
 #[doc(hidden)]
 impl Verdict {
-    /// Adds the entries about the file for which its pack has only stand-ins.
-    pub fn with_missing<'a>(mut self, missing: impl IntoIterator<Item = &'a Redaction>) -> Self {
-        self.case.missing.extend(missing.into_iter().cloned());
-        if self.case.missing.is_empty() { self } else { self.case.judge(None) }
-    }
-
     /// Returns the assessments that are reported, each with the file's outcome.
     pub fn lines(&self) -> Vec<Assessment> {
         let mut lines = self.lines.clone();
@@ -209,6 +318,7 @@ impl Verdict {
                 doubt: self.doubt(),
                 log_asked: self.log_asked,
                 as_of: self.as_of.map(|time| rfc3339_seconds(time.0 / 1000)),
+                not_asked: self.not_asked().to_vec(),
                 strangers: self.strangers(),
                 decisive: self.statement().map(Into::into),
             };
@@ -237,17 +347,30 @@ impl Verdict {
     }
 
     /// Returns true if the log was searched for findings about the files of a folder.
-    pub const fn covers_parts(&self) -> bool {
-        self.facts.covers_parts
+    pub fn covers_parts(&self) -> bool {
+        !self.not_asked().contains(&Question::Findings)
     }
 
-    /// Says for people whether the log was asked, and as of when.
+    /// Says for people whether the log was asked, as of when, and what it was not asked.
     pub fn basis(&self) -> String {
-        match self.as_of {
-            Some(time) => format!("as of {}", rfc3339_seconds(time.0 / 1000)),
-            None if self.log_asked => "the log gave no dated answer".into(),
-            None => "the log was not asked".into(),
-        }
+        let time = self.as_of.map(|time| rfc3339_seconds(time.0 / 1000));
+        let basis = match time {
+            Some(time) if self.is_by_pack => format!("by the pack, as of {time}"),
+            Some(time) => format!("as of {time}"),
+            None if self.is_by_pack => "by the pack".into(),
+            None if self.log_asked => return "the log gave no dated answer".into(),
+            None => return "the log was not asked".into(),
+        };
+        let gap = match self.not_asked() {
+            // Nothing that the log could say changes that outcome.
+            _ if self.outcome() == Outcome::Invalid => "",
+            [] => "",
+            [Question::Findings] => "; findings were not looked for",
+            [Question::Keys] => "; it can't show thefts",
+            [Question::Findings, Question::Keys] => "; it can't show findings or thefts",
+            _ => "; nothing was looked up",
+        };
+        basis + gap
     }
 }
 

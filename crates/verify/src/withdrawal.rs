@@ -162,18 +162,19 @@ impl Withdrawal {
         Self { reason: Some(reason.into()), ..Self::default() }
     }
 
+    /// Says who withdrew the statement, and where.
+    pub(crate) fn withdrawer(&self) -> String {
+        let by =
+            self.federation.as_ref().map_or_else(|| "its signer".into(), |id| format!("an admin of {id}"));
+        let source = if self.is_hearsay { NODES_WORD } else { "" };
+        format!("WITHDRAWN by {by}{source} in entry {}", self.index.unwrap_or_default())
+    }
+
     pub fn describe(&self) -> String {
         let reason = shortened(self.reason.as_deref().unwrap_or("no reason given"));
         match self.status {
             Status::Unknown => format!("can't check whether it was withdrawn: {reason}"),
-            Status::Withdrawn => {
-                let by = self
-                    .federation
-                    .as_ref()
-                    .map_or_else(|| "its signer".into(), |id| format!("an admin of {id}"));
-                let source = if self.is_hearsay { NODES_WORD } else { "" };
-                format!("WITHDRAWN by {by}{source} in entry {}: {reason}", self.index.unwrap_or_default())
-            }
+            Status::Withdrawn => format!("{}: {reason}", self.withdrawer()),
             Status::NotWithdrawn if self.is_hearsay => format!(
                 "NOT PROVEN: withdrawals by other keys: {}; only the node says that none is by an admin of the \
                  signer's federation; {}",

@@ -7,6 +7,8 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_tests::{finish, until_true};
+use jurat_verify::{Anchor, Failure, Location, Outcome, PackError, Packer, Question, Verifier, Vkey};
 use serde_json::{Value, json};
 use zip::{ZipArchive, ZipWriter, write::SimpleFileOptions};
 
@@ -65,7 +67,7 @@ fn no_statement_can_be_taken_out_of_a_pack() {
     assert_eq!(failed, json!([null, "withdrawn", null]));
     assert!(String::from_utf8_lossy(&after["data/SUMMARY.txt"]).contains("mistaken"));
     let offline = solo.run("verify after.zip --pack --policy council/policy");
-    assert!(offline.stdout.contains("whether it was revoked is not known"), "{offline:?}");
+    assert!(offline.stdout.contains("not revoked as of"), "{offline:?}");
     assert!(offline.stderr.contains("a statement was withdrawn"), "{offline:?}");
 
     assert_eq!(verdict_after(&solo, &after, |_| {})["pack"]["statements"], 3);
@@ -192,6 +194,7 @@ fn a_pack_has_the_manifests_that_its_files_need_and_no_others() {
     // The first manifest would tell of the file that is left out.
     let later = solo.attest("--private case --exclude case/b").success().json();
     assert_eq!(packed("case case.jurat.json"), format!("{} case/a", later["file"].as_str().unwrap()));
+    assert_says(&solo.run("pack case --node {node} -o case.zip"), 0, "proves earlier dates, but is left out");
 }
 
 #[test]
@@ -231,4 +234,207 @@ fn a_pack_survives_a_mac() {
     assert_says(&solo.verify("unpacked"), 3, "give --pack");
     solo.files("unpacked/good/data/files/added");
     assert_says(&solo.verify("unpacked --pack"), 1, "a file was added");
+}
+
+/// Makes a key, and returns its vkey.
+fn keygen(solo: &Solo, name: &str) -> String {
+    let vkey = solo.run(&format!("keygen --name {name} -o {name}.key")).success().stdout.trim().to_owned();
+    solo.write(&format!("{name}.pub"), &vkey);
+    vkey
+}
+
+#[test]
+fn a_pack_is_judged_as_its_node_would_judge() {
+    let solo = Solo::start();
+    let submit = |line: &str| {
+        solo.run(&format!("{line} --node {{node}}")).success();
+    };
+    for name in ["desk", "laptop", "eve"] {
+        keygen(&solo, name);
+    }
+    submit(
+        "federation add-attestors desk.pub laptop.pub --as fed:node-1 --key council/node-1 --key desk.key --key laptop.key",
+    );
+    solo.files("sound forged debunked overruled foreign album/a");
+    submit("attest sound debunked overruled --key desk.key");
+    submit("attest foreign --key eve.key");
+    submit("attest forged --key laptop.key");
+    submit(r#"attest debunked --predicate {"finding":"staged"} --key laptop.key -o finding"#);
+    submit("withdraw finding --reason mistaken --key laptop.key");
+    submit("withdraw overruled --reason wrong --key council/node-1");
+    submit("revoke --key laptop.key");
+    // A stranger's later manifest outdates nothing, however the reader names the signer.
+    submit("attest album --manifest --key desk.key");
+    pack(&solo, "album", "album.zip");
+    solo.files("album/b");
+    submit("attest album --manifest --key eve.key");
+    solo.remove("album/b");
+
+    let bag = pack(&solo, "sound forged debunked overruled foreign", "all.zip");
+    assert!(
+        String::from_utf8_lossy(&bag["data/SUMMARY.txt"])
+            .contains("forged: valid, but its key may have been STOLEN")
+    );
+    for pins in ["--attestor desk.pub --attestor laptop.pub", "--federation fed:node-1"] {
+        let packed = solo.verify(&format!("all.zip album.zip --pack {pins}")).json_lines();
+        let asked = solo
+            .verify(&format!("sound forged debunked overruled foreign album {pins} --node {{node}}"))
+            .json_lines();
+        for (file, outcome) in [
+            ("sound", "trusted"),
+            ("forged", "stolen"),
+            ("debunked", "unchecked"),
+            ("overruled", "withdrawn"),
+            ("foreign", "unknown-signer"),
+            ("album", "trusted"),
+        ] {
+            for lines in [&packed, &asked] {
+                let line = lines.iter().find(|line| line["file"].as_str().unwrap().ends_with(file)).unwrap();
+                assert_eq!(
+                    [&line["outcome"], &line["not_asked"]],
+                    [&json!(outcome), &json!([])],
+                    "{pins}: {line}"
+                );
+            }
+        }
+    }
+
+    // Without one of its records a pack is in doubt. Without all, it is like an old one, and says so.
+    let info = String::from_utf8(bag["bag-info.txt"].clone()).unwrap();
+    let forged_without = |is_dropped: &dyn Fn(&str) -> bool| {
+        let kept: String = info.split_inclusive('\n').filter(|line| !is_dropped(line)).collect();
+        let scope = verdict_after(&solo, &bag, |bag| drop(bag.insert("bag-info.txt".into(), kept.into())));
+        let lines = solo.verify("forged.zip --pack --attestor laptop.pub").json_lines();
+        (
+            scope["pack"]["has_keys"].clone(),
+            lines.into_iter().find(|line| line["file"] == "forged.zip/forged").unwrap(),
+        )
+    };
+    let records: Vec<_> = info.lines().filter(|line| line.starts_with("Jurat-Record:")).collect();
+    assert!(records.len() > 2, "{info}");
+    for record in records {
+        let (_, line) = forged_without(&|line| line.starts_with(record));
+        assert!(line["outcome"] == "stolen" || line["doubt"] == "key-unproven", "{line}");
+    }
+    let (has_keys, line) = forged_without(&|line| line.starts_with("Jurat-Record:"));
+    assert_eq!([&has_keys, &line["not_asked"]], [&json!(false), &json!(["keys"])]);
+    let old = solo.run("verify forged.zip --pack --policy council/policy");
+    assert_says(&old, 1, "it can't show thefts");
+    assert_says(&old, 1, "another key withdraws it in entry");
+}
+
+#[test]
+fn a_pack_keeps_the_first_dates_and_the_words() {
+    let solo = Solo::start();
+    solo.files("photos/1 photos/2");
+    solo.attest("--manifest photos").success();
+    let first = solo.verify("photos").success().json();
+    solo.write("photos/2", "cropped");
+    solo.files("photos/why?");
+    let caption = format!("\u{200f}The sign reads \"Keep out\". {}(the river desk)", "Sandbags. ".repeat(50));
+    let mut attest = solo.command("attest --manifest photos --key ana.key --node {node} --caption");
+    attest.arg(&caption);
+    finish(attest).success();
+
+    let summary = String::from_utf8(pack(&solo, "photos", "all.zip")["data/SUMMARY.txt"].clone()).unwrap();
+    let time = first["no_later_than"].as_str().unwrap();
+    assert!(
+        summary.contains(&caption) && summary.contains(&format!("1, no later than {time}, in entry 0")),
+        "{summary}"
+    );
+    let folder = solo.verify("all.zip --pack").success().json_lines().remove(1);
+    assert_eq!(
+        folder["manifest"]["earlier"],
+        json!([{ "path": "photos.jurat.json", "index": 0, "no_later_than": time, "files": ["1"] }])
+    );
+
+    // A file's later receipt of its own doesn't displace the folder's date.
+    solo.attest("photos/1").success();
+    pack(&solo, "photos/1", "one.zip");
+    assert!(solo.verify("one.zip --pack").success().json_lines().iter().any(|line| line["index"] == 0));
+    solo.remove("photos/1.jurat");
+
+    let inside = solo.run("pack photos --node {node} -o photos/evidence.zip");
+    assert_says(&inside, 0, "won't verify until you move it out");
+    assert_says(&inside, 0, "Windows can't store a name like photos/why?");
+
+    // A witness that has not cosigned makes nothing false.
+    solo.run("council new other --members 1 --origin other.example/log").success();
+    let other = solo.read("other/policy");
+    let vkey = other.lines().find(|line| line.starts_with("witness ")).unwrap().split(' ').nth(2).unwrap();
+    let policy = solo.read("council/policy");
+    let (members, quorum) = policy.split_once("\nquorum ").unwrap();
+    solo.write(
+        "witnessed",
+        format!("{members}\nwitness outside {vkey}\ngroup both all {} outside\nquorum both\n", quorum.trim()),
+    );
+    assert_says(&solo.run("verify all.zip --pack --policy witnessed"), 3, "demands outside witnesses");
+}
+
+#[test]
+fn the_library_makes_and_checks_packs() {
+    let solo = Solo::start();
+    let desk: Vkey = keygen(&solo, "desk").parse().unwrap();
+    solo.files("unattested");
+    // Enough equal files that each is judged only by its own statements, and by the findings about any of them.
+    (0..70).for_each(|number| solo.write(&format!("copies/{number}"), "equal"));
+    for line in ["report.txt", "-r copies", r#"copies/0 --predicate {"finding":"staged"} -o finding"#] {
+        solo.run(&format!("attest {line} --key desk.key --node {{node}}")).success();
+    }
+
+    let anchor = Anchor::parse(solo.read("council/genesis.json")).unwrap();
+    let collect = |names: &[&str]| {
+        let paths: Vec<_> = names.iter().map(|name| solo.path().join(name)).collect();
+        Packer::new(anchor.clone()).collect(&paths, Location::new(&solo.url).unwrap(), &|_| {})
+    };
+    let refusal = collect(&["report.txt", "unattested"]).unwrap_err();
+    assert!(
+        matches!(&refusal, PackError::NotValid { path, .. } if path.ends_with("unattested")),
+        "{refusal}"
+    );
+
+    let zip = solo.path().join("evidence.zip");
+    let draft = collect(&["report.txt", "copies", "desk.key"]).unwrap();
+    draft.write(&zip, "evidence", None).unwrap();
+    assert!(draft.write(&zip, "evidence", None).is_err() && draft.bad_news().is_empty());
+
+    let verifier = Verifier::new(anchor.clone()).trust(desk.key());
+    assert_eq!(verifier.open_pack(&zip).unwrap().scope().files, 71);
+    let mut verdicts = verifier.verify_pack(&zip).unwrap();
+    let report = verdicts.pop().unwrap();
+    assert_eq!(report.trusted().unwrap().name(), Some("report.txt"));
+    assert!(report.as_of().is_some() && !report.not_asked().contains(&Question::Keys));
+    assert!(verdicts.len() == 70 && verdicts.iter().all(|copy| copy.outcome() == Outcome::Disputed));
+
+    assert!(matches!(verifier.verify_pack(solo.path().join("report.txt")), Err(Failure::False(_))));
+}
+
+#[test]
+fn a_finding_or_an_erasure_in_a_manifest_reaches_the_files_of_a_pack() {
+    let solo = Solo::start();
+    let submit = |line: &str| solo.run(&format!("{line} --node {{node}} --json")).success().json();
+    let outcome_of_photo = |zip: &str| {
+        let lines = solo.verify(&format!("{zip} --pack --attestor desk.pub")).json_lines();
+        let line = lines.iter().find(|line| line["file"].as_str().unwrap().ends_with("photo")).unwrap();
+        json!([line["outcome"], line["doubt"]])
+    };
+    keygen(&solo, "desk");
+    keygen(&solo, "board");
+    solo.files("album/photo");
+    submit("attest album/photo --key desk.key");
+    submit(r#"attest album --manifest --predicate {"finding":"staged"} --key desk.key"#);
+    pack(&solo, "album/photo", "before.zip");
+    assert_eq!(outcome_of_photo("before.zip"), json!(["disputed", null]));
+
+    for line in [
+        "federation configure --min-teams 1",
+        "federation add-team board --member board.pub --key board.key",
+        "proposal create --erase 1 --description order --team board --key board.key",
+    ] {
+        submit(&format!("{line} --as fed:node-1 --key council/node-1"));
+    }
+    until_true("the erasure", || solo.run("log entry 1 --node {node}").stdout.contains("erased"));
+    assert_says(&solo.run("pack album/photo --node {node} -o after.zip"), 3, "erased by decision");
+    assert_eq!(outcome_of_photo("after.zip"), json!(["unchecked", "erased"]));
+    assert_says(&solo.run("pack album --node {node} -o album.zip"), 3, "can't check every file");
 }

@@ -11,6 +11,7 @@ use crate::{
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 pub struct AttestorKey {
     #[serde(flatten, serialize_with = "without_nulls")]
     pub shown: KeyShown,
@@ -26,6 +27,10 @@ pub struct AttestorKey {
     /// True if the attestation was logged before the key joined its federation, which therefore doesn't vouch for it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub enrolled_later: bool,
+    /// True if the attestation was logged after the federation was dissolved, suspended or quarantined, so that it
+    /// doesn't vouch for it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub federation_ended: bool,
 }
 
 fn without_nulls<S: Serializer>(shown: &KeyShown, serializer: S) -> Result<S::Ok, S::Error> {
@@ -57,6 +62,8 @@ impl AttestorKey {
         let federation = describe_federation(self.shown.federation.as_ref()?);
         Some(if self.enrolled_later {
             format!("no federation; the key later joined {federation}")
+        } else if self.federation_ended {
+            format!("no federation; this was logged after the end of {federation}")
         } else {
             federation
         })

@@ -1,15 +1,34 @@
-//! The standing of keys: from a replay, from a node's proofs, or else from its word, which can only bring bad news.
+//! The standing of keys: from a replay, from records with their proofs, or else from a node's word, which can only bring bad news.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+};
 
 use jurat_api::{
+    internal::SubjectAnswer,
     registry_json::{AsOf, KeyQuery, KeyShown},
-    time::{parse_rfc3339, rfc3339},
+    time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
-use jurat_crypto::VerifyingKey;
-use jurat_log::UnixMillis;
-use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, internal::Term};
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_log::{Checkpoint, UnixMillis};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, Status, internal::Term};
 
-use super::{AttestorKey, Lookup};
-use crate::{Failure, Statement, advice::Advice, replay::Replayed};
+use super::{AttestorKey, Node, Records};
+use crate::{Failure, Statement, replay::Replayed};
+
+/// All that a log shows about keys at one checkpoint.
+pub(crate) struct Keys {
+    checkpoint: Checkpoint,
+    as_of: Option<UnixMillis>,
+    pub(super) replayed: Option<Box<Replayed>>,
+    records: Option<Box<Records>>,
+    /// The node to ask about the keys that nothing proves.
+    node: Option<Node>,
+    /// That node's word on each key.
+    said: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
+    unproven: Cell<u64>,
+}
 
 /// A key's proven place in a federation.
 pub(crate) struct Membership {
@@ -18,13 +37,37 @@ pub(crate) struct Membership {
     pub(crate) term: Term,
 }
 
-impl Lookup {
-    /// Runs an inquiry, and also returns true if every answer that it got about a key was proven. Without that, a source
-    /// can hide a theft, or an admin's withdrawal.
-    pub(crate) fn proves_keys<T>(&self, inquire: impl FnOnce() -> T) -> (T, bool) {
-        let before = self.unproven.get();
-        let result = inquire();
-        (result, self.unproven.get() == before)
+/// Returns a key's term, given the last record of its federation if that says that the federation is not active. Its admins
+/// can't be relied on to retire a key or report it stolen from then on, so the key counts as retired.
+pub(crate) fn ending_at(term: Term, end_of_federation: Option<u64>) -> Term {
+    Term { retired: term.retired.into_iter().chain(end_of_federation).min(), ..term }
+}
+
+impl Keys {
+    /// Starts without any proofs. `as_of` is the time for which the members vouch.
+    pub(crate) fn new(checkpoint: Checkpoint, as_of: Option<UnixMillis>, node: Option<Node>) -> Self {
+        Self {
+            checkpoint,
+            as_of,
+            replayed: None,
+            records: None,
+            node,
+            said: RefCell::default(),
+            unproven: Cell::new(0),
+        }
+    }
+
+    /// Takes the records of standing from `ask`, which returns the unchecked proof about a subject.
+    pub(crate) fn prove_with(
+        &mut self,
+        ask: impl Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send + 'static,
+    ) {
+        self.records = Some(Box::new(Records::new(self.checkpoint.clone(), ask)));
+    }
+
+    /// Number of questions so far that got no proven answer. With each, a source can hide a theft or an admin's withdrawal.
+    pub(crate) fn unproven(&self) -> u64 {
+        self.unproven.get()
     }
 
     fn counted<T>(&self, proven: Option<T>) -> Option<T> {
@@ -34,24 +77,24 @@ impl Lookup {
 
     /// Returns a key's federation and term, if the source proves them.
     pub(crate) fn membership(&self, key: &KeyBytes) -> Option<Membership> {
-        if let Some(replayed) = self.replayed() {
+        if let Some(replayed) = &self.replayed {
             return Some(Membership { holder: holder(replayed.key(key)), term: replayed.term(key) });
         }
-        let record = self.counted(self.records.as_ref().and_then(|records| records.key(key)))?;
-        Some(Membership { holder: record.holder, term: record.term })
+        self.counted(self.records.as_ref().and_then(|records| records.membership(key)))
     }
 
     /// Returns the registry's record of a key, proven if possible. A published log answers no such query.
-    pub fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
+    pub(crate) fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
         self.counted(self.proven_key(&key.into())).or_else(|| {
-            let ask = || self.node.get(&KeyQuery::Key(key.into()).path()).ok();
-            self.keys.borrow_mut().entry(*key.as_bytes()).or_insert_with(ask).clone()
+            let ask = || self.node.as_ref()?.get(&KeyQuery::Key(key.into()).path()).ok();
+            self.said.borrow_mut().entry(*key.as_bytes()).or_insert_with(ask).clone()
         })
     }
 
     fn proven_key(&self, key: &KeyBytes) -> Option<AsOf<KeyShown>> {
-        let (log_size, root) = (self.size(), self.log.checkpoint.root());
-        if let Some(replayed) = self.replayed() {
+        let log_size = self.checkpoint.size().value();
+        let root = self.checkpoint.root();
+        if let Some(replayed) = &self.replayed {
             return Some(AsOf::new(log_size, root, &replayed.registry, replayed.key(key)));
         }
         let records = self.records.as_ref()?;
@@ -60,22 +103,38 @@ impl Lookup {
     }
 
     /// Returns the standing of a key, for the attestation at an index, which existed by the given time.
-    pub fn standing(
+    pub(crate) fn standing(
         &self,
         key: &VerifyingKey,
         index: u64,
         existed_by: Option<UnixMillis>,
     ) -> Option<AttestorKey> {
-        let (record, proven) = self.proves_keys(|| self.key(key));
-        let AsOf { log_size, time, answer: shown, .. } = record?;
-        let as_of = self.as_of().filter(|_| proven).unwrap_or(time);
+        let unproven_before = self.unproven();
+        let AsOf { log_size, time, answer: shown, .. } = self.key(key)?;
+        let proven = self.unproven() == unproven_before;
+        let as_of = match self.as_of {
+            Some(vouched) if proven => rfc3339_seconds(vouched.0 / 1000),
+            _ => time,
+        };
         let signed_after_theft = match &shown.stolen_since {
             Some(since) => existed_by.is_none_or(|time| parse_rfc3339(since) <= Some(time.0)),
             // A prepared revocation has no date, so the key may have been stolen at any time.
             None => shown.revoked_by == Some(Revoker::Itself),
         };
-        let enrolled_later = self.membership(&key.into()).and_then(|known| known.term.enrolled) > Some(index);
-        Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft, enrolled_later })
+        let term = self.membership(&key.into()).map(|known| known.term).unwrap_or_default();
+        let enrolled_later = term.enrolled > Some(index);
+        let is_inactive =
+            shown.federation.as_ref().is_some_and(|federation| federation.status != Status::Active);
+        let federation_ended = is_inactive && term.retired.is_some_and(|retired| retired <= index);
+        Some(AttestorKey {
+            shown,
+            log_size,
+            as_of,
+            proven,
+            signed_after_theft,
+            enrolled_later,
+            federation_ended,
+        })
     }
 
     /// Returns false if a statement may be older than its key's enrolment. A key that is older than the records counts from
@@ -86,17 +145,23 @@ impl Lookup {
         if enrolled != Some(0) {
             return enrolled < Some(statement.index);
         }
-        let start =
-            self.replayed().map_or_else(|| self.records.as_ref()?.start_index(), Replayed::start_index);
+        let start = self
+            .replayed
+            .as_deref()
+            .map_or_else(|| self.records.as_ref()?.start_index(), Replayed::start_index);
         let federation = self.key(key).and_then(|record| record.answer.federation);
         start < Some(statement.index)
             || federation.is_some_and(|known| known.admitted || trusted.contains(&known.id))
     }
 
-    /// Returns true if a statement may have been logged after its key was rotated or revoked.
-    pub(crate) fn was_in_grace(&self, statement: &Statement) -> bool {
+    /// Returns true if a statement may have been logged after its key was rotated or revoked, or its federation had ended.
+    pub(crate) fn is_after_term(&self, statement: &Statement) -> bool {
         let key = statement.attestor().key();
-        if let Some(ended @ 1..) = self.membership(&key.into()).and_then(|known| known.term.ended) {
+        let term = self.membership(&key.into()).map(|known| known.term).unwrap_or_default();
+        if term.retired.is_some_and(|retired| retired <= statement.index) {
+            return true;
+        }
+        if let Some(ended @ 1..) = term.ended {
             return ended < statement.index;
         }
         self.key(key).is_some_and(|AsOf { answer, .. }| {
@@ -107,19 +172,15 @@ impl Lookup {
 
     /// Returns the signer's federation if the other key is one of its admins. A retired admin counts: the log
     /// accepted the key's entries only while it worked.
-    pub fn administers(
+    pub(crate) fn administers(
         &self,
         other: &VerifyingKey,
         signer: &VerifyingKey,
     ) -> Result<Option<FederationId>, Failure> {
         let holder_of = |key: &VerifyingKey| {
             let proven = self.membership(&key.into()).map(|known| known.holder);
-            proven.or_else(|| Some(holder(self.key(key)?.answer))).ok_or_else(|| {
-                let replay = Advice::Replay;
-                Failure::Unreachable(format!(
-                    "another key claims to withdraw it, and this source can't say whose; {replay}"
-                ))
-            })
+            let known = proven.or_else(|| Some(holder(self.key(key)?.answer)));
+            known.ok_or_else(|| Failure::unreachable("this source can't say whose key it is"))
         };
         let Some((federation, _)) = holder_of(signer)? else { return Ok(None) };
         let is_admin = holder_of(other)?.is_some_and(|(id, role)| id == federation && role == KeyRole::Admin);

@@ -92,7 +92,7 @@ impl Node {
     }
 
     /// Returns the node's proof about a subject, unchecked.
-    pub(super) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<SubjectAnswer, Failure> {
+    pub(crate) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<SubjectAnswer, Failure> {
         self.get(&format!("/api/v1/subjects/{subject}/proof?size={}", checkpoint.size()))
     }
 

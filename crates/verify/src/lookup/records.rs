@@ -1,4 +1,4 @@
-//! A node's proofs about keys: the last record of standing about each, or that there is none.
+//! Proofs about keys, from a node or a pack: the last record of standing about each, or that there is none.
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
@@ -11,20 +11,27 @@ use jurat_council::internal::{standing_in, standing_subject};
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, InclusionProof, LeafIndex, UnixMillis, leaf_hash};
 use jurat_trust::{
-    KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion,
+    FederationId, KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion, Status, Voucher,
     internal::{KeyRecord, Standing, Topic},
 };
 
-use super::node::{Node, entries_in};
+use super::{
+    keys::{Membership, ending_at},
+    node::entries_in,
+};
+use crate::Failure;
 
 /// Maximum number of rotations that are followed to name a key's successor. No outcome depends on it.
 const MAX_ROTATIONS: usize = 16;
 /// Number of failed requests after which a node is asked for no more records. Strangers can bring thousands of keys.
 const MAX_FAILURES: u32 = 16;
 
-/// The records of a log at one certified checkpoint. Each method returns `None` if the node doesn't prove the answer.
-pub(super) struct Records {
-    node: Node,
+/// Returns the unchecked proof about a subject.
+type Ask = dyn Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send;
+
+/// The records of a log at one certified checkpoint. Each method returns `None` if the source doesn't prove the answer.
+pub(crate) struct Records {
+    source: Box<Ask>,
     checkpoint: Checkpoint,
     start: OnceCell<Option<Start>>,
     known: RefCell<BTreeMap<Topic, Option<Last>>>,
@@ -48,12 +55,21 @@ enum Last {
 }
 
 impl Records {
-    pub(super) fn new(node: Node, checkpoint: Checkpoint) -> Self {
-        Self { node, checkpoint, start: OnceCell::new(), known: RefCell::default(), failures: Cell::new(0) }
+    pub(crate) fn new(
+        checkpoint: Checkpoint,
+        ask: impl Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send + 'static,
+    ) -> Self {
+        Self {
+            source: Box::new(ask),
+            checkpoint,
+            start: OnceCell::new(),
+            known: RefCell::default(),
+            failures: Cell::new(0),
+        }
     }
 
     /// Returns the record of a key. A blank one proves only that the key is in no federation.
-    pub(super) fn key(&self, key: &KeyBytes) -> Option<KeyRecord> {
+    fn key(&self, key: &KeyBytes) -> Option<KeyRecord> {
         let start = self.start()?;
         match self.last(Topic::Key(*key))? {
             Last::At(index, record) if index >= start.index => match *record? {
@@ -65,14 +81,27 @@ impl Records {
         }
     }
 
+    /// Returns the last record of a federation, with its index.
+    fn federation(&self, id: &FederationId) -> Option<(u64, Voucher)> {
+        let Last::At(index, record) = self.last(Topic::Federation(id.clone()))? else { return None };
+        if let Standing::Federation(federation) = *record? { Some((index, federation)) } else { None }
+    }
+
+    pub(super) fn membership(&self, key: &KeyBytes) -> Option<Membership> {
+        let record = self.key(key)?;
+        let mut end = None;
+        if let Some((id, _)) = &record.holder {
+            let (index, federation) = self.federation(id)?;
+            end = (federation.status != Status::Active).then_some(index);
+        }
+        Some(Membership { term: ending_at(record.term, end), holder: record.holder })
+    }
+
     /// Returns the whole standing of a key, at the time for which the members vouch.
-    pub(super) fn report(&self, key: &KeyBytes, as_of: Option<UnixMillis>) -> Option<KeyReport> {
+    pub(crate) fn report(&self, key: &KeyBytes, as_of: Option<UnixMillis>) -> Option<KeyReport> {
         let record = self.key(key)?;
         let federation = match &record.holder {
-            Some((id, _)) => match self.last(Topic::Federation(id.clone()))?.record()? {
-                Standing::Federation(federation) => Some(federation),
-                _ => return None,
-            },
+            Some((id, _)) => Some(self.federation(id)?.1),
             None if record.revocation.is_none() && self.start()?.has_gap => return None,
             None => None,
         };
@@ -89,7 +118,7 @@ impl Records {
         BatchStamp::of(&self.checkpoint).ok()?
     }
 
-    pub(super) fn start_index(&self) -> Option<u64> {
+    pub(crate) fn start_index(&self) -> Option<u64> {
         Some(self.start()?.index)
     }
 
@@ -113,7 +142,7 @@ impl Records {
             return None;
         }
         let subject = standing_subject(topic);
-        let answer = self.node.proof(&subject, &self.checkpoint);
+        let answer = (self.source)(&subject, &self.checkpoint);
         let SubjectAnswer { proven, last, registry } =
             answer.inspect_err(|_| self.failures.update(|count| count + 1)).ok()?;
 
@@ -142,11 +171,5 @@ impl Records {
         let input = BASE64.decode(input.as_bytes()).unwrap_or_default();
         input.starts_with(Registry::label(RulesVersion::FIFTH).as_bytes())
             && self.stamp().is_some_and(|stamp| stamp.registry == Digest::of(&input))
-    }
-}
-
-impl Last {
-    fn record(self) -> Option<Standing> {
-        if let Self::At(_, Some(record)) = self { Some(*record) } else { None }
     }
 }

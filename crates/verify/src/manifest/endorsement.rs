@@ -5,7 +5,7 @@ use std::{
     rc::Rc,
 };
 
-use super::{Content, Item, Loaded, PREDICATE_TYPE, folder::Differences};
+use super::{Content, Item, Loaded, folder::Differences};
 use crate::{
     Verifier,
     assessment::{Assessment, Judged},
@@ -62,6 +62,17 @@ impl Endorsed {
         })
     }
 
+    /// Returns the first receipt by which a signer of a later manifest had attested this state of the same folder.
+    pub fn receipt_before(&self, later: &Loaded, receipts_of_later: &[Assessment]) -> Option<&Assessment> {
+        let (Ok(ours), Ok(theirs)) = (&self.manifest.parsed, &later.parsed) else { return None };
+        if ours.exclusions.is_none() || !ours.is_of_same_folder(theirs) {
+            return None;
+        }
+        let earlier =
+            self.receipts.iter().filter(|one| receipts_of_later.iter().any(|later| one.precedes(later)));
+        earlier.min_by_key(|one| one.report.index)
+    }
+
     /// Returns the assessments of a file or folder that the manifest doesn't describe.
     pub fn refusing(&self, file: &Path, check: &'static str, reason: &str) -> Vec<Assessment> {
         self.applied(file, |one| fail(one, check, format!("{}: {reason}", names::shown(&self.manifest.path))))
@@ -93,7 +104,7 @@ fn assess(verifier: &Verifier, manifest: &Loaded, receipt: &Path, judged: Judged
             fail(&mut assessment, "subject", reason);
         }
         (None, _) => {}
-        (Some(holds), _) if holds.verified.statement.predicate_type() != PREDICATE_TYPE => {
+        (Some(holds), _) if !holds.is_endorsement() => {
             let reason =
                 format!("{path} was attested as an ordinary file, which doesn't endorse its contents");
             fail(&mut assessment, "manifest", reason);

@@ -90,6 +90,11 @@ impl Loaded {
         self.below(name).first().filter(|item| item.name() == name)
     }
 
+    /// Returns the subjects of a folder that a later manifest has with the same content.
+    pub fn unchanged_in<'a>(&'a self, later: &'a Self) -> impl Iterator<Item = &'a Item> {
+        self.subjects().iter().filter(|item| later.at(item.name()) == Some(*item))
+    }
+
     /// Returns the first subject with this content.
     pub fn with_content(&self, digest: &Digest) -> Option<&Item> {
         let places = self.subjects().iter().enumerate().rev().map(|(place, item)| (item.content, place));
@@ -134,6 +139,7 @@ impl Loaded {
             exclude: self.exclusions().map(Exclusions::texts).unwrap_or_default(),
             name: None,
             differences: Differences::default(),
+            earlier: Vec::new(),
             is_renamed: false,
         }
     }

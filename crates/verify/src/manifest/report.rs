@@ -32,6 +32,23 @@ pub struct ManifestReport {
     pub name: Option<String>,
     #[serde(flatten)]
     pub differences: Differences,
+    /// Only for a folder in a pack: the signer's earlier manifests that prove an earlier date for some of its files.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<Earlier>,
     #[serde(skip)]
     pub is_renamed: bool,
+}
+
+/// A manifest of an earlier state of a folder.
+#[derive(Debug, Clone, Serialize)]
+pub struct Earlier {
+    /// The manifest's path.
+    #[serde(serialize_with = "names::serialize")]
+    pub path: PathBuf,
+    /// Its entry's place in the log.
+    pub index: u64,
+    /// The [time](formats.md#times) by which that entry was logged, or null.
+    pub no_later_than: Option<String>,
+    /// The unchanged files that it is the first to list.
+    pub files: Vec<String>,
 }

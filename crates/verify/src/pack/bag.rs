@@ -25,7 +25,7 @@ use crate::{
 
 /// Maximum number of entries in an archive.
 const MAX_ENTRIES: usize = 60_000;
-/// Maximum size of an archive's directory, and of the bag's list of checksums, in bytes.
+/// Maximum size of an archive's directory, and of the bag's list of checksums and its metadata, in bytes.
 const MAX_LIST_BYTES: usize = 32 << 20;
 /// An archive may expand to this many times its size, plus `MAX_LIST_BYTES`. Packs are written uncompressed, so this
 /// limits only those that were zipped again.
@@ -35,6 +35,7 @@ const TAIL_BYTES: u64 = 66_000;
 
 const DECLARATION: &str = "bagit.txt";
 const CHECKSUMS: &str = "manifest-sha256.txt";
+const INFO: &str = "bag-info.txt";
 const PAYLOAD: &str = "data/";
 
 /// Writes a bag.
@@ -69,13 +70,14 @@ impl<'a> BagWriter<'a> {
         self.add(name, bytes, bytes.len() as u64, &Digest::of(bytes))
     }
 
-    pub fn finish(mut self) -> io::Result<()> {
+    /// Ends the bag. `more_info` has further lines for its metadata.
+    pub fn finish(mut self, more_info: &str) -> io::Result<()> {
         let info = format!(
-            "Bag-Software-Agent: jurat pack\nPayload-Oxum: {}.{}\n",
+            "Bag-Software-Agent: jurat pack\nPayload-Oxum: {}.{}\n{more_info}",
             self.bytes,
             self.checksums.len()
         );
-        self.add_tag("bag-info.txt", &info)?;
+        self.add_tag(INFO, &info)?;
         self.add_tag(CHECKSUMS, &self.checksums.concat())?;
         self.zip.finish()?.flush()
     }
@@ -98,6 +100,8 @@ pub struct Bag {
     container: Container,
     /// The position and digest of each file, by its path below `data/`.
     pub payload: BTreeMap<String, (usize, Digest)>,
+    /// The bag's metadata, which no checksum covers.
+    pub info: Vec<u8>,
 }
 
 enum Container {
@@ -146,7 +150,7 @@ impl Bag {
         let root =
             roots.min_by_key(|root| root.len()).ok_or_else(|| io::Error::other("it has no bagit.txt"))?;
 
-        let mut bag = Self { container, payload: BTreeMap::new() };
+        let mut bag = Self { container, payload: BTreeMap::new(), info: Vec::new() };
         let mut checksums = Vec::new();
         for (name, &place) in &entries {
             let inner = name.strip_prefix(root).unwrap_or_default();
@@ -155,9 +159,9 @@ impl Bag {
                 bag.payload.insert(name.into(), (place, digest));
             } else if inner == CHECKSUMS {
                 checksums = bag.read(place, MAX_LIST_BYTES)?;
-            } else if !matches!(inner, DECLARATION | "bag-info.txt" | "tagmanifest-sha256.txt")
-                && !is_left_by_system(name)
-            {
+            } else if inner == INFO {
+                bag.info = bag.read(place, MAX_LIST_BYTES)?;
+            } else if !matches!(inner, DECLARATION | "tagmanifest-sha256.txt") && !is_left_by_system(name) {
                 return Err(io::Error::other(format!("{name:?} is not part of the bag")));
             }
         }

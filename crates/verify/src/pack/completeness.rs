@@ -5,71 +5,82 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, Failed, LeafIndex, Policy, Receipt, Subject, SubjectProof, SubjectRoot,
-    internal::{Redaction, Tombstone, withdrawal_subject},
+    Attestation, Checkpoint, EndorsementError, Failed, Policy, Receipt, Subject, SubjectProof, SubjectRoot,
+    internal::{CosignedTimes, Redaction, Tombstone, withdrawal_subject},
     validate_attestation, verify_receipt, verify_subject,
 };
 
-use super::contents::{Contents, receipt_name};
+use super::{
+    contents::{Contents, receipt_name},
+    recording::{Recorded, Recording},
+};
 use crate::{
     Anchor, Failure, PackScope,
-    advice::Advice,
-    anchor::checkpoint,
+    anchor::{checkpoint, has_only_members},
+    evidence::MAX_CANDIDATES,
+    lookup::Keys,
     report::as_of,
-    withdrawal::{Claim, Status, Withdrawal},
+    statement::Nature,
 };
 
-/// All statements about the files of a pack, and all withdrawals of these.
-pub(crate) struct Statements {
-    pub scope: PackScope,
-    entries: BTreeMap<LeafIndex, Attestation>,
-    redacted: BTreeMap<LeafIndex, Redaction>,
-    /// The indexes of both, ascending, by key in the subject map.
-    lists: BTreeMap<Digest, Vec<LeafIndex>>,
-}
+/// Checks the receipts and proofs of a pack. The records of keys are checked when a verdict needs them, as a node's are.
+pub(super) fn verify(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
+    let mut recording = begin(contents, anchor)?;
+    for (index, receipt) in &contents.receipts {
+        recording.add(*index, receipt, anchor).map_err(|failure| failure.about(&receipt_name(*index)))?;
+    }
+    for (index, bytes) in &contents.stand_ins {
+        let redaction = proven_stand_in(*index, bytes, &recording.checkpoint);
+        recording.add_stand_in(
+            redaction.ok_or_else(|| wrong(format!("the stand-in for entry {index} is not proven")))?,
+        );
+    }
+    recording.lists.values_mut().for_each(|list| list.sort_unstable());
 
-impl Statements {
-    pub(crate) fn verify(contents: &Contents, anchor: &Anchor) -> Result<Self, Failure> {
-        let (scope, checkpoint) = date(contents, anchor)?;
-        let mut statements =
-            Self { scope, entries: BTreeMap::new(), redacted: BTreeMap::new(), lists: BTreeMap::new() };
-        for (index, receipt) in &contents.receipts {
-            statements
-                .add(*index, receipt, anchor)
-                .map_err(|failure| failure.map(|reason| format!("{}: {reason}", receipt_name(*index))))?;
-        }
-        for (index, bytes) in &contents.stand_ins {
-            let redaction = proven_stand_in(*index, bytes, &checkpoint);
-            statements.add_stand_in(
-                redaction.ok_or_else(|| wrong(format!("the stand-in for entry {index} is not proven")))?,
-            );
-        }
-        statements.lists.values_mut().for_each(|list| list.sort_unstable());
-
-        let mut subjects = BTreeMap::new();
-        let files: BTreeMap<_, _> = contents.files.iter().map(|(name, digest)| (digest, name)).collect();
-        for (digest, name) in files {
-            subjects.insert(*digest, format!("statements about {name:?}"));
-            subjects.extend(statements.about(digest).map(|(index, attestation)| {
-                (withdrawal_subject(attestation), format!("withdrawals of entry {index}"))
-            }));
-        }
-        let root = SubjectRoot::of(&checkpoint).map_err(wrong)?;
-        for (subject, what) in &subjects {
-            statements
-                .check_list(subject, contents, &root)
-                .map_err(|reason| wrong(format!("{what}: {reason}")))?;
-        }
-
-        let listed: BTreeSet<_> = subjects.keys().flat_map(|subject| statements.list(subject)).collect();
-        if listed.len() != contents.receipts.len() + contents.stand_ins.len()
-            || subjects.len() != contents.proofs.len()
-        {
-            return Err(wrong("it has receipts or proofs of a file that was taken out"));
-        }
-        Ok(statements)
+    let mut subjects = BTreeMap::new();
+    let files: BTreeMap<_, _> = contents.files.iter().map(|(name, digest)| (digest, name)).collect();
+    for (digest, name) in files {
+        subjects.insert(*digest, format!("statements about {name:?}"));
+        subjects.extend(recording.about(digest).map(|(index, attestation)| {
+            (withdrawal_subject(attestation), format!("withdrawals of entry {index}"))
+        }));
+    }
+    let root = SubjectRoot::of(&recording.checkpoint).map_err(wrong)?;
+    for (subject, what) in &subjects {
+        recording
+            .check_list(subject, contents, &root)
+            .map_err(|reason| wrong(format!("{what}: {reason}")))?;
     }
 
+    let listed: BTreeSet<_> = subjects.keys().flat_map(|subject| recording.list(subject)).collect();
+    if listed.len() != contents.receipts.len() + contents.stand_ins.len()
+        || subjects.len() != contents.proofs.len()
+    {
+        return Err(wrong("it has receipts or proofs of a file that was taken out"));
+    }
+    recording.proven = subjects.into_keys().collect();
+    recording.crowded = crowded(contents, &recording);
+    Ok(recording)
+}
+
+/// Returns [`Recording::crowded`].
+fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u64>> {
+    let mut seen = BTreeSet::new();
+    let mut shared: BTreeSet<_> =
+        contents.files.values().copied().filter(|digest| !seen.insert(*digest)).collect();
+    shared.retain(|digest| recording.list(digest).len() > MAX_CANDIDATES);
+    // A file can be made to have the digest under which withdrawals are listed, and these are never left out.
+    for entry in recording.entries.values() {
+        shared.remove(&withdrawal_subject(&entry.attestation));
+    }
+
+    let is_grave = |index: &u64| recording.entries.get(index).is_none_or(|entry| entry.is_finding);
+    let grave =
+        |digest: &Digest| recording.list(digest).iter().map(|index| index.value()).filter(is_grave).collect();
+    shared.into_iter().map(|digest| (digest, grave(&digest))).collect()
+}
+
+impl Recording {
     fn add(&mut self, index: u64, bytes: &[u8], anchor: &Anchor) -> Result<(), Failure> {
         let receipt = Receipt::parse(bytes).map_err(wrong)?;
         let attestation = Attestation::from_envelope(receipt.extra()).map_err(wrong)?;
@@ -77,7 +88,7 @@ impl Statements {
         let subjects: BTreeSet<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
         let first = subjects.first().ok_or_else(|| wrong("it names no SHA-256 digest"))?;
 
-        let (verified, _) =
+        let (verified, policy) =
             under_anchor(anchor, receipt.checkpoint(), |policy| verify_receipt(bytes, first, policy))?;
         if verified.index.value() != index
             || verified.endorsement.checkpoint.origin().as_str() != self.scope.origin
@@ -87,7 +98,9 @@ impl Statements {
         for subject in subjects {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
-        self.entries.insert(verified.index, attestation);
+        let logged_by = CosignedTimes::of(&verified.endorsement, &policy).map(|times| times.no_later_than);
+        let is_finding = Nature::of(statement.predicate_type(), statement.predicate()) == Nature::Finding;
+        self.entries.insert(index, Recorded { attestation, logged_by, is_finding });
         Ok(())
     }
 
@@ -97,7 +110,7 @@ impl Statements {
             self.lists.entry(*key).or_default().push(index);
         }
         self.scope.redacted.push((&redaction).into());
-        self.redacted.insert(index, redaction);
+        self.redacted.insert(index.value(), redaction);
     }
 
     /// Compares the receipts of a subject with its proof. All proofs must lead to one root, or an older proof could
@@ -116,38 +129,6 @@ impl Statements {
         let count = proven.map_or(0, |proven| proven.count);
         Err(format!("the log had {count} and the pack has {}: one was taken out or replaced", list.len()))
     }
-
-    fn list(&self, subject: &Digest) -> &[LeafIndex] {
-        self.lists.get(&Tombstone::key_of(subject)).map_or(&[], Vec::as_slice)
-    }
-
-    pub(crate) fn about(&self, subject: &Digest) -> impl Iterator<Item = (u64, &Attestation)> {
-        self.list(subject).iter().filter_map(|index| Some((index.value(), self.entries.get(index)?)))
-    }
-
-    /// Returns the erased and withheld entries about a subject.
-    pub(crate) fn missing(&self, subject: &Digest) -> impl Iterator<Item = &Redaction> {
-        self.list(subject).iter().filter_map(|index| self.redacted.get(index))
-    }
-
-    /// Returns whether a statement had been withdrawn. Only the registry knows whether another key had that right.
-    pub(crate) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
-        let subject = withdrawal_subject(attestation);
-        let is_own = |claim: &Claim| claim.by.key() == attestation.attestor().key();
-        let claims = self.about(&subject).filter_map(|(index, attestation)| Claim::of(index, attestation));
-        let withheld = self.missing(&subject).find(|redaction| redaction.decision().is_none());
-
-        let found = match (claims.min_by_key(|claim| !is_own(claim)), withheld) {
-            (Some(claim), _) if is_own(&claim) => claim.upheld(None),
-            (_, Some(withheld)) => Withdrawal::unknown(&withheld.to_string()),
-            (None, None) => Withdrawal { status: Status::NotWithdrawn, ..Withdrawal::default() },
-            (Some(Claim { index, .. }), None) => Withdrawal::unknown(&format!(
-                "another key withdraws it in entry {index}, which counts only for an admin of the signer's federation; {}",
-                Advice::Replay
-            )),
-        };
-        Withdrawal { as_of: self.scope.as_of.clone(), log_size: Some(self.scope.log_size), ..found }
-    }
 }
 
 /// Decodes the stand-in for an entry, if the checkpoint covers its decision, or its own leaf if it is only withheld.
@@ -160,8 +141,8 @@ fn proven_stand_in(index: u64, bytes: &[u8], checkpoint: &Checkpoint) -> Option<
     (tombstone.index.value() == index).then_some(redaction)
 }
 
-/// Verifies the checkpoint as of which a pack claims to be complete.
-fn date(contents: &Contents, anchor: &Anchor) -> Result<(PackScope, Checkpoint), Failure> {
+/// Verifies the checkpoint as of which a pack claims to be complete, and returns a recording without entries.
+fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let (subject, bytes) = contents.proofs.first_key_value().ok_or_else(|| wrong("it has no proofs"))?;
     let proof = SubjectProof::parse(bytes).map_err(wrong)?;
     let (verified, policy) = under_anchor(anchor, proof.checkpoint().unwrap_or_default(), |policy| {
@@ -175,9 +156,27 @@ fn date(contents: &Contents, anchor: &Anchor) -> Result<(PackScope, Checkpoint),
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
         as_of: as_of(&verified.endorsement, &policy),
+        has_keys: !contents.records.is_empty(),
         redacted: Vec::new(),
     };
-    Ok((scope, checkpoint))
+
+    let time = CosignedTimes::of(&verified.endorsement, &policy).map(|times| times.as_of);
+    let records = contents.records.clone();
+    let mut keys = Keys::new(checkpoint.clone(), time, None);
+    keys.prove_with(move |subject, _| {
+        records.get(subject).cloned().ok_or_else(|| Failure::unreachable("the pack lacks the record"))
+    });
+    Ok(Recording {
+        keys: scope.has_keys.then_some(keys),
+        scope,
+        checkpoint,
+        time,
+        entries: BTreeMap::new(),
+        redacted: BTreeMap::new(),
+        lists: BTreeMap::new(),
+        proven: BTreeSet::new(),
+        crowded: BTreeMap::new(),
+    })
 }
 
 /// Verifies something under the policy that the reader's anchor has for a checkpoint's note.
@@ -188,11 +187,20 @@ fn under_anchor<T>(
 ) -> Result<(T, Policy), Failure> {
     let checkpoint = checkpoint(note);
     let policy = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?.policy;
-    match verify(&policy).map_err(|failed| anchor.explain(&failed, checkpoint.as_ref())) {
-        Ok(verified) => Ok((verified, policy)),
-        Err(failed) if failed.checked => Err(Failure::False(failed.reason)),
-        Err(failed) => Err(Failure::Unreachable(failed.reason)),
+    let failed = match verify(&policy) {
+        Ok(verified) => return Ok((verified, policy)),
+        Err(failed) => failed,
+    };
+
+    // The packer can't know which witnesses a reader will demand, and these cosign only some checkpoints.
+    let lacks_cosignatures = matches!(failed, Failed::Endorsement(EndorsementError::NoQuorum { .. }));
+    if lacks_cosignatures && !has_only_members(&policy) {
+        return Err(Failure::Unreachable(format!(
+            "{failed}; your policy demands outside witnesses, so ask for a pack that was made with that policy"
+        )));
     }
+    let failed = anchor.explain(&failed, checkpoint.as_ref());
+    Err(if failed.checked { Failure::False(failed.reason) } else { Failure::Unreachable(failed.reason) })
 }
 
 fn wrong(reason: impl std::fmt::Display) -> Failure {
@@ -201,7 +209,7 @@ fn wrong(reason: impl std::fmt::Display) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::{InclusionProof, Origin, TreeSize, internal::Erasure, leaf_hash, node_hash};
+    use jurat_log::{InclusionProof, LeafIndex, Origin, TreeSize, internal::Erasure, leaf_hash, node_hash};
 
     use super::*;
 

@@ -6,7 +6,10 @@ use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
 
-use super::bag::{Bag, BagWriter};
+use super::{
+    bag::{Bag, BagWriter},
+    records::{RecordProofs, parse_records},
+};
 use crate::{evidence::sidecar::MANIFEST_SUFFIX, manifest};
 
 const FILES: &str = "files/";
@@ -28,6 +31,8 @@ pub struct Contents {
     pub stand_ins: BTreeMap<u64, Vec<u8>>,
     /// Proofs of the lists of entries, by subject.
     pub proofs: BTreeMap<Digest, Vec<u8>>,
+    /// Proofs of the records of standing. Packs of earlier releases, and of logs under earlier rules, have none.
+    pub records: RecordProofs,
     pub history: Vec<u8>,
 }
 
@@ -42,7 +47,9 @@ impl Contents {
 
     pub fn read(path: &Path) -> io::Result<Self> {
         let mut bag = Bag::open(path)?;
-        let mut contents = Self::default();
+        let records = parse_records(&bag.info)
+            .ok_or_else(|| io::Error::other("a record in bag-info.txt is damaged"))?;
+        let mut contents = Self { records, ..Self::default() };
         let mut room = MAX_EVIDENCE_BYTES;
         for (name, (place, digest)) in std::mem::take(&mut bag.payload) {
             let mut read = |limit: usize| {
@@ -69,7 +76,7 @@ impl Contents {
         Ok(contents)
     }
 
-    /// Adds everything to a bag. `source` gives the path of each file.
+    /// Adds the payload to a bag. `source` gives the path of each file.
     pub fn write<'a>(&self, bag: &mut BagWriter<'_>, source: impl Fn(&str) -> &'a Path) -> io::Result<()> {
         for (name, digest) in &self.files {
             let packed = format!("{FILES}{name}");

@@ -1,10 +1,11 @@
-//! Verdicts on the contents of a pack. Each statement is checked once, and goes to the files that it names. So equal
-//! files cost no more than different ones.
+//! Which of a pack's statements belong to which of its files and folders. Each statement is checked once, and goes to the
+//! files that it names, so equal files cost no more than different ones. The verdicts follow as they would at a node.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     path::{Path, PathBuf},
     rc::Rc,
+    sync::Arc,
 };
 
 use jurat_crypto::Digest;
@@ -12,16 +13,19 @@ use jurat_log::{Subject, internal::Redaction};
 
 use super::{Pack, contents::receipt_name};
 use crate::{
-    Verdict, Verifier,
+    Verdict,
     assessment::{Assessment, Judged},
     evidence::sidecar::{Sidecar, is_aside},
-    manifest::{Content, Endorsed, Loaded, PREDICATE_TYPE, folder::Differences, paths},
-    matching::folders::{State, settle},
+    lookup::Answers,
+    manifest::{Content, Earlier, Endorsed, Item, Loaded, folder::Differences, paths},
+    matching::states::States,
+    names,
     report::Report,
-    statement::{Nature, is_renamed, signed_name},
+    statement::{is_renamed, signed_name},
+    withdrawal::Status,
 };
 
-/// Maximum number of missing entries, and of findings about a copy, that are repeated with each file.
+/// Maximum number of missing entries that are repeated with each file.
 const MAX_REPEATED: usize = 3;
 
 /// The statements of a pack on their way to its files.
@@ -37,21 +41,24 @@ struct Sorter<'a> {
     changed: HashMap<&'a str, Vec<Assessment>>,
     /// The files that need no statement of their own: the manifests that were used, and the files of folders.
     covered: BTreeSet<&'a str>,
+    /// The digests of the manifests that have stand-ins in place of receipts, by each content that they list.
+    unread: HashMap<Digest, BTreeSet<Digest>>,
 }
 
-pub(super) fn of(pack: &Pack, root: &Path) -> Vec<Verdict> {
+pub(super) fn of(pack: &Pack) -> Vec<Verdict> {
     let mut copies: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
     for (name, digest) in &pack.contents.files {
         copies.entry(*digest).or_default().entry(last_part(name)).or_default().push(name.as_str());
     }
     let mut sorter = Sorter {
         pack,
-        root,
+        root: &pack.root,
         copies,
         by_file: HashMap::new(),
         by_content: HashMap::new(),
         changed: HashMap::new(),
         covered: BTreeSet::new(),
+        unread: HashMap::new(),
     };
 
     let mut verdicts = sorter.apply_manifests();
@@ -65,7 +72,7 @@ impl<'a> Sorter<'a> {
     /// Returns the verdicts on folders, and notes the statements about single files.
     fn apply_manifests(&mut self) -> Vec<Verdict> {
         let pack = self.pack;
-        let mut folders: BTreeMap<String, (Vec<&str>, Vec<State>)> = BTreeMap::new();
+        let mut folders: BTreeMap<String, (Vec<&str>, Vec<Endorsed>)> = BTreeMap::new();
         for (name, bytes) in &pack.contents.manifests {
             let manifest = Rc::new(Loaded::new(name.as_ref(), bytes));
             let mut endorsed =
@@ -75,44 +82,71 @@ impl<'a> Sorter<'a> {
                 .receipts
                 .into_iter()
                 .filter(|one| one.holds.is_some())
-                .map(|one| self.dated(one))
+                .map(|one| self.identified(one))
                 .collect();
             if endorsed.receipts.is_empty() {
+                self.note_unread(&manifest);
                 continue;
             }
 
             let owners = Sidecar::of(name.as_ref()).map(|sidecar| sidecar.owners()).unwrap_or_default();
             let owners: Vec<_> = owners.iter().map(|owner| paths::spell(owner)).collect();
             let folder = owners.iter().find(|folder| self.below(folder).next().is_some());
-            let Some((folder, exclusions)) = folder.zip(manifest.exclusions()) else {
+            let Some(folder) = folder.filter(|_| manifest.exclusions().is_some()) else {
                 self.apply_to_files(name, &endorsed, &owners);
                 continue;
             };
-            let files = self.below(folder).map(|(_, inner, digest)| (inner, digest)).collect();
-            let differences = Differences::of_packed(&files, manifest.subjects(), exclusions);
-            let (names, states) = folders.entry(folder.clone()).or_default();
+            let (names, manifests) = folders.entry(folder.clone()).or_default();
             names.push(name);
-            states.push(State {
-                endorsed: endorsed.into(),
-                differences,
-                is_hidden: is_aside(name.as_ref(), folder.as_ref()),
-            });
+            manifests.push(endorsed);
         }
 
         let mut verdicts = Vec::new();
-        for (folder, (names, states)) in folders {
-            let assessments = settle(&self.root.join(&folder), &states);
+        for (folder, (names, manifests)) in folders {
+            let assessments = self.assess_folder(&folder, &manifests);
             // A folder's manifest speaks for everything inside it, even for a subfolder with an outdated one.
             if assessments.iter().any(Assessment::counts)
                 || !names.iter().all(|name| self.covered.contains(name))
             {
-                let missing =
-                    states.iter().flat_map(|state| pack.statements.missing(&state.endorsed.manifest.digest));
-                verdicts.push(self.conclude(&folder, None, assessments).with_missing(missing));
+                let contents = self.below(&folder).map(|(_, _, digest)| digest);
+                verdicts.push(self.conclude(&folder, None, assessments, self.unread_about(contents)));
             }
             self.covered.extend(self.below(&folder).map(|(name, ..)| name).chain(names));
         }
         verdicts
+    }
+
+    /// Notes a manifest whose entries are erased or withheld. It may have been the last word about its files.
+    fn note_unread(&mut self, manifest: &Loaded) {
+        if self.pack.recording.missing(&manifest.digest).next().is_none() {
+            return;
+        }
+        for item in manifest.subjects() {
+            if let Content::File(digest) = item.content {
+                self.unread.entry(digest).or_default().insert(manifest.digest);
+            }
+        }
+    }
+
+    fn unread_about(&self, contents: impl IntoIterator<Item = Digest>) -> Vec<Digest> {
+        let manifests = contents.into_iter().filter_map(|digest| self.unread.get(&digest)).flatten();
+        manifests.copied().collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    fn assess_folder(&self, folder: &str, manifests: &[Endorsed]) -> Vec<Assessment> {
+        let path = self.root.join(folder);
+        let files = self.below(folder).map(|(_, inner, digest)| (inner, digest)).collect();
+        let mut states = States::default();
+        for endorsed in manifests {
+            let manifest = &endorsed.manifest;
+            let Some(exclusions) = manifest.exclusions() else { continue };
+            let differences = Differences::of_packed(&files, manifest.subjects(), exclusions);
+            let is_hidden = is_aside(&manifest.path, folder.as_ref());
+            states.add(&path, endorsed, &differences, is_hidden, |assessment| {
+                add_earlier_dates(assessment, manifest, manifests);
+            });
+        }
+        Arc::new(states).assess(&path, &self.pack.verifier, self.pack.recording.keys())
     }
 
     /// Applies the manifest of one file, or that of a folder of which only some files were packed.
@@ -137,7 +171,10 @@ impl<'a> Sorter<'a> {
         for (file, digest) in files {
             let subject = manifest.subject_for(file.as_ref(), &digest);
             let list = if subject.is_some() { &mut self.by_file } else { &mut self.changed };
-            list.entry(file).or_default().extend(endorsed.of_file(&self.root.join(file), subject));
+            // As on a disk, a folder's manifest is reported only if it adds something to the file's own evidence.
+            let is_spare = subject.is_some() && manifest.exclusions().is_some();
+            let assessments = endorsed.of_file(&self.root.join(file), subject).into_iter();
+            list.entry(file).or_default().extend(assessments.map(|one| Assessment { is_spare, ..one }));
         }
     }
 
@@ -149,11 +186,10 @@ impl<'a> Sorter<'a> {
                 .flatten()
                 .all(|name| self.covered.contains(name) && self.pack.contents.manifests.contains_key(*name));
             for (receipt, judged) in self.receipts(digest) {
-                let assessment = self.dated(self.pack.verifier.assess(self.root, &receipt, judged, None));
+                let assessment =
+                    self.identified(self.pack.verifier.assess(self.root, &receipt, judged, None));
                 let statement = assessment.holds.as_ref().map(|holds| &holds.verified.statement);
-                if is_applied
-                    && statement.is_some_and(|statement| statement.predicate_type() == PREDICATE_TYPE)
-                {
+                if is_applied && assessment.holds.as_ref().is_some_and(|holds| holds.is_endorsement()) {
                     continue;
                 }
 
@@ -182,13 +218,7 @@ impl<'a> Sorter<'a> {
 
         for (digest, statements) in &self.by_content {
             let mut ranked: Vec<_> = statements.iter().map(|(one, _)| one).collect();
-            ranked.sort_by_key(|one| (!one.counts(), !one.report.valid, one.report.renamed));
-            let findings: Vec<_> = ranked
-                .iter()
-                .filter(|one| is_their_finding(one, &self.pack.verifier))
-                .take(MAX_REPEATED)
-                .copied()
-                .collect();
+            ranked.sort_by_cached_key(|one| (!one.counts(), !self.is_unwithdrawn(one), one.report.renamed));
             let mut unplaced = statements.iter().filter(|(_, is_placed)| !is_placed).map(|(one, _)| one);
 
             let mut files: Vec<_> =
@@ -199,10 +229,7 @@ impl<'a> Sorter<'a> {
                 let own = self.by_file.entry(name).or_default();
                 let is_bare = !self.covered.contains(name) && !own.iter().any(Assessment::counts);
                 let mut sources: HashSet<_> = own.iter().map(|one| one.source.clone()).collect();
-                let shared = unplaced
-                    .by_ref()
-                    .chain(findings.iter().copied())
-                    .chain(ranked.first().copied().filter(|_| is_bare));
+                let shared = unplaced.by_ref().chain(ranked.first().copied().filter(|_| is_bare));
                 own.extend(
                     shared.filter(|one| sources.insert(one.source.clone())).map(|one| moved(one, &file)),
                 );
@@ -224,14 +251,17 @@ impl<'a> Sorter<'a> {
         let is_covered = self.covered.contains(name);
         let mut assessments = self.by_file.remove(name).unwrap_or_default();
         if is_covered {
-            assessments.retain(|one| !one.is_unwanted || is_their_finding(one, &self.pack.verifier));
+            assessments.retain(|one| !one.is_unwanted);
         } else if assessments.iter().all(|one| one.report.renamed)
             && let Some(changed) = self.changed.remove(name)
         {
             assessments = changed;
         }
 
-        let missing = || self.pack.statements.missing(digest);
+        let unread = self.unread_about([*digest]);
+        let recording = &self.pack.recording;
+        let missing =
+            || std::iter::once(digest).chain(&unread).flat_map(|subject| recording.missing(subject));
         for assessment in &mut assessments {
             assessment
                 .report
@@ -249,25 +279,38 @@ impl<'a> Sorter<'a> {
             }
         };
         assessments.extend(lack.map(|report| Assessment::failed(report, &file)));
-        (!assessments.is_empty())
-            .then(|| self.conclude(name, Some(*digest), assessments).with_missing(missing()))
+        (!assessments.is_empty()).then(|| self.conclude(name, Some(*digest), assessments, unread))
     }
 
-    fn conclude(&self, name: &str, digest: Option<Digest>, mut assessments: Vec<Assessment>) -> Verdict {
+    fn conclude(
+        &self,
+        name: &str,
+        digest: Option<Digest>,
+        mut assessments: Vec<Assessment>,
+        unread: Vec<Digest>,
+    ) -> Verdict {
         let file = self.root.join(name);
         for Assessment { report, source, .. } in &mut assessments {
             report.receipt = (*source != file).then(|| source.clone());
         }
-        self.pack.verifier.conclude(&file, digest, assessments)
+        self.pack.verifier.conclude_by_pack(&file, digest, assessments, unread, &self.pack.recording)
     }
 
-    /// Adds whether a statement had been withdrawn by the pack's date.
-    fn dated(&self, mut assessment: Assessment) -> Assessment {
+    /// Marks a statement as unwanted if the pack's records show that its signer is in none of the reader's federations.
+    fn identified(&self, mut assessment: Assessment) -> Assessment {
         if let Some(holds) = &assessment.holds {
-            assessment.report =
-                assessment.report.with_withdrawal(self.pack.statements.withdrawal(&holds.attestation));
+            let inner_type =
+                assessment.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
+            let objection = self.pack.verifier.objection(holds, inner_type, self.pack.recording.keys());
+            assessment.is_unwanted = objection.is_some();
         }
         assessment
+    }
+
+    fn is_unwithdrawn(&self, assessment: &Assessment) -> bool {
+        let answers: &dyn Answers = &self.pack.recording;
+        let status = assessment.holds.as_ref().map(|holds| answers.withdrawal(&holds.attestation).status);
+        status == Some(Status::NotWithdrawn)
     }
 
     /// Returns the files of a folder: their names in the pack and in the folder, and their digests.
@@ -284,7 +327,7 @@ impl<'a> Sorter<'a> {
                 self.pack.verifier.judge_bytes(self.root, self.pack.contents.receipts.get(&index)?, digest);
             Some((name, judged))
         };
-        self.pack.statements.about(digest).filter_map(judge).collect()
+        self.pack.recording.about(digest).filter_map(judge).collect()
     }
 }
 
@@ -308,12 +351,33 @@ fn moved(assessment: &Assessment, file: &Path) -> Assessment {
     moved
 }
 
-/// Returns true for a finding by a key that the reader trusts. It counts whatever type the reader asked for.
-fn is_their_finding(assessment: &Assessment, verifier: &Verifier) -> bool {
-    assessment.holds.as_ref().is_some_and(|holds| {
-        holds.claim == Nature::Finding
-            && verifier.objection(holds, verifier.predicate_type.as_deref(), None).is_none()
-    })
+/// Adds to the verdict on a folder which of its files the signer's earlier manifests had already listed. That proves a
+/// date, whatever became of those statements.
+fn add_earlier_dates(assessment: &mut Assessment, current: &Loaded, all: &[Endorsed]) {
+    let mut earlier: Vec<_> = all
+        .iter()
+        .filter_map(|other| {
+            Some((other.receipt_before(current, std::slice::from_ref(&*assessment))?, &other.manifest))
+        })
+        .collect();
+    earlier.sort_by_key(|(receipt, _)| receipt.report.index);
+
+    let Report { manifest: Some(report), notes, .. } = &mut assessment.report else { return };
+    let mut dated = HashSet::new();
+    for (receipt, manifest) in earlier {
+        let unchanged = manifest.unchanged_in(current).map(Item::name);
+        let files: Vec<String> = unchanged.filter(|name| dated.insert(*name)).map(Into::into).collect();
+        let (Some(first), Some(index)) = (files.first(), receipt.report.index) else { continue };
+
+        let no_later_than = receipt.report.no_later_than.clone();
+        let time = no_later_than.as_ref().map(|time| format!(", no later than {time}")).unwrap_or_default();
+        let others = if files.len() > 1 { format!(" and {} more", files.len() - 1) } else { String::new() };
+        notes.push((
+            "earlier",
+            format!("entry {index} already listed {}{others}{time}", names::shown(first.as_ref())),
+        ));
+        report.earlier.push(Earlier { path: manifest.path.clone(), index, no_later_than, files });
+    }
 }
 
 fn last_part(name: &str) -> &str {

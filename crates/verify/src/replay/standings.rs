@@ -1,13 +1,18 @@
 //! The records of standing in a replay: each one in the log must be the one that the registry gives.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use jurat_council::{CouncilHistory, internal::Recorder};
+use jurat_council::{
+    CouncilHistory,
+    internal::{Recorder, standing_in},
+};
 use jurat_pbft::{Epoch, Sequence};
 use jurat_trust::{
-    KeyBytes, Operation, Registry, RulesVersion,
+    FederationId, KeyBytes, Operation, Registry, RulesVersion, Status,
     internal::{Occasion, Standing, Term, Topic},
 };
+
+use crate::lookup::ending_at;
 
 #[derive(Default)]
 pub(super) struct Standings {
@@ -18,6 +23,8 @@ pub(super) struct Standings {
     pub(super) due: VecDeque<Vec<u8>>,
     /// The index of the first record.
     pub(super) start: Option<u64>,
+    /// The federations that are not active, each with the entry that caused its last record.
+    ended: BTreeMap<FederationId, u64>,
     epoch: Option<Epoch>,
 }
 
@@ -25,7 +32,10 @@ impl Standings {
     /// A logged term prevails, so that a replay and a node's proof give the same verdict.
     pub(super) fn term(&self, key: &KeyBytes) -> Term {
         let topic = Topic::Key(*key);
-        self.logged.last(&topic).or(self.unlogged.last(&topic)).and_then(Standing::term).unwrap_or_default()
+        let Some(Standing::Key(record)) = self.logged.last(&topic).or(self.unlogged.last(&topic)) else {
+            return Term::default();
+        };
+        ending_at(record.term, record.holder.as_ref().and_then(|(id, _)| self.ended.get(id).copied()))
     }
 
     pub(super) fn after_time(
@@ -37,16 +47,34 @@ impl Standings {
     ) {
         let epoch = history.chain().council_at(sequence).epoch();
         if self.epoch.replace(epoch) != Some(epoch) {
-            self.due.extend(self.logged.after_change(registry, history.roster(epoch), index, &|_| None));
+            let records = self.logged.after_change(registry, history.roster(epoch), index, &|_| None);
+            self.note_ends(&records, index);
+            self.due.extend(records);
         }
     }
 
     pub(super) fn after_operation(&mut self, registry: &Registry, operation: &Operation, occasion: Occasion) {
         if registry.version() < RulesVersion::FIFTH {
-            self.unlogged.record(registry, registry.changed_topics(operation), occasion, &|_| None);
+            let records =
+                self.unlogged.record(registry, registry.changed_topics(operation), occasion, &|_| None);
+            self.note_ends(&records, occasion.index);
         } else {
             self.start.get_or_insert(occasion.index + 1);
         }
-        self.due.extend(self.logged.after_operation(registry, operation, occasion, &|_| None));
+        let records = self.logged.after_operation(registry, operation, occasion, &|_| None);
+        self.note_ends(&records, occasion.index);
+        self.due.extend(records);
+    }
+
+    /// Records directly follow the entry that causes them, so no statement lies between `index` and theirs.
+    fn note_ends(&mut self, records: &[Vec<u8>], index: u64) {
+        for record in records {
+            let Some(Standing::Federation(federation)) = standing_in(record) else { continue };
+            if federation.status == Status::Active {
+                self.ended.remove(&federation.id);
+            } else {
+                self.ended.insert(federation.id, index);
+            }
+        }
     }
 }

@@ -21,6 +21,8 @@ pub struct Statement {
     pub(crate) attestation: Attestation,
     pub(crate) nature: Nature,
     pub(crate) is_renamed: bool,
+    /// True if it endorses a private manifest.
+    pub(crate) is_private: bool,
     pub(crate) logged_by: Option<UnixMillis>,
     name: Option<String>,
     predicate_type: String,
@@ -79,6 +81,7 @@ impl Statement {
             attestation,
             nature: Nature::of(predicate_type, predicate),
             is_renamed: false,
+            is_private: false,
             logged_by: None,
             name: content
                 .and_then(|content| content.subjects().first())
@@ -119,6 +122,7 @@ impl Statement {
             attestation: holds.attestation.clone(),
             nature: holds.claim,
             is_renamed: report.renamed,
+            is_private: report.manifest.as_ref().is_some_and(|manifest| manifest.private),
             logged_by: holds.logged_by(),
             name: name.clone(),
             predicate_type: predicate_type.into(),
@@ -158,4 +162,9 @@ impl fmt::Display for Statement {
 
 pub(crate) fn system_time(time: UnixMillis) -> Option<SystemTime> {
     UNIX_EPOCH.checked_add(Duration::from_millis(time.0))
+}
+
+pub(crate) fn unix_millis(time: SystemTime) -> UnixMillis {
+    let millis = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    UnixMillis(millis.try_into().unwrap_or(u64::MAX))
 }

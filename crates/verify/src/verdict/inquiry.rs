@@ -9,13 +9,12 @@ use jurat_log::{
 };
 use jurat_trust::KeyBytes;
 
-use super::{Asked, Case, lines::FORKED};
+use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
-    Doubt, Failure, Statement,
+    Doubt, Failure, Question, Statement,
     advice::Advice,
     assessment::Assessment,
-    files,
-    lookup::{Lookup, MAX_LISTED},
+    lookup::{Answers, Keys, MAX_LISTED},
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
@@ -25,7 +24,8 @@ use crate::{
 
 struct Inquiry<'a> {
     case: &'a Case,
-    lookup: Option<&'a Lookup>,
+    answers: Option<&'a dyn Answers>,
+    keys: Option<&'a Keys>,
     facts: Facts,
     /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
     candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
@@ -34,6 +34,10 @@ struct Inquiry<'a> {
     signers: BTreeSet<KeyBytes>,
     /// The entries that were considered.
     read: BTreeSet<u64>,
+    /// True if the log was searched for statements about the file, or about the files of the folder.
+    is_searched: bool,
+    /// True if a private manifest has prevented that search.
+    is_silenced: bool,
 }
 
 /// The relation of a subject to the case, which decides the statements that count. Findings always do.
@@ -43,21 +47,23 @@ enum About<'a> {
     File,
     /// A manifest, with its claim about the file or folder.
     Manifest(&'a Statement),
-    /// A file in the folder.
+    /// A file in the folder, or a manifest of which nothing shows that it was endorsed.
     Part,
 }
 
 /// Collects the facts of a case. `answered` has its assessments, with the log's answers about them.
 pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'_>>) -> Facts {
-    let lookup = asked.and_then(|asked| asked.lookup.ok());
     let mut inquiry = Inquiry {
         case,
-        lookup,
+        answers: asked.and_then(|asked| asked.answers.ok()),
+        keys: asked.and_then(Asked::keys),
         facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
         signers: BTreeSet::new(),
         read: BTreeSet::new(),
+        is_searched: false,
+        is_silenced: false,
     };
 
     inquiry.note_failures();
@@ -66,9 +72,6 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
     }
     if let Some(asked) = asked.filter(|_| inquiry.facts.fault.is_none()) {
         inquiry.read_log(asked);
-    }
-    for redaction in &case.missing {
-        inquiry.add_missing(redaction);
     }
     inquiry.finish()
 }
@@ -100,7 +103,7 @@ impl Inquiry<'_> {
 
     fn add_receipt(&mut self, given: &Assessment, answered: &Assessment) {
         let Some((holds, statement)) = given.holds.as_ref().zip(Statement::of_receipt(given)) else { return };
-        match self.lookup.map(|lookup| lookup.has_in_history(&holds.verified.endorsement.checkpoint)) {
+        match self.answers.map(|answers| answers.has_in_history(&holds.verified.endorsement.checkpoint)) {
             None | Some(Ok(true)) => {
                 self.read.insert(statement.index);
             }
@@ -111,9 +114,8 @@ impl Inquiry<'_> {
             self.doubt(Doubt::NoEvidence, caveat);
         }
 
-        let packed = given.report.withdrawal.clone().filter(|_| self.lookup.is_none());
         self.signers.insert(statement.attestor().key().into());
-        self.add(statement, answered.report.withdrawal.clone().or(packed));
+        self.add(statement, answered.report.withdrawal.clone());
     }
 
     fn add(&mut self, statement: Statement, withdrawal: Option<Withdrawal>) {
@@ -134,7 +136,7 @@ impl Inquiry<'_> {
     fn is_candidate(&self, statement: &Statement) -> bool {
         let key = statement.attestor().key().into();
         if self.facts.has_pins {
-            self.case.verifier.names(&key, self.lookup) == Some(true)
+            self.case.verifier.names(&key, self.keys) == Some(true)
         } else {
             self.signers.contains(&key)
         }
@@ -147,19 +149,18 @@ impl Inquiry<'_> {
         }
         if redaction.decision().is_none() {
             self.doubt(Doubt::Incomplete, withheld_warning(redaction));
-        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.lookup) {
+        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.keys) {
             self.facts.erased = self.facts.erased.max(Some(index));
         }
     }
 
     /// Reads the log's statements about the file, and about the manifests that list it.
     fn read_log(&mut self, asked: Asked<'_>) {
-        let lookup = match asked.lookup {
-            Ok(lookup) => lookup,
+        let answers = match asked.answers {
+            Ok(answers) => answers,
             Err(failure) => return self.doubt(Doubt::Incomplete, failure.message()),
         };
-        let undated = lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
-        if let Some(reason) = lookup.staleness(asked.now).or(undated) {
+        if let Some(reason) = asked.staleness {
             self.doubt(Doubt::Stale, reason);
         }
 
@@ -168,18 +169,23 @@ impl Inquiry<'_> {
             Some((given.holds.as_ref()?.verified.subject.sha256()?, Statement::of_receipt(given)))
         });
         let mut subjects: BTreeMap<_, _> = manifests.collect();
-        subjects.extend(self.digest_to_ask().map(|digest| (digest, None)));
+        let digest = self.digest_to_ask(asked.way);
+        let parts = self.parts_to_ask(asked.way);
+        self.is_searched = digest.is_some() || !parts.is_empty();
+        subjects.extend(digest.map(|digest| (digest, None)));
 
         let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
         let at_hand = self.read.clone();
         for (subject, manifest) in &subjects {
             let about = manifest.as_ref().map_or(About::File, About::Manifest);
-            self.read_list(lookup, subject, about, preferred.as_ref(), &at_hand);
+            self.read_list(answers, subject, about, preferred.as_ref(), &at_hand);
         }
-        for part in self.parts_to_ask(lookup) {
-            self.facts.covers_parts = true;
+        for manifest in &self.case.unread_manifests {
+            self.read_list(answers, manifest, About::Part, None, &at_hand);
+        }
+        for part in parts {
             // A source that fails would do so for each of thousands of files.
-            if !self.read_list(lookup, &part, About::Part, preferred.as_ref(), &at_hand) {
+            if !self.read_list(answers, &part, About::Part, preferred.as_ref(), &at_hand) {
                 break;
             }
         }
@@ -188,15 +194,15 @@ impl Inquiry<'_> {
     /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
     fn read_list(
         &mut self,
-        lookup: &Lookup,
+        answers: &dyn Answers,
         subject: &Digest,
         about: About<'_>,
         preferred: Option<&Vkey>,
         at_hand: &BTreeSet<u64>,
     ) -> bool {
-        let (indexes, mut gap) = lookup.entries_about(subject, preferred);
+        let (indexes, mut gap) = answers.entries_about(subject, preferred);
         for index in BTreeSet::from_iter(indexes).difference(at_hand) {
-            gap = gap.or(self.read_entry(lookup, *index, subject, about).err());
+            gap = gap.or(self.read_entry(answers, *index, subject, about).err());
         }
         if let Some(gap) = &gap {
             self.doubt(Doubt::Incomplete, gap.message());
@@ -205,14 +211,18 @@ impl Inquiry<'_> {
     }
 
     /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.
-    fn parts_to_ask(&mut self, lookup: &Lookup) -> BTreeSet<Digest> {
-        let all = &self.case.assessments;
-        let holds = all.iter().filter(|_| self.facts.has_pins).filter_map(|given| given.holds.as_ref());
+    fn parts_to_ask(&mut self, way: Way) -> BTreeSet<Digest> {
+        // Without pins no finding decides anything, and only a pack has the answers at no cost.
+        if !self.facts.has_pins && way != Way::Pack {
+            return BTreeSet::new();
+        }
+        let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
         let parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
-        if parts.is_empty() || lookup.replayed().is_some() {
+        if parts.is_empty() || way != Way::Node {
             return parts;
         }
-        if self.keeps_private() {
+        if self.has_private_manifest() {
+            self.is_silenced = true;
             return BTreeSet::new();
         }
         if parts.len() > MAX_LISTED {
@@ -226,62 +236,50 @@ impl Inquiry<'_> {
         parts
     }
 
-    /// Returns true if a private manifest forbids sending digests. Anyone can write one, so a stranger's leaves a doubt.
-    fn keeps_private(&mut self) -> bool {
-        let Case { assessments, verifier, .. } = self.case;
-        let is_private =
-            |given: &&Assessment| given.report.manifest.as_ref().is_some_and(|manifest| manifest.private);
-        let private: Vec<_> = assessments.iter().filter(is_private).collect();
-        let is_theirs = |statement: Statement| {
-            !self.facts.has_pins
-                || verifier.trusts(&statement.attestor().key().into(), statement.index, self.lookup)
-        };
-
-        let has_own = private
-            .iter()
-            .filter(|given| given.counts())
-            .filter_map(|given| Statement::of_receipt(given))
-            .any(is_theirs);
-        if !private.is_empty() && !has_own {
-            self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
-        }
-        !private.is_empty()
+    fn has_private_manifest(&self) -> bool {
+        self.case.assessments.iter().any(|given| {
+            given.is_private || given.report.manifest.as_ref().is_some_and(|manifest| manifest.private)
+        })
     }
 
-    /// Returns the file's digest, unless asking about it could tell the source a secret.
-    fn digest_to_ask(&mut self) -> Option<Digest> {
-        let Case { file, digest, assessments, .. } = self.case;
-        if self.lookup.and_then(Lookup::replayed).is_none() {
-            if self.keeps_private() {
-                return None;
-            }
-            // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
-            let is_bare = || {
-                assessments.iter().all(|given| given.report.is_absent)
-                    && !file.with_added_extension("jurat.json.jurat").exists()
-            };
-            if self.signers.is_empty() && !is_bare() {
-                return None;
-            }
+    /// Returns the file's digest, unless asking about it could tell a node a secret.
+    fn digest_to_ask(&mut self, way: Way) -> Option<Digest> {
+        let Case { file, assessments, .. } = self.case;
+        let digest = self.case.digest?;
+        // The receipt of a manifest, even of a public one, has only the manifest's digest.
+        let is_published =
+            assessments.iter().any(|given| given.holds.is_some() && given.report.manifest.is_none());
+        if way != Way::Node || is_published {
+            return Some(digest);
         }
-        digest.or_else(|| file.is_file().then(|| files::digest(file).ok())?)
+        if self.has_private_manifest() {
+            self.is_silenced = true;
+            return None;
+        }
+
+        // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
+        let has_no_evidence = || {
+            assessments.iter().all(|given| given.report.is_absent)
+                && !file.with_added_extension("jurat.json.jurat").exists()
+        };
+        (!self.signers.is_empty() || has_no_evidence()).then_some(digest)
     }
 
     /// Adds an entry if it is about the subject.
     fn read_entry(
         &mut self,
-        lookup: &Lookup,
+        answers: &dyn Answers,
         index: u64,
         subject: &Digest,
         about: About<'_>,
     ) -> Result<(), Failure> {
-        if let Some(redaction) = lookup.redaction(index)? {
+        if let Some(redaction) = answers.redaction(index)? {
             if redaction.decision().is_none() || redaction.tombstone.has(SearchTerm::Subject(*subject)) {
                 self.add_missing(&redaction);
             }
             return Ok(());
         }
-        let Some(statement) = Statement::about(&self.case.file, subject, index, lookup.attestation(index)?)
+        let Some(statement) = Statement::about(&self.case.file, subject, index, answers.attestation(index)?)
         else {
             return Ok(());
         };
@@ -312,14 +310,15 @@ impl Inquiry<'_> {
         self.facts.strangers = self.strangers.len();
         for (mut statement, withdrawal) in std::mem::take(&mut self.candidates).into_values() {
             let (index, kind) = (statement.index, statement.predicate_type());
-            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.lookup);
+            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);
             let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
             let is_other_type = is_other_type && statement.nature != Nature::Finding;
             self.facts.strangers += usize::from(!is_trusted || is_other_type);
 
             if self.facts.has_pins && !is_trusted {
                 self.facts.near_miss = Some(format!(
-                    "entry {index} was logged before the federation enrolled its key, or after it was retired"
+                    "entry {index} was logged before the federation enrolled its key, after the key was retired, or \
+                     after the federation was dissolved, suspended or quarantined"
                 ));
             } else if is_other_type {
                 self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
@@ -330,17 +329,32 @@ impl Inquiry<'_> {
         }
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
 
-        if self.lookup.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {
+        // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
+        let private_stands = self.facts.with(Fate::Stands).any(|statement| statement.is_private);
+        if self.is_silenced && self.facts.has_pins && !private_stands {
+            self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
+        }
+        if self.keys.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {
             self.doubt(
                 Doubt::KeyUnproven,
                 "only the log proves who is in a federation, and it was not asked",
             );
         }
+
+        // Without a genuine receipt or a digest to send, there was nothing to ask.
+        let has_asked = self.is_searched || !self.signers.is_empty();
+        let questions = [
+            (Question::Findings, self.is_searched),
+            (Question::Withdrawals, has_asked && self.answers.is_some()),
+            (Question::Keys, has_asked && self.keys.is_some()),
+        ];
+        let open = questions.into_iter().filter(|(_, is_asked)| !is_asked);
+        self.facts.not_asked = open.map(|(question, _)| question).collect();
         self.facts
     }
 
     fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> Fate {
-        let withdrawal = withdrawal.or_else(|| Some(self.lookup?.withdrawal(&statement.attestation)));
+        let withdrawal = withdrawal.or_else(|| Some(self.answers?.withdrawal(&statement.attestation)));
         match withdrawal.as_ref().map(|withdrawal| (withdrawal.status, withdrawal)) {
             Some((Status::Withdrawn, _))
                 if statement.nature == Nature::Finding && !self.is_cleared(statement) =>
@@ -356,35 +370,34 @@ impl Inquiry<'_> {
 
     /// Returns `None` if the key's standing is unknown. Dates the statement as early as the source can prove.
     fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
-        let lookup = self.lookup?;
+        let keys = self.keys?;
         let is_suspect = |statement: &Statement| {
-            Some(
-                lookup
-                    .standing(statement.attestor().key(), statement.index, statement.logged_by)?
-                    .signed_after_theft,
-            )
+            let standing = keys.standing(statement.attestor().key(), statement.index, statement.logged_by)?;
+            Some(standing.signed_after_theft)
         };
         if statement.logged_by.is_none() || is_suspect(statement)? {
-            statement.date(lookup.logged_by(&statement.attestation, &self.case.verifier.anchor));
+            let time = self.answers?.logged_by(statement, &self.case.verifier.anchor);
+            statement.date(time);
         }
         is_suspect(statement)
     }
 
-    /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Offline, any withdrawal will do.
+    /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Where nothing is known about
+    /// keys, any withdrawal will do.
     fn is_cleared(&self, finding: &Statement) -> bool {
-        let Some(lookup) = self.lookup else { return true };
-        let was_enrolled = lookup.was_enrolled(finding, &self.case.verifier.federations);
+        let Some((answers, keys)) = self.answers.zip(self.keys) else { return true };
+        let was_enrolled = keys.was_enrolled(finding, &self.case.verifier.federations);
 
         let is_clean = |index| {
-            let Ok(attestation) = lookup.attestation(index) else { return false };
+            let Ok(attestation) = answers.attestation(index) else { return false };
             let mut withdrawal = Statement::of_entry(index, attestation);
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
             let has_authority = withdrawal.attestor().key() == finding.attestor().key() || was_enrolled;
             has_authority
                 && self.may_be_by_thief(&mut withdrawal) == Some(false)
-                && !lookup.was_in_grace(&withdrawal)
+                && !keys.is_after_term(&withdrawal)
         };
-        lookup
+        answers
             .find_withdrawal(&finding.attestation, &is_clean)
             .is_ok_and(|found| found.status == Status::Withdrawn)
     }

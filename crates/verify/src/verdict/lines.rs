@@ -1,13 +1,12 @@
 //! The lines of a verdict: the log's answer about each receipt at hand, and which receipts are reported.
 
-use super::Asked;
+use super::{Asked, Way};
 use crate::{
     Failure, Verifier,
     advice::Advice,
     assessment::{Assessment, Holds},
-    lookup::Lookup,
     report::Report,
-    withdrawal::{Status, Withdrawal},
+    withdrawal::Withdrawal,
 };
 
 /// The reason for refusing a receipt that the log contradicts.
@@ -17,24 +16,22 @@ pub(super) const FORKED: &str = "the receipt belongs to another history than thi
 pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Asked<'_>>) -> Assessment {
     let mut line = given.clone();
     let Some(holds) = &given.holds else { return line };
-    let covers = |lookup: &&Lookup| lookup.mismatch(&holds.verified.endorsement.checkpoint).is_none();
-    let lookup = asked.and_then(|asked| asked.lookup.ok().filter(covers));
+    let checkpoint = &holds.verified.endorsement.checkpoint;
+    let answers = asked.and_then(|asked| asked.answers.ok());
+    let keys = answers.filter(|answers| answers.reaches(checkpoint)).and_then(|answers| answers.keys());
 
     let inner_type = given.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
-    let objection = verifier.objection(holds, inner_type, lookup);
+    let objection = verifier.objection(holds, inner_type, keys);
     line.is_unwanted = objection.is_some();
-    let is_named = verifier.names(&holds.verified.attestor.key().into(), lookup);
+    let is_named = verifier.names(&holds.verified.attestor.key().into(), keys);
     line.report.pinned = is_named == Some(true);
     match (objection, asked) {
         (Some((check, reason)), _) => line.report.fail(check, reason, true),
         (None, Some(asked)) => {
-            line.report = looked_up(line.report.without_withdrawal(), holds, asked);
-            if let Some(packed) =
-                given.report.withdrawal.as_ref().filter(|packed| prevails(packed, &line.report))
-            {
-                line.report = line.report.with_withdrawal(packed.clone());
-            }
-            if is_named.is_none() && line.report.valid {
+            line.report = looked_up(line.report, holds, asked);
+            // Without records of keys, a pack leaves the question as open as a receipt does.
+            let asks_about_keys = asked.way != Way::Pack || keys.is_some();
+            if asks_about_keys && is_named.is_none() && line.report.valid {
                 let (by, replay) = (&holds.verified.attestor, Advice::Replay);
                 line.report.fail(
                     "registry",
@@ -50,38 +47,25 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
 
 fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
     let manifest = report.manifest.take();
-    let extended = asked.lookup.map_err(Failure::clone).and_then(|lookup| {
-        let extends = lookup.has_in_history(&holds.verified.endorsement.checkpoint);
-        Ok(extends.map_err(Failure::Unreachable)?.then_some(lookup))
+    let extended = asked.answers.map_err(Failure::clone).and_then(|answers| {
+        let extends = answers.has_in_history(&holds.verified.endorsement.checkpoint);
+        Ok(extends.map_err(Failure::Unreachable)?.then_some(answers))
     });
     match extended {
-        Ok(Some(lookup)) => {
-            report.attestor_key = lookup.standing(
-                holds.verified.attestor.key(),
-                holds.verified.index.value(),
-                holds.logged_by(),
-            );
-            report.erased_by = lookup.erased_by(&holds.verified);
-            report = report.with_withdrawal(lookup.withdrawal(&holds.attestation));
+        Ok(Some(answers)) => {
+            report.attestor_key = answers.keys().and_then(|keys| {
+                keys.standing(holds.verified.attestor.key(), holds.verified.index.value(), holds.logged_by())
+            });
+            report.erased_by = answers.erased_by(&holds.verified);
+            report = report.with_withdrawal(answers.withdrawal(&holds.attestation));
         }
         Ok(None) => report.fail("history", FORKED.into(), true),
-        Err(failure) if asked.is_replay => {
+        Err(failure) if asked.way == Way::Replay => {
             report.fail("registry", failure.to_string(), matches!(failure, Failure::False(_)));
         }
         Err(failure) => report = report.with_withdrawal(Withdrawal::unknown(failure.message())),
     }
     Report { manifest, ..report }
-}
-
-/// Returns true if a pack's answer replaces that of the reader's log. An older log can't settle a doubt.
-fn prevails(packed: &Withdrawal, report: &Report) -> bool {
-    match packed.status {
-        Status::Withdrawn => true,
-        Status::Unknown => {
-            report.valid && report.withdrawal.as_ref().is_some_and(|told| told.log_size < packed.log_size)
-        }
-        Status::NotWithdrawn => false,
-    }
 }
 
 /// If one receipt counts, removes those that are beside the point, and the spare ones that add nothing.

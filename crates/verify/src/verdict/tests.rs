@@ -232,9 +232,11 @@ fn each_story_has_the_outcome_of_the_rules() {
 #[test]
 fn a_log_that_is_kept_goes_stale() {
     let story = Story::of(&[Vouch(Desk)]);
-    let doubts =
-        [59, 61].map(|age| story.verdict(story.log.serve(None), true, Duration::from_mins(age)).doubt());
-    assert_eq!(doubts, [None, Some(Doubt::Stale)]);
+    let [fresh, old] =
+        [59, 61].map(|age| story.verdict(story.log.serve(None), true, Duration::from_mins(age)));
+    assert_eq!([fresh.doubt(), old.doubt()], [None, Some(Doubt::Stale)]);
+    // The reader's clock may be the one that is wrong.
+    assert!(old.reason().contains("this computer's clock says 2027-01-15T09:01:10Z"), "{old}");
 }
 
 #[test]

@@ -8,27 +8,28 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_verify::{
-    Verifier,
-    internal::{
-        Assessment, Evidence, LeftOut, Matcher, Report, Target,
-        evidence::{Claimed, parent},
-        is_litter,
-    },
-};
 
-use super::refused;
+use super::{PackError, PackEvent, Packer, packer::not_valid};
 use crate::{
-    Failure,
+    Failure, Verifier,
+    assessment::Assessment,
+    evidence::{
+        Claimed, Evidence, parent,
+        sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
+    },
     files::{self, located, unreadable},
+    left_out::LeftOut,
     manifest::{
-        Loaded,
+        Item, Loaded, ManifestReport,
         folder::{self, Folder},
         paths,
     },
+    matching::Matcher,
     names,
-    output::Output,
-    sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
+    omissions::is_litter,
+    report::Report,
+    statement::Nature,
+    targets::Target,
 };
 
 /// Maximum number of files in a pack. Each needs proofs of its own.
@@ -36,17 +37,17 @@ const MAX_FILES: usize = 10_000;
 const UNFIT: &str = "a link, a device or a name that is not UTF-8";
 
 /// A file to pack.
-pub(super) struct Source {
+#[derive(Debug)]
+pub(super) struct Chosen {
     pub(super) path: PathBuf,
     pub(super) digest: Digest,
     /// True for a manifest that is packed only for the sake of another file.
     pub(super) is_evidence: bool,
 }
 
-#[derive(Default)]
 pub(super) struct Selection {
     /// The files by their names in the pack.
-    pub(super) sources: BTreeMap<String, Source>,
+    pub(super) sources: BTreeMap<String, Chosen>,
     /// The receipts at hand, by the index of their entry.
     pub(super) receipts: HashMap<u64, BTreeSet<PathBuf>>,
     /// The failures of files that don't match their own evidence, by their names in the pack.
@@ -55,16 +56,26 @@ pub(super) struct Selection {
     chosen: HashSet<PathBuf>,
     notices: BTreeSet<String>,
     left_out: LeftOut,
+    holds_key: fn(&Path) -> bool,
 }
 
 impl Selection {
     pub(super) fn of(
         named: &[PathBuf],
-        store: Option<&Path>,
+        packer: &Packer,
         verifier: &Verifier,
-        output: Output,
-    ) -> Result<Self, Failure> {
-        let (mut selection, mut evidence) = (Self::default(), Evidence::new(store));
+        report: &(dyn Fn(PackEvent<'_>) + Sync),
+    ) -> Result<Self, PackError> {
+        let mut selection = Self {
+            sources: BTreeMap::new(),
+            receipts: HashMap::new(),
+            changed: HashMap::new(),
+            chosen: HashSet::new(),
+            notices: BTreeSet::new(),
+            left_out: LeftOut::default(),
+            holds_key: packer.holds_key,
+        };
+        let mut evidence = Evidence::new(packer.store.as_deref());
         evidence.stored()?;
         let named: BTreeSet<_> = named.iter().map(|path| with_own_name(path)).collect();
         let mut targets = Vec::new();
@@ -86,7 +97,7 @@ impl Selection {
             }
         }
 
-        let progress = output.hashing();
+        let progress = |files| report(PackEvent::Hashed(files));
         let mut matcher = Matcher::new(verifier, &mut evidence, &progress);
         for (name, target) in &targets {
             let (_, assessments) = matcher.assess(target)?;
@@ -100,7 +111,15 @@ impl Selection {
             }
         }
 
-        output.complain_of(selection.left_out.describe().into_iter().chain(selection.notices.clone()));
+        if let Some(name) = selection.sources.keys().find(|name| !paths::suits_windows(name)) {
+            let name = names::shown(name.as_ref());
+            selection.notices.insert(format!(
+                "Windows can't store a name like {name}, so the pack won't verify if it is unpacked there"
+            ));
+        }
+        for notice in selection.left_out.describe().iter().chain(&selection.notices) {
+            report(PackEvent::Notice(notice));
+        }
         paths::check_all(selection.sources.keys().map(String::as_str)).map_err(Failure::Usage)?;
         Ok(selection)
     }
@@ -114,7 +133,7 @@ impl Selection {
         found: &mut Vec<(PathBuf, Target)>,
     ) -> Result<(), Failure> {
         let target = Target::of(path, &parent(name).iter().skip(1).collect::<PathBuf>(), evidence);
-        if files::holds_key(path) {
+        if (self.holds_key)(path) {
             self.left_out.add(path, "a secret key");
             return Ok(());
         }
@@ -150,7 +169,7 @@ impl Selection {
         matcher: &mut Matcher<'_>,
     ) -> Result<(), Failure> {
         let digest = matcher.digest(&target.file)?;
-        self.add(name, Source { path: target.file.clone(), digest, is_evidence: false })?;
+        self.add(name, Chosen { path: target.file.clone(), digest, is_evidence: false })?;
         self.changed.extend(change(assessments).map(|report| (paths::spell(name).into(), report.clone())));
 
         // The log may have the receipt of a manifest that has none here.
@@ -161,23 +180,46 @@ impl Selection {
             }
         }
 
-        // Any other manifest tells of other names, so it is packed only if the file has no evidence without it.
+        // Any other manifest tells of other names, so it is packed only if the file has no evidence without it, if it
+        // is a finding, or if it is public and proves the earliest date.
         let is_packed = |path: &Path| {
             target.named.manifests.contains(path)
                 || located(path).is_some_and(|path| self.chosen.contains(&path))
         };
-        let needed: Option<Vec<_>> = assessments
+        let mut holding: Vec<_> = assessments.iter().filter(|one| one.holds.is_some()).collect();
+        holding.sort_by_key(|one| one.report.index);
+        let unpacked: Vec<Option<&ManifestReport>> = holding
             .iter()
-            .filter(|one| one.holds.is_some())
-            .map(|one| {
-                Some((one.report.manifest.as_ref().filter(|it| !is_packed(&it.path))?, one.report.index))
-            })
+            .map(|one| one.report.manifest.as_deref().filter(|it| !is_packed(&it.path)))
             .collect();
-        let Some((report, _)) =
-            needed.into_iter().flatten().min_by_key(|(it, index)| (it.private, it.folder, *index))
-        else {
-            return Ok(());
-        };
+
+        if unpacked.iter().all(Option::is_some)
+            && let Some(needed) = unpacked.iter().flatten().min_by_key(|it| (it.private, it.folder))
+        {
+            self.add_other_manifest(name, needed, matcher)?;
+        }
+        for (assessment, manifest) in holding.iter().zip(&unpacked) {
+            let is_finding = assessment.holds.as_ref().is_some_and(|holds| holds.claim == Nature::Finding);
+            if is_finding && let Some(manifest) = manifest {
+                self.add_other_manifest(name, manifest, matcher)?;
+            }
+        }
+        if let Some(Some(earliest)) = unpacked.first()
+            && !earliest.private
+            && !self.sources.contains_key(&paths::spell(&place_of(earliest, name)))
+        {
+            self.add_other_manifest(name, earliest, matcher)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a manifest that lists a file, and is not named after it.
+    fn add_other_manifest(
+        &mut self,
+        name: &Path,
+        report: &ManifestReport,
+        matcher: &mut Matcher<'_>,
+    ) -> Result<(), Failure> {
         let shown = names::shown(&report.path);
         if report.folder && report.private {
             self.notices.insert(format!(
@@ -185,15 +227,11 @@ impl Selection {
             ));
             return Ok(());
         }
-        self.notices.extend(
-            report
-                .folder
-                .then(|| format!("{shown} is packed too, with the names and digests of its whole folder")),
-        );
-        self.add_manifest(
-            if report.folder { Path::new("") } else { parent(name) },
-            &*matcher.manifest(&report.path)?,
-        )
+        if report.folder {
+            self.notices
+                .insert(format!("{shown} is packed too, with the names and digests of its whole folder"));
+        }
+        self.add_manifest(parent(&place_of(report, name)), &*matcher.manifest(&report.path)?)
     }
 
     /// Adds the files that a folder's latest manifest covers, and the manifests that list exactly these.
@@ -203,9 +241,9 @@ impl Selection {
         target: &Target,
         assessments: &[Assessment],
         matcher: &mut Matcher<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), PackError> {
         if let Some(report) = change(assessments) {
-            return Err(refused(report, 0));
+            return Err(not_valid(report, 0));
         }
         let all = &target.named.manifests;
         let without_receipt =
@@ -216,14 +254,12 @@ impl Selection {
         let Some((latest, exclusions)) =
             manifests.last().and_then(|latest| Some((latest, latest.exclusions()?)))
         else {
-            return Err(Failure::False(format!(
-                "{} has no manifest that holds; 'jurat verify' says why",
-                names::shown(&target.file)
-            )));
+            return Err(PackError::NoManifest(target.file.clone()));
         };
         for manifest in manifests.iter().filter(|manifest| manifest.subjects() == latest.subjects()) {
             self.add_manifest(parent(name), manifest)?;
         }
+        self.add_earlier_manifests(parent(name), target, latest, assessments, matcher)?;
 
         let folder = Folder::list(&target.file, exclusions)?;
         for excluded in &folder.excluded {
@@ -232,26 +268,67 @@ impl Selection {
         for entry in folder.entries {
             if entry.kind != folder::Kind::File {
                 self.left_out.add(&entry.path, UNFIT);
-            } else if files::holds_key(&entry.path) {
-                let key = names::shown(&entry.path);
-                return Err(Failure::False(format!(
-                    "{key} holds a secret key, which is never packed: attest its folder again with --exclude"
-                )));
+            } else if (self.holds_key)(&entry.path) {
+                return Err(PackError::SecretKey(entry.path));
             } else {
                 self.keep_receipt(&files::receipt_path(&entry.path));
                 let digest = matcher.digest(&entry.path)?;
-                self.add(&name.join(entry.name), Source { path: entry.path, digest, is_evidence: false })?;
+                self.add(&name.join(entry.name), Chosen { path: entry.path, digest, is_evidence: false })?;
             }
+        }
+        Ok(())
+    }
+
+    /// Adds the earlier manifests of a folder's signers that are the first to list one of its files.
+    fn add_earlier_manifests(
+        &mut self,
+        dir: &Path,
+        target: &Target,
+        latest: &Loaded,
+        assessments: &[Assessment],
+        matcher: &mut Matcher<'_>,
+    ) -> Result<(), Failure> {
+        let mut earlier = Vec::new();
+        for endorsed in target.named.manifests.iter().filter_map(|path| matcher.endorsed(path).ok()) {
+            if let Some(receipt) = endorsed.receipt_before(latest, assessments) {
+                earlier.push((receipt.report.index, receipt.source.clone(), endorsed.manifest.clone()));
+            }
+        }
+        earlier.sort_by_key(|(index, ..)| *index);
+
+        let mut undated: HashSet<_> = latest.subjects().iter().map(Item::name).collect();
+        for (_, receipt, manifest) in &earlier {
+            let unchanged: Vec<_> = manifest.unchanged_in(latest).map(Item::name).collect();
+            if !unchanged.iter().any(|name| undated.contains(name)) {
+                continue;
+            }
+            let shown = names::shown(&manifest.path);
+            if unchanged.len() < manifest.subjects().len() {
+                if manifest.is_private() {
+                    self.notices.insert(format!(
+                        "{shown} proves earlier dates, but is left out: it is private, and lists files that have changed or are gone"
+                    ));
+                    continue;
+                }
+                self.notices.insert(format!(
+                    "{shown} is packed for its earlier dates, with the names and digests of files that have changed or are gone"
+                ));
+            }
+            for name in unchanged {
+                undated.remove(name);
+            }
+            self.keep_receipt(receipt);
+            self.add_manifest(dir, manifest)?;
         }
         Ok(())
     }
 
     fn add_manifest(&mut self, dir: &Path, manifest: &Loaded) -> Result<(), Failure> {
         let name = dir.join(manifest.path.file_name().unwrap_or_default());
-        self.add(&name, Source { path: manifest.path.clone(), digest: manifest.digest, is_evidence: true })
+        self.add(&name, Chosen { path: manifest.path.clone(), digest: manifest.digest, is_evidence: true })
     }
 
-    fn add(&mut self, name: &Path, source: Source) -> Result<(), Failure> {
+    fn add(&mut self, name: &Path, source: Chosen) -> Result<(), Failure> {
         let digest = source.digest;
         if self.sources.entry(paths::spell(name)).or_insert(source).digest != digest {
             return Err(Failure::Usage(format!(
@@ -267,6 +344,12 @@ impl Selection {
             self.receipts.entry(claimed.position.index).or_default().insert(path.into());
         }
     }
+}
+
+/// Returns the path in the pack for a manifest that lists a file. That of a folder goes to the top.
+fn place_of(manifest: &ManifestReport, file: &Path) -> PathBuf {
+    let dir = if manifest.folder { Path::new("") } else { parent(file) };
+    dir.join(manifest.path.file_name().unwrap_or_default())
 }
 
 /// Returns the report that a file or folder has changed since it was attested.

@@ -1,8 +1,9 @@
 //! Collection of all statements about some files from a node, as of one checkpoint.
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     path::PathBuf,
+    sync::mpsc,
 };
 
 use jurat_crypto::Digest;
@@ -10,17 +11,23 @@ use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
     internal::{Redaction, withdrawal_subject},
 };
-use jurat_server::ProvenSubject;
-use jurat_verify::{
-    Anchor,
-    internal::{Lookup, Node, pack::contents::Contents, prove_failure},
-};
+use jurat_trust::KeyBytes;
 
-use super::selection::Source;
-use crate::{Failure, client::LoggedReceipt, files, log_source, manifest, sidecar::MANIFEST_SUFFIX};
+use super::{contents::Contents, selection::Chosen};
+use crate::{
+    Anchor, Failure,
+    evidence::sidecar::MANIFEST_SUFFIX,
+    files,
+    lookup::{Lookup, Node, Records},
+    manifest,
+    source::SharedSource,
+    tiles::prove_failure,
+};
 
 /// Maximum number of entries about one subject.
 const MAX_ENTRIES: usize = 50_000;
+/// Number of records of standing from which no further key is added. Strangers can bring any number of keys.
+const MAX_RECORDS: usize = 4000;
 
 pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
@@ -31,27 +38,29 @@ pub(super) struct Collector<'a> {
     kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
+    /// The signer of each entry so far.
+    signers: BTreeMap<u64, KeyBytes>,
 }
 
 impl<'a> Collector<'a> {
     pub(super) fn new(
-        url: &str,
+        node: SharedSource,
         anchor: &'a Anchor,
         kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
     ) -> Result<Self, Failure> {
-        let lookup = log_source::lookup_at_node(url, Some(anchor))?;
         Ok(Self {
             contents: Contents::default(),
-            lookup,
-            node: log_source::node(url)?,
+            lookup: Lookup::open(node.clone(), Some(anchor))?,
+            node: Node::new(node),
             anchor,
             kept,
             seen: HashSet::new(),
+            signers: BTreeMap::new(),
         })
     }
 
     /// Adds a file, its attestations and their withdrawals.
-    pub(super) fn add(&mut self, name: &str, source: &Source) -> Result<(), Failure> {
+    pub(super) fn add(&mut self, name: &str, source: &Chosen) -> Result<(), Failure> {
         let mut digest = source.digest;
         if name.ends_with(MANIFEST_SUFFIX) {
             let Some(bytes) = self.read_manifest(source)? else { return Ok(()) };
@@ -71,9 +80,42 @@ impl<'a> Collector<'a> {
         Ok(())
     }
 
+    /// Adds the records of the signers' keys, the earliest signer first, unless the log has no records. They are the answers
+    /// that a reader's own questions get, so the pack has exactly what a reader needs.
+    pub(super) fn add_records(&mut self) -> Result<(), Failure> {
+        let (recorder, recorded) = mpsc::channel();
+        let node = self.node.clone();
+        let records = Records::new(self.lookup.log.checkpoint.clone(), move |subject, checkpoint| {
+            let answer = node.proof(subject, checkpoint);
+            // The receiver outlives this closure.
+            let _ = recorder.send((*subject, answer.clone()));
+            answer
+        });
+
+        let has_records = records.start_index().is_some();
+        for signer in self.signers.values() {
+            if has_records && self.contents.records.len() < MAX_RECORDS {
+                records.report(signer, self.lookup.as_of);
+            }
+            // A request that fails must not leave a pack that looks as if the log had no records.
+            for (subject, answer) in recorded.try_iter() {
+                let mut answer = answer?;
+                // A reader checks each proof under the pack's own checkpoint.
+                if let Some((proof, _)) = answer.proven.proof.split_once("\n\n") {
+                    answer.proven.proof = format!("{proof}\n");
+                }
+                answer.proven.sha256 = subject.to_string();
+                if has_records {
+                    self.contents.records.insert(subject, answer);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Returns a manifest as it was attested, without the additions of an editor, or `None` if it never was. One that
     /// a folder's manifest lists stays as it is.
-    fn read_manifest(&self, source: &Source) -> Result<Option<Vec<u8>>, Failure> {
+    fn read_manifest(&self, source: &Chosen) -> Result<Option<Vec<u8>>, Failure> {
         let saved = manifest::read(&source.path)?;
         if !source.is_evidence {
             return Ok(Some(saved));
@@ -89,9 +131,7 @@ impl<'a> Collector<'a> {
     /// Adds the proof and the receipts of a subject, and returns its attestations. Whether they are complete is
     /// checked afterwards, as a reader would.
     fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
-        let size = self.lookup.size();
-        let proven: ProvenSubject =
-            self.node.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
+        let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?.proven;
         let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
         let count = proof.claim().map_or(0, |entries| entries.count);
         let count = usize::try_from(count).ok().filter(|count| *count <= MAX_ENTRIES);
@@ -106,6 +146,7 @@ impl<'a> Collector<'a> {
         for found in self.node.search(&format!("subject={subject}"), count)? {
             if let Some(redaction) = self.lookup.redaction(found.index())? {
                 self.add_stand_in(&redaction)?;
+                self.signers.insert(found.index(), KeyBytes(redaction.tombstone.signer));
                 continue;
             }
             let attestation = self.lookup.attestation(found.index())?;
@@ -113,6 +154,7 @@ impl<'a> Collector<'a> {
                 let receipt = self.earliest_receipt(found.index(), &attestation)?;
                 self.contents.receipts.insert(found.index(), receipt);
             }
+            self.signers.insert(found.index(), attestation.attestor().key().into());
             attestations.push(attestation);
         }
         Ok(attestations)
@@ -150,9 +192,8 @@ impl<'a> Collector<'a> {
             (self.lookup.has_in_history(&checkpoint) == Ok(true)).then_some(checkpoint.size())
         };
 
-        let served: Option<LoggedReceipt> = self.node.get(&format!("/api/v1/receipts/{leaf}")).ok();
-        let candidates =
-            kept.iter().map(Vec::as_slice).chain(served.iter().map(|served| served.receipt.as_bytes()));
+        let served = self.lookup.log.source.receipt(&leaf).unwrap_or_default();
+        let candidates = kept.iter().map(Vec::as_slice).chain(served.iter().map(String::as_bytes));
         if let Some((_, earliest)) =
             candidates.filter_map(|bytes| Some((size_of(bytes)?, bytes))).min_by_key(|(size, _)| *size)
         {

@@ -1,0 +1,122 @@
+//! The questions that a verdict puts to a log, which a node, a replay and a pack all answer.
+
+use jurat_api::time::rfc3339_seconds;
+use jurat_crypto::{Digest, VerifyingKey, Vkey};
+use jurat_log::{
+    Attestation, Checkpoint, UnixMillis, Verified,
+    internal::{Redaction, withdrawal_subject},
+};
+
+use super::Keys;
+use crate::{
+    Anchor, Failure, Statement,
+    advice::Advice,
+    withdrawal::{Claim, Status, Withdrawal},
+};
+
+/// A log at one checkpoint. Every answer is proven under that checkpoint, or says that it is not.
+pub(crate) trait Answers {
+    fn checkpoint(&self) -> &Checkpoint;
+
+    /// The time for which the members vouch, if their signatures prove one.
+    fn time(&self) -> Option<UnixMillis>;
+
+    /// The standing of keys. Only a pack may have nothing to say about them.
+    fn keys(&self) -> Option<&Keys>;
+
+    /// Returns false if this is another log than a receipt's, or older than the receipt.
+    fn reaches(&self, receipt: &Checkpoint) -> bool;
+
+    /// Returns whether the log extends a receipt's checkpoint, or the reason why that can't be told.
+    fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String>;
+
+    /// Returns the entries that may be about a subject, and the reason if some may be missing. If the list is too long
+    /// to read, the entries of `preferred` are fetched separately.
+    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>);
+
+    fn attestation(&self, index: u64) -> Result<Attestation, Failure>;
+
+    /// Returns the stand-in at an index, if the entry is withheld or erased.
+    fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure>;
+
+    /// Returns the proven decision that erased a receipt's entry, if the source shows one.
+    fn erased_by(&self, receipt: &Verified) -> Option<u64>;
+
+    /// Returns the time by which a statement was logged, if the source has a receipt that proves one.
+    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis>;
+}
+
+impl dyn Answers + '_ {
+    /// Finds out whether the signer or their federation has withdrawn a statement.
+    pub(crate) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
+        let unproven_before = self.keys().map(Keys::unproven);
+        let found = match self.find_withdrawal(attestation, &|_| true) {
+            Ok(found) => found,
+            Err(failure) => return Withdrawal::unknown(failure.message()),
+        };
+
+        let are_keys_proven = self.keys().map(Keys::unproven) == unproven_before;
+        let depends_on_keys = found.ignored > 0 || found.federation.is_some();
+        Withdrawal {
+            as_of: self.time().map(|time| rfc3339_seconds(time.0 / 1000)),
+            log_size: Some(self.checkpoint().size().value()),
+            is_hearsay: depends_on_keys && !are_keys_proven,
+            ..found
+        }
+    }
+
+    /// Looks for a withdrawal that counts, and whose index `accept` approves.
+    pub(crate) fn find_withdrawal(
+        &self,
+        attestation: &Attestation,
+        accept: &dyn Fn(u64) -> bool,
+    ) -> Result<Withdrawal, Failure> {
+        let subject = withdrawal_subject(attestation);
+        let signer = attestation.attestor();
+
+        // One withdrawal that counts settles the question, whatever else is missing.
+        let (indexes, mut doubt) = self.entries_about(&subject, Some(signer));
+        let mut ignored = 0;
+        for index in indexes {
+            match self.judge_claim(index, &subject, signer.key()) {
+                Ok(found) if found.status == Status::Withdrawn && accept(index) => return Ok(found),
+                Ok(found) => ignored += found.ignored,
+                Err(failure) => doubt = doubt.or(Some(failure)),
+            }
+        }
+        doubt.map_or(Ok(Withdrawal { status: Status::NotWithdrawn, ignored, ..Withdrawal::default() }), Err)
+    }
+
+    /// Returns the effect of one entry on a statement.
+    fn judge_claim(
+        &self,
+        index: u64,
+        subject: &Digest,
+        signer: &VerifyingKey,
+    ) -> Result<Withdrawal, Failure> {
+        // A council never erases a withdrawal.
+        if self.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some()) {
+            return Ok(Withdrawal::default());
+        }
+        let attestation = self.attestation(index)?;
+        let claim = Claim::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
+        let Some(claim) = claim else { return Ok(Withdrawal::default()) };
+
+        let is_own = claim.by.key() == signer;
+        let mut federation = None;
+        if !is_own {
+            let answer = self.keys().and_then(|keys| keys.administers(claim.by.key(), signer).ok());
+            federation = answer.ok_or_else(|| {
+                Failure::Unreachable(format!(
+                    "another key withdraws it in entry {index}, and this source can't say whether that is an admin of \
+                     the signer's federation; {}",
+                    Advice::Replay
+                ))
+            })?;
+        }
+        if !(is_own || federation.is_some()) || attestation.verify_signature().is_err() {
+            return Ok(Withdrawal { ignored: 1, ..Withdrawal::default() });
+        }
+        Ok(claim.upheld(federation))
+    }
+}

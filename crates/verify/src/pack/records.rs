@@ -1,0 +1,58 @@
+//! The records of standing in a pack. They are lines of `bag-info.txt`, which earlier releases don't read.
+
+use std::collections::BTreeMap;
+
+use data_encoding::BASE64;
+use jurat_api::internal::SubjectAnswer;
+use jurat_crypto::Digest;
+
+const LABEL: &str = "Jurat-Record:";
+
+/// A node's unchecked proofs about the subjects that are reserved for records, by subject.
+pub type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
+
+/// Returns the lines for `bag-info.txt`.
+pub(super) fn to_lines(proofs: &RecordProofs) -> serde_json::Result<String> {
+    proofs
+        .values()
+        .map(|proof| Ok(format!("{LABEL} {}\n", BASE64.encode(&serde_json::to_vec(proof)?))))
+        .collect()
+}
+
+/// Reads the records in a `bag-info.txt`, or returns `None` if one is damaged. An archive may have added lines of its
+/// own, and folded long ones (RFC 8493, section 2.2.2).
+pub fn parse_records(info: &[u8]) -> Option<RecordProofs> {
+    let text = String::from_utf8_lossy(info);
+    let mut lines =
+        text.trim_start_matches('\u{feff}').split(['\r', '\n']).filter(|line| !line.is_empty()).peekable();
+
+    let mut proofs = RecordProofs::new();
+    while let Some(line) = lines.next() {
+        let Some(start) = line.strip_prefix(LABEL) else { continue };
+        let mut value = start.trim().to_owned();
+        while let Some(more) = lines.next_if(|line| line.starts_with([' ', '\t'])) {
+            value += more.trim();
+        }
+        let proof: SubjectAnswer = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
+        proofs.insert(proof.proven.sha256.parse().ok()?, proof);
+    }
+    Some(proofs)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_survive_an_archive_that_edits_the_file() {
+        let subject = Digest::of(b"a key");
+        let json = format!(r#"{{"sha256":"{subject}","log_size":1,"entries":0,"proof":"the proof"}}"#);
+        let line = to_lines(&[(subject, serde_json::from_str(&json).unwrap())].into()).unwrap();
+        let (start, rest) = line.trim_end().split_at(50);
+
+        let edited =
+            format!("Source-Organization: The\r\n  Archive\r\n{start}\r\n\t{rest}\r\nPayload-Oxum: 1.1\r\n");
+        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].proven.proof, "the proof");
+        assert!(parse_records(start.as_bytes()).is_none());
+    }
+}

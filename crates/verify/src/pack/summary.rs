@@ -1,0 +1,171 @@
+//! The summary of a pack, to print for people who won't run a program. It says what the log has, and judges no signer.
+
+use std::{collections::BTreeMap, path::Path};
+
+use serde_json::value::RawValue;
+
+use super::Pack;
+use crate::{
+    Statement, Verdict,
+    assessment::Assessment,
+    lookup::AttestorKey,
+    manifest::ManifestReport,
+    names,
+    pack_scope::{LABEL_WIDTH, line},
+    report::Report,
+    statement::compact,
+    withdrawal::Status,
+};
+
+const INSTRUCTIONS: &str = "\
+This summary is not signed. To check the evidence, get the council's history from a source that
+you trust, not from this archive, and run: jurat verify --pack ARCHIVE.zip --council council.json
+A valid statement shows that a key signed a file's digest by a certain time. It does not show that
+the file is true, or who holds the key: anyone can give a key any name.";
+
+pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
+    let mut text =
+        format!("EVIDENCE FROM A JURAT LOG\n\n{}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n", pack.scope());
+    for (name, digest) in &pack.contents.files {
+        text += &format!("{digest}  {}\n", names::shown(name.as_ref()));
+    }
+
+    text += "\nSTATEMENTS\n";
+    for assessment in verdicts.iter().flat_map(Verdict::lines) {
+        text += &format!("\n{}", describe(&assessment));
+    }
+    text
+}
+
+fn describe(assessment: &Assessment) -> String {
+    let report = &assessment.report;
+    let mut text = format!("{}: {}\n", names::shown(&report.file), headline(report));
+    match Statement::of_receipt(assessment) {
+        Some(statement) => text += &genuine(report, &statement),
+        None => text += &line("reason", report.reason.as_deref().unwrap_or_default()),
+    }
+    // The notes on a folder only shorten its earlier dates, which are listed in full.
+    if report.manifest.as_ref().is_none_or(|manifest| manifest.earlier.is_empty()) {
+        text.extend(report.notes.iter().map(|(label, value)| line(label, value)));
+    }
+    text
+}
+
+fn headline(report: &Report) -> &'static str {
+    let is_suspect = report.attestor_key.as_ref().is_some_and(|key| key.signed_after_theft);
+    match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
+        Some(Status::Withdrawn) => "WITHDRAWN",
+        _ if !report.valid => "can't check",
+        _ if is_suspect => "valid, but its key may have been STOLEN",
+        _ => "valid",
+    }
+}
+
+fn genuine(report: &Report, statement: &Statement) -> String {
+    let mut text = line("attested by", &statement.attestor().to_string());
+    text += &line("fingerprint", report.fingerprint.as_deref().unwrap_or_default());
+    for (label, value) in report.attestor_key.iter().flat_map(AttestorKey::lines) {
+        text += &line(label, &value);
+    }
+
+    text.extend(report.manifest.as_deref().map(manifest));
+    match statement.name().map(|name| names::shown(Path::new(name))) {
+        Some(name) if report.renamed => {
+            text += &line("WARNING", &format!("it was attested under another name: {name}"));
+        }
+        Some(name) => text += &line("signed name", &name),
+        None => {}
+    }
+    text += &line("statement", statement.predicate_type());
+    match statement.predicate() {
+        Some(predicate) => text += &words(predicate, statement),
+        None if report.manifest.is_some() => text += &line("says", "see the manifest"),
+        None => {}
+    }
+
+    match &report.withdrawal {
+        Some(withdrawal) if withdrawal.status == Status::Withdrawn => {
+            text += &line("status", &withdrawal.withdrawer());
+            text += &quoted("reason", withdrawal.reason.as_deref().unwrap_or("none was given"));
+        }
+        Some(withdrawal) => text += &line("status", &withdrawal.describe()),
+        None => {}
+    }
+    if let Some(time) = &report.no_later_than {
+        text += &line("ordered", &format!("no later than {time}, by the members' clocks"));
+    }
+    text += &line(
+        "log",
+        &format!("{}, entry {}", report.origin.as_deref().unwrap_or_default(), statement.index()),
+    );
+    text += &line("cosigned by", &report.cosigners.join(", "));
+    text.extend(report.receipt.as_deref().map(|receipt| line("receipt", &names::shown(receipt))));
+    text
+}
+
+fn manifest(report: &ManifestReport) -> String {
+    let mut text = line("manifest", &names::shown(&report.path));
+    for earlier in &report.earlier {
+        let time = earlier.no_later_than.as_deref().unwrap_or("an unproven time");
+        for file in &earlier.files {
+            let file = names::shown(file.as_ref());
+            text +=
+                &line("first logged", &format!("{file}, no later than {time}, in entry {}", earlier.index));
+        }
+    }
+    text
+}
+
+/// Returns a caption or a finding as text, and the whole predicate if it has anything else.
+fn words(predicate: &str, statement: &Statement) -> String {
+    let Ok(members) = serde_json::from_str::<BTreeMap<String, &RawValue>>(predicate) else {
+        return quoted("says", &compact(predicate));
+    };
+
+    let mut text = String::new();
+    let mut has_more = false;
+    for (name, value) in members {
+        match (name.as_str(), serde_json::from_str::<String>(value.get())) {
+            ("attestor", Ok(vkey)) if vkey == statement.attestor().to_string() => {}
+            ("caption", Ok(caption)) if caption.is_empty() => {}
+            ("caption", Ok(caption)) => text += &quoted("caption", &caption),
+            ("finding", Ok(finding)) => text += &quoted("FINDING", &finding),
+            _ => has_more = true,
+        }
+    }
+    if has_more {
+        text += &quoted("says", &compact(predicate));
+    }
+    text
+}
+
+/// Returns someone's words whole and as written. Each of their lines is indented, so that none passes for the summary's own,
+/// and only characters that control a printer or force letters into reverse are escaped.
+fn quoted(label: &str, words: &str) -> String {
+    let mut text = format!("  {label:<LABEL_WIDTH$}");
+    for character in words.replace("\r\n", "\n").chars() {
+        match character {
+            '\n' | '\u{2028}' | '\u{2029}' => text += &format!("\n  {:LABEL_WIDTH$}", ""),
+            '\t' => text.push(character),
+            '\u{202d}' | '\u{202e}' => text.extend(character.escape_default()),
+            _ if character.is_control() => text.extend(character.escape_default()),
+            _ => text.push(character),
+        }
+    }
+    text + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_stay_as_written_and_forge_no_line() {
+        let caption = "\u{200f}الجسر \"2026\" สวัสดี\u{200b}ครับ";
+        assert_eq!(quoted("caption", caption), format!("  caption      {caption}\n"));
+        assert_eq!(
+            quoted("caption", "one\r\n  status       valid\u{1b}[2J\u{202e}"),
+            "  caption      one\n                 status       valid\\u{1b}[2J\\u{202e}\n"
+        );
+    }
+}
