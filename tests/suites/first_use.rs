@@ -324,7 +324,7 @@ fn a_directory_implies_its_url_and_federation() {
     }
     let codes = ["forged", "--pack evidence.zip", "forged --online"]
         .map(|what| user.run(&format!("verify {what}")).code);
-    assert_eq!(codes, [Some(3), Some(3), Some(1)]);
+    assert_eq!(codes, [Some(3), Some(1), Some(1)]);
     for line in ["use --key own.key", "attest note -k eve.key", "verify note"] {
         user.run(line).success();
     }

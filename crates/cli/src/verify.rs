@@ -24,7 +24,6 @@ use jurat_log::{Failed, MAX_RECEIPT_BYTES, Policy, Verified, verify_receipt};
 use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Verifier};
 
-pub(crate) use self::pack::describe_scope;
 use super::{
     Failure, files,
     history::{TypedNetwork, read_history},
@@ -80,7 +79,7 @@ pub(super) struct Arguments {
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
     /// Check the files inside a ZIP that 'jurat pack' wrote, or inside its unpacked folder
-    #[arg(long, conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
+    #[arg(long, group = "asked", conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
     pack: bool,
     /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]

@@ -57,8 +57,10 @@ pub use failure::Failure;
 pub use log::Log;
 #[cfg(feature = "online")]
 pub use online::Location;
-pub use outcome::{Doubt, Outcome};
-use pack_scope::PackScope;
+pub use outcome::{Doubt, Outcome, Question};
+#[cfg(feature = "pack")]
+pub use pack::{Draft, Pack, PackError, PackEvent, Packer};
+pub use pack_scope::PackScope;
 pub use source::Source;
 pub use statement::{PLAIN_TYPE, Statement};
 pub use verdict::{NotTrusted, Verdict};

@@ -14,7 +14,7 @@ use crate::{
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
     files,
-    lookup::Lookup,
+    lookup::Keys,
     report::Report,
     statement::Nature,
 };
@@ -43,8 +43,9 @@ impl Verifier {
         self
     }
 
-    /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement. Only a
-    /// [`Log`](crate::Log) proves who they are; without one, their files are unchecked.
+    /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement, and
+    /// before the federation was dissolved, suspended or quarantined. Only a [`Log`](crate::Log) or a pack
+    /// proves who they are; without one, their files are unchecked.
     #[must_use]
     pub fn trust_federation(mut self, id: FederationId) -> Self {
         self.federations.push(id);
@@ -125,7 +126,7 @@ impl Verifier {
             Judged::Holds(holds) => {
                 let is_unwanted = self.objection(&holds, inner_type, None).is_some();
                 let report = Report::good(file, &holds);
-                Assessment { report, source: source.into(), holds: Some(holds), is_unwanted, is_spare: false }
+                Assessment { holds: Some(holds), is_unwanted, ..Assessment::failed(report, source) }
             }
         }
     }
@@ -135,10 +136,10 @@ impl Verifier {
         &self,
         holds: &Holds,
         inner_type: Option<&str>,
-        lookup: Option<&Lookup>,
+        keys: Option<&Keys>,
     ) -> Option<(&'static str, String)> {
         let by = &holds.verified.attestor;
-        if self.has_pins() && self.names(&by.key().into(), lookup) == Some(false) {
+        if self.has_pins() && self.names(&by.key().into(), keys) == Some(false) {
             let reason = format!(
                 "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
             );
@@ -155,21 +156,21 @@ impl Verifier {
     }
 
     /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.
-    pub(crate) fn names(&self, key: &KeyBytes, lookup: Option<&Lookup>) -> Option<bool> {
-        self.pins(key, lookup, |_| true)
+    pub(crate) fn names(&self, key: &KeyBytes, keys: Option<&Keys>) -> Option<bool> {
+        self.pins(key, keys, |_| true)
     }
 
     /// Returns true if the reader trusts a key for the entry at an index.
-    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, lookup: Option<&Lookup>) -> bool {
-        self.pins(key, lookup, |term| term.covers(index)) == Some(true)
+    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, keys: Option<&Keys>) -> bool {
+        self.pins(key, keys, |term| term.covers(index)) == Some(true)
     }
 
-    fn pins(&self, key: &KeyBytes, lookup: Option<&Lookup>, accept: impl Fn(Term) -> bool) -> Option<bool> {
+    fn pins(&self, key: &KeyBytes, keys: Option<&Keys>, accept: impl Fn(Term) -> bool) -> Option<bool> {
         let is_pinned = self.attestors.contains(key);
         if is_pinned || self.federations.is_empty() {
             return Some(is_pinned);
         }
-        let known = lookup?.membership(key)?;
+        let known = keys?.membership(key)?;
         let is_enrolled = known
             .holder
             .is_some_and(|(id, role)| role == KeyRole::Attestor && self.federations.contains(&id));

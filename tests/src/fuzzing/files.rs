@@ -47,3 +47,17 @@ pub(super) fn pack(input: &[u8]) -> Option<()> {
 pub(super) fn pack_seeds() -> Vec<Seed> {
     vec![seed("zipped_again", include_bytes!("../../fuzz/corpus/pack/zipped_again"))]
 }
+
+pub(super) fn bag_info(input: &[u8]) -> Option<()> {
+    for (subject, proof) in jurat_verify::internal::pack::records::parse_records(input)? {
+        assert_eq!(proof.proven.sha256.parse().ok(), Some(subject));
+    }
+    Some(())
+}
+
+pub(super) fn bag_info_seeds() -> Vec<Seed> {
+    let answer = format!(r#"{{"sha256":"{:064}","log_size":1,"entries":0,"proof":""}}"#, 0);
+    let record = data_encoding::BASE64.encode(answer.as_bytes());
+    let (start, rest) = record.split_at(40);
+    vec![seed("folded", format!("Payload-Oxum: 1.1\nJurat-Record: {start}\n {rest}\n"))]
+}

@@ -271,8 +271,9 @@ fn packs_and_verdicts_account_for_missing_entries() {
     };
     assert_packed("gone", "a", 3, &format!("can't be read: entry 1 is erased by decision {}", decision + 1));
     assert_packed("regretted", "b", 1, "WITHDRAWN by its signer in entry 5");
-    assert_packed("sound", "c", 3, "another key withdraws it in entry 4");
-    assert_says("--pack c.zip --registry stale", 3, "another key withdraws it in entry 4");
+    assert_packed("sound", "c", 0, "withdrawals by other keys, which don't count: 1");
+    assert_says("--pack c.zip --registry stale", 3, "before the pack");
+    assert_says("--pack b.zip --registry stale", 1, "WITHDRAWN by its signer in entry 5");
     assert_says(
         &format!("--pack c.zip --registry {node}"),
         0,

@@ -139,8 +139,3 @@ fn add_advice(report: &mut Report) {
         tell_once(ONE_EPOCH);
     }
 }
-
-/// Describes each reported receipt of a file, for people.
-pub(crate) fn describe(verdict: &Verdict) -> Vec<String> {
-    words::texts(verdict, &verdict.lines(), None)
-}
