@@ -9,6 +9,7 @@ import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { attest, digest, fetchFederation, generateKey, withdraw } from "../js/src/index.js";
+import { MANIFEST_TYPE } from "../js/src/manifest.js";
 import { topics } from "../js/src/records.js";
 import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
@@ -369,6 +370,46 @@ async function flood(log) {
   keepSource("flooded", await answersOf(log.url, log.about("buried")));
 }
 
+/** Manifests that must hide nothing, a withheld photo, and a federation that ends. @param {Newsroom} log */
+async function magazine(log) {
+  await log.start();
+  files["magazine.json"] = log.anchor;
+  await log.found();
+  /** @param {string} name @param {string} [base] */
+  const keep = async (name, base) =>
+    keepSource(name, await answersOf(log.url, Object.values(log.receipts), [await digest("indexed-photo\n")]), base);
+
+  log.manifest("embargo", "--private --key desk.key", { "photo.jpg": "embargoed" });
+  await log.say("embargoed", "desk");
+  await log.say("embargoed.finding", "desk", FINDING);
+  log.manifest("burglary", "--private --key phone.key", { "photo.jpg": "burgled" });
+  log.manifest("catalogue", "--manifest --key desk.key", { "photo.jpg": "burgled" });
+  await log.say("burgled.finding", "desk", FINDING);
+  log.submit("revoke --key phone.key");
+  log.manifest("index", "--manifest --key desk.key", { "photo.jpg": "indexed-photo" });
+  await log.say("index.finding", "desk", { type: MANIFEST_TYPE, ...FINDING });
+
+  const held = await log.say("held", "desk");
+  for (const file of ["while-active", "recanted"]) await log.say(file, "desk");
+  await log.say("recanted.finding", "desk", FINDING);
+
+  await log.erase([]);
+  const decide = (/** @type {string} */ action) =>
+    log.submit(`proposal create ${action} --description order --team board --key board.key --as fed:lab --key log`);
+  decide("--suspend fed:paper");
+  await log.say("while-suspended", "desk");
+  await keep("suspended");
+  decide("--reinstate fed:paper");
+  await keep("magazine");
+  log.administer("dissolve");
+  await log.say("once-dissolved", "desk");
+  await log.retract("recanted.finding", "desk");
+  await keep("dissolved");
+
+  log.run(`log withhold log ${held} --reason order`);
+  await keep("holds-back", "dissolved");
+}
+
 /** A log that begins under version 4 of the rules, and adopts version 5. @param {Newsroom} log */
 async function adoption(log) {
   log.write("log/genesis.json", JSON.stringify({ ...JSON.parse(log.read("log/genesis.json")), registry_rules: 4 }));
@@ -455,6 +496,7 @@ async function replacements(council) {
 for (const [story, Stage] of [
   [newsroom, Newsroom],
   [flood, Newsroom],
+  [magazine, Newsroom],
   [adoption, Newsroom],
   [replacements, Council],
 ]) {
@@ -468,7 +510,7 @@ writeFileSync(new URL("recorded.json.gz", import.meta.url), gzipSync(JSON.string
 // A further manifest is named after its digest, which depends on the new keys.
 const path = new URL("situations.json", import.meta.url);
 let table = readFileSync(path, "utf8");
-for (const name of ["dist-1", "dist-2", "dist-3"]) {
+for (const name of ["dist-1", "dist-2", "dist-3", "burglary"]) {
   const id = RegExp(`(?!20250131)[0-9a-f]{8}(?=\\.jurat\\.json[.a-z]*": "${name})`, "g");
   table = table.replace(id, (await digest(files[name])).slice(0, 8));
 }

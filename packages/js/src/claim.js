@@ -10,6 +10,7 @@ import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";
 import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, ownSubjects, parseManifest, unedited } from "./manifest.js";
 import { natureOf } from "./nature.js";
+import { QUESTIONS } from "./outcome.js";
 import { readReceipt } from "./receipt.js";
 import { leafHash, parseAttestation, signedMessage, withdrawalSubject } from "./statement.js";
 import { isIncluded } from "./tree.js";
@@ -38,7 +39,15 @@ import { isIncluded } from "./tree.js";
 /** @typedef {Claim & { signed: Signed }} Genuine */
 
 /** One receipt doesn't decide a file's outcome. These values stand in until the rules do. @type {api.Judgement} */
-const UNJUDGED = { outcome: "unchecked", outcome_reason: "", doubt: null, log_asked: false, as_of: null, strangers: 0 };
+const UNJUDGED = {
+  outcome: "unchecked",
+  outcome_reason: "",
+  doubt: null,
+  log_asked: false,
+  as_of: null,
+  not_asked: QUESTIONS,
+  strangers: 0,
+};
 
 /**
  * @param {api.Content} file
@@ -192,7 +201,7 @@ async function checkReceipt(file, receipt, anchor, options) {
     predicate_type: statement.predicateType,
     predicate: statement.predicate ? valueOrText(statement.predicate) : null,
     predicate_text: statement.predicate ?? null,
-    ...natureOf(statement.predicateType, statement.predicate, attestor.text),
+    ...natureOf(statement.predicateType, statement.predicate),
     subject_name: subject.name,
     renamed: subject.renamed,
     index: Number(index),
@@ -216,17 +225,19 @@ async function checkListed(given, receipt, anchor, options, compare) {
   let isPrivate = true;
   try {
     const { bytes, sha256 = "", ...claim } = await checkManifest(given, receipt, anchor, options);
-    if (claim.verdict.predicate_type !== MANIFEST_TYPE) {
+    // A finding endorses nothing, whatever its type.
+    if (claim.verdict.predicate_type !== MANIFEST_TYPE || claim.verdict.finding) {
       throw new Unrelated("manifest", "the manifest was attested only as a file, which does not endorse its contents");
     }
 
     const manifest = parseManifest(bytes);
     const { summary, predicate } = manifest;
     const shown = { sha256, ...summary, name: null, missing: [], added: [], changed: [], excluded: [] };
-    const nature = natureOf(summary.predicate_type, predicate, claim.signed.attestation.attestor.text);
+    const nature = natureOf(summary.predicate_type, predicate);
     const verdict = { ...claim.verdict, ...nature, manifest: shown };
-    isPrivate = summary.private;
-    const listing = withType({ ...claim, verdict, isPrivate }, options);
+    // From here on, a failure means that the manifest doesn't list the file, and so keeps no secret about it.
+    isPrivate = false;
+    const listing = withType({ ...claim, verdict, isPrivate: summary.private }, options);
     return await compare(listing, manifest, shown);
   } catch (error) {
     return failed({ receipt, isPrivate }, error);

@@ -141,6 +141,7 @@ export const mayBeStolen = (standing, time) =>
  * @param {number} index of the entry that it signed
  */
 export function isSuspect(standing, time, index) {
+  if ((standing?.retired_index ?? Infinity) <= index) return true;
   if (standing?.ended_index) return mayBeStolen(standing, time) || standing.ended_index < index;
   const retired = standing?.revoked_at;
   const hadGrace = retired && isBefore(retired, standing.grace_until);

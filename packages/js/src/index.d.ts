@@ -51,6 +51,9 @@ export type Outcome =
 /** Why an outcome is `unchecked`. The first that applies is given, so the last means that no other does. */
 export type Doubt = "no-evidence" | "incomplete" | "voided-finding" | "erased" | "stale" | "key-unproven";
 
+/** Something that only the log can tell: findings and other statements, withdrawals, or thefts and federations. */
+export type Question = "findings" | "withdrawals" | "keys";
+
 /** What all statements about a file add up to. */
 export interface Judgement {
   outcome: Outcome;
@@ -61,6 +64,11 @@ export interface Judgement {
   log_asked: boolean;
   /** The time of the log's oldest answer (RFC 3339, UTC). Nothing is known about later entries. */
   as_of: string | null;
+  /**
+   * What the log was not asked, so that the outcome may miss it: everything without a `node`, and findings if a private
+   * manifest keeps the file's digest secret.
+   */
+  not_asked: Question[];
   /** Number of statements that are not by a pinned key, or not of the type that you asked for. */
   strangers: number;
 }
@@ -195,7 +203,7 @@ export interface Standing {
   successor: string | null;
   /** A federation's key is trusted from this entry on. If that is unknown, its statements are `unchecked`. */
   enrolled_index?: number | null;
-  /** The first entry for which the federation's key is not trusted. */
+  /** The first entry for which the federation's key is not trusted: it was revoked, or its federation ended. */
   retired_index?: number | null;
   /** The entry that first rotated or revoked the key; 0 if that was under earlier rules. */
   ended_index?: number | null;

@@ -6,7 +6,7 @@ import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
 import { Listing, MAX_LISTED_ENTRIES, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
-import { decide, isStale } from "./outcome.js";
+import { decide, isStale, QUESTIONS, stands } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
 import { UNPROVEN } from "./proof.js";
 import { signerIn } from "./redaction.js";
@@ -40,12 +40,13 @@ export async function inquire(evidence, lookup, options) {
 }
 
 /** @param {Ruling} ruling @returns {api.Judgement} */
-export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, strangers }) => ({
+export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, strangers }) => ({
   outcome,
   outcome_reason: reason,
   doubt,
   log_asked: isAsked,
   as_of: asOf,
+  not_asked: notAsked,
   strangers,
 });
 
@@ -77,6 +78,10 @@ class Inquiry {
     /** The log's answer about the file's own digest. @type {List | undefined} */
     this.list = undefined;
     this.isAsked = false;
+    /** Whether the log was searched for statements about the file, or about the files of the folder. */
+    this.isSearched = false;
+    /** Whether a private manifest has prevented that search. */
+    this.isSilenced = false;
   }
 
   /** @param {string} id @param {number} index */
@@ -96,24 +101,21 @@ class Inquiry {
     const genuine = claims.filter(isGenuine);
     this.isAsked = true;
 
-    const isPrivate = this.evidence.isPrivate || claims.some((claim) => claim.isPrivate);
+    // The receipt of a manifest, even of a public one, has only the manifest's digest.
+    const isPublished = genuine.some(({ verdict }) => !verdict.manifest);
+    const isPrivate = !isPublished && (this.evidence.isPrivate || claims.some((claim) => claim.isPrivate));
     if (sha256 && !isPrivate && (genuine.length > 0 || claims.length === 0)) {
       // If no receipt holds, one may belong to a private manifest that the reader left out.
       this.list = await this.read(lookup, sha256);
+      this.isSearched = true;
     }
     for (const [digest, claim] of new Map(genuine.map((claim) => [claim.verdict.manifest?.sha256, claim]))) {
       if (digest) await this.read(lookup, digest, claim);
     }
 
     const parts = new Set(this.pins.isEmpty ? [] : genuine.flatMap((claim) => claim.parts ?? []));
-    if (!isPrivate) await this.readParts(lookup, parts);
-    else if (sha256 || parts.size > 0) {
-      // Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
-      const isOwn = genuine.some(
-        ({ isPrivate, signed }) => isPrivate && this.matters(signed.attestation, signed.index),
-      );
-      if (!isOwn) this.doubts.push("incomplete");
-    }
+    if (isPrivate) this.isSilenced = Boolean(sha256) || parts.size > 0;
+    else await this.readParts(lookup, parts);
 
     for (const [at, claim] of this.claims.entries()) {
       if (!isGenuine(claim)) continue;
@@ -129,6 +131,7 @@ class Inquiry {
       return;
     }
     for (const part of parts) {
+      this.isSearched = true;
       // A source that fails would do so for each of thousands of files.
       const { complete, redacted } = await this.read(lookup, part, "part");
       if (!complete && redacted.length === 0) return;
@@ -168,7 +171,7 @@ class Inquiry {
         if (!this.pins.asksAbout(gap.fingerprint ?? "")) continue;
         await this.identify(search, signerIn(await search.tiles.entry(BigInt(gap.index))));
       }
-      if (!isComplete) this.doubts.push("incomplete");
+      if (!entries.isCompleteWith(atHand.map(({ index }) => index))) this.doubts.push("incomplete");
       return {
         sha256,
         checked: true,
@@ -189,9 +192,10 @@ class Inquiry {
   async add(lookup, search, entry, listing) {
     const { attestation } = entry;
     const { predicateType, predicate } = attestation.statement;
-    const endorsed = predicateType === MANIFEST_TYPE && listing !== "part" ? listing : undefined;
+    const { finding } = natureOf(predicateType, predicate);
+    const endorsed = predicateType === MANIFEST_TYPE && !finding && listing !== "part" ? listing : undefined;
     // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
-    if (listing && !endorsed && !natureOf(predicateType, predicate, "").finding) return;
+    if (listing && !endorsed && !finding) return;
 
     const id = withdrawalSubject(attestation);
     const index = Number(entry.index);
@@ -261,11 +265,21 @@ class Inquiry {
       this.doubts.push("key-unproven");
   }
 
+  /** @returns {api.Question[]} */
+  notAsked() {
+    const hasAnswered = this.isAsked && this.times.length > 0;
+    if (!hasAnswered) return [...QUESTIONS];
+    return this.isSearched ? [] : ["findings"];
+  }
+
   conclude() {
     const statements = this.statements();
     for (const { claim, isJudged, isTheirs } of statements) if (claim && isJudged) this.noteDoubts(claim, isTheirs);
     const signers = [...this.seen, ...this.erased.map(({ fingerprint }) => fingerprint)];
     if (signers.some((signer) => this.pins.isOpen(signer ?? "", this.isAsked))) this.doubts.push("key-unproven");
+    // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
+    const privateStands = statements.some((one) => one.isTheirs && stands(one) && one.claim?.verdict.manifest?.private);
+    if (this.isSilenced && !this.pins.isEmpty && !privateStands) this.doubts.push("incomplete");
     const now = Number(this.options.now ?? Date.now());
     if (this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
 
@@ -300,6 +314,7 @@ class Inquiry {
       list: this.list,
       isAsked: this.isAsked,
       asOf: this.times.includes(null) ? null : ([...this.times].sort()[0] ?? null),
+      notAsked: this.notAsked(),
       strangers: statements.length - theirs.length,
     };
   }

@@ -219,15 +219,26 @@ export class Listing {
     return this.redacted.find(({ decision }) => decision === null);
   }
 
+  /** Whether the source is known to have left an index out of its list. */
+  get lacksIndexes() {
+    const { chain } = this.search;
+    return this.isCutShort || (chain !== null && !equal(chainOf(this.indexes), chain));
+  }
+
   /** Whether the pass is known to have missed an entry. */
   get isBroken() {
-    const { chain } = this.search;
-    return this.isCutShort || Boolean(this.withheld) || (chain !== null && !equal(chainOf(this.indexes), chain));
+    return this.lacksIndexes || Boolean(this.withheld);
   }
 
   /** Whether the pass is proven to have missed no entry. */
   get isComplete() {
-    return this.search.chain !== null && !this.isBroken;
+    return this.isCompleteWith([]);
+  }
+
+  /** Like `isComplete`, for a reader who has the receipts of these entries, withheld or not. @param {number[]} atHand */
+  isCompleteWith(atHand) {
+    const hasGap = this.redacted.some(({ index, decision }) => decision === null && !atHand.includes(index));
+    return this.search.chain !== null && !this.lacksIndexes && !hasGap;
   }
 }
 

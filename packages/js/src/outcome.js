@@ -1,6 +1,6 @@
 // The rules that give a file its one outcome. They read no clock and send no request.
 
-/** @import { Doubt, Outcome } from "./index.js" */
+/** @import { Doubt, Outcome, Question } from "./index.js" */
 
 /**
  * @typedef {object} Statement What the rules need to know about a genuine statement.
@@ -22,6 +22,9 @@
  * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
  */
 
+/** @type {Question[]} */
+export const QUESTIONS = ["findings", "withdrawals", "keys"];
+
 const STALE_MS = 60 * 60 * 1000;
 
 /** The gravest comes first. @type {Record<Doubt, string>} */
@@ -30,7 +33,7 @@ const DOUBTS = {
   incomplete: "a statement or a withdrawal may be missing",
   "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
   erased: "a trusted key's last statement was erased",
-  stale: "the log's answer is over an hour old",
+  stale: "the log's answer is over an hour old, or this device's clock is ahead",
   "key-unproven": "the standing of the signer's key is not proven",
 };
 
@@ -48,7 +51,7 @@ const REASONS = {
 export const isStale = (time, now) => !(now - Date.parse(time ?? "") <= STALE_MS);
 
 /** @param {Statement} statement */
-const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
+export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
 
 /**
  * Applies the first rule that fits, and returns the statement that decides.

@@ -59,8 +59,12 @@ export class Records {
     const record = await this.key(key, start);
     if (!record) return undefined;
     const { holder, revocation } = record;
-    const federation = holder && (await this.federation(holder.id));
+    const last = holder && (await this.last(topics.federation(holder.id)));
+    const federation = holder && last?.body ? readFederation(holder.id, last.body) : null;
     if (holder && !federation) return undefined;
+    // The admins of a federation that has ended can't be relied on to retire a key or report it stolen.
+    const ends = [record.term.retired_index, last && federation?.status !== "active" ? last.index : null];
+    const retired = Math.min(...ends.map((end) => end ?? Infinity));
 
     const now = Math.max(Date.parse(asOf ?? "") || 0, Number(this.checkpoint.batch?.time));
     const revoked = revocation && (now <= revocation.until ? "in-grace" : "revoked");
@@ -75,6 +79,7 @@ export class Records {
       ...prevailingClaim(record, federation?.admitted === true),
       successor: await this.successor(record, start),
       ...record.term,
+      retired_index: retired === Infinity ? null : retired,
       as_of: asOf,
       log_size: Number(this.checkpoint.size),
       proven: Boolean(holder || revocation) || !hasGap,
@@ -87,16 +92,6 @@ export class Records {
     // Under earlier rules, anyone could attest a reserved subject.
     const body = last && last.index <= start.index ? BLANK : last?.body;
     return body && readKey(body);
-  }
-
-  /** @param {string} id */
-  async federation(id) {
-    const body = (await this.last(topics.federation(id)))?.body;
-    if (!body) return null;
-    const reader = new Reader(body, "registry");
-    const name = reader.text();
-    const [status, seat, admission] = reader.bytes(3);
-    return { id, name, status: STATUSES[status], on_council: seat === 1, admitted: admission === 1 };
   }
 
   /** @param {KeyRecord} record @param {Last} start */
@@ -151,6 +146,14 @@ export class Records {
       body: isRecord && !hashes.includes(null) && isIncluded(inclusion) ? entry.subarray(end) : undefined,
     };
   }
+}
+
+/** @param {string} id @param {Uint8Array} body */
+function readFederation(id, body) {
+  const reader = new Reader(body, "registry");
+  const name = reader.text();
+  const [status, seat, admission] = reader.bytes(3);
+  return { id, name, status: STATUSES[status], on_council: seat === 1, admitted: admission === 1 };
 }
 
 /** @param {Uint8Array} body */

@@ -38,9 +38,10 @@ const named = (words) => situations.find(({ name }) => name.includes(words));
 for (const situation of situations.filter(({ paths }) => !paths)) {
   test(situation.name, async () => {
     for (const call of callsFor(situation)) {
-      const { outcome, doubt, log_asked } = await call();
+      const { outcome, doubt, log_asked, not_asked } = await call();
       assert.deepEqual([outcome, doubt], [situation.outcome, situation.doubt], String(call));
       assert.equal(log_asked, Boolean(situation.source));
+      if (situation.not_asked) assert.deepEqual(not_asked, situation.not_asked);
     }
   });
 }
@@ -64,6 +65,11 @@ test("a wanted type leaves out other statements, but no finding", async () => {
     verdicts.map(({ outcome }) => outcome),
     ["unknown-signer", "disputed"],
   );
+});
+
+test("a copy under another name is as plain as the statement", async () => {
+  const copy = recorded.files["before-enrolment.copy.jurat"];
+  assert.equal((await verify(recorded.files["before-enrolment"], copy, council)).plain, true);
 });
 
 test("a federation's key with an unknown enrolment is not trusted", async () => {

@@ -101,6 +101,8 @@ class Situations(unittest.TestCase):
                 with self.subTest(situation["name"], function=call.func.__name__):
                     answer = call()
                     self.assertEqual((answer.outcome, answer.doubt), (situation["outcome"], situation.get("doubt")))
+                    if "not_asked" in situation:
+                        self.assertEqual(list(answer.not_asked), situation["not_asked"])
                     if isinstance(answer, jurat.Ruling):
                         self.assertEqual(bool(answer), situation["outcome"] == "trusted")
 
@@ -108,6 +110,10 @@ class Situations(unittest.TestCase):
         ruling, found = (call() for call in self.calls_for(named("110 statements")))
         self.assertEqual((ruling.strangers, ruling.decisive.predicate["finding"]), (110, "fabricated"))
         self.assertEqual([each.verdict.failed for each in found.attestations], ["attestor", None])
+
+    def test_a_copy_under_another_name_is_as_plain_as_the_statement(self):
+        names = ("before-enrolment", "before-enrolment.copy.jurat", "council.json")
+        self.assertTrue(jurat.verify(*(RECORDED["files"][name].encode() for name in names)).plain)
 
     def test_a_private_digest_is_not_sent_even_if_the_receipt_is_damaged(self):
         situation = named("a private file")

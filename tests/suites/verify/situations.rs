@@ -13,7 +13,7 @@ use std::{
 use data_encoding::BASE64;
 use jurat_tests::finish;
 use jurat_verify::{Anchor, Failure, FederationId, Source, Verifier, Vkey};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 static TABLE: LazyLock<Value> = LazyLock::new(|| read("situations.json"));
@@ -131,8 +131,8 @@ impl Run {
     }
 }
 
-/// Plays all situations. `judge` returns the outcome and the doubt, and details for a mismatch.
-fn play(judge: impl Fn(&Run) -> ([Value; 2], String)) {
+/// Plays all situations. `judge` returns the outcome, the doubt and what was not asked, and details for a mismatch.
+fn play(judge: impl Fn(&Run) -> ([Value; 3], String)) {
     let mut wrong = Vec::new();
     for row in TABLE.as_array().unwrap() {
         // Rust takes no list of a federation's keys, so a replay stands in for one.
@@ -142,10 +142,12 @@ fn play(judge: impl Fn(&Run) -> ([Value; 2], String)) {
 
         for (is_replay, expected) in [(false, asked), (true, replayed)] {
             let Some(expected) = expected else { continue };
-            let ([outcome, doubt], details) = judge(&Run::new(row, is_replay));
-            if outcome != *expected || (!is_replay && doubt != row["doubt"]) {
+            let ([outcome, doubt, not_asked], details) = judge(&Run::new(row, is_replay));
+            let agrees =
+                doubt == row["doubt"] && row.get("not_asked").is_none_or(|expected| *expected == not_asked);
+            if outcome != *expected || !(is_replay || agrees) {
                 wrong.push(format!(
-                    "{} (replay: {is_replay}): {outcome} {doubt}, not {expected} {}: {details}",
+                    "{} (replay: {is_replay}): {outcome} {doubt} {not_asked}, not {expected} {}: {details}",
                     row["name"], row["doubt"]
                 ));
             }
@@ -174,7 +176,10 @@ fn the_library_gives_the_outcomes_of_the_table() {
         if let Some((log, now)) = log {
             verdict = verifier.confirm(verdict, &log, UNIX_EPOCH + Duration::from_secs(now));
         }
-        ([verdict.outcome().to_string().into(), serde_json::json!(verdict.doubt())], verdict.to_string())
+        (
+            [verdict.outcome().to_string().into(), json!(verdict.doubt()), json!(verdict.not_asked())],
+            verdict.to_string(),
+        )
     });
 }
 
@@ -198,7 +203,7 @@ fn the_command_gives_the_outcomes_of_the_table() {
         let line = lines.iter().find(|line| line["file"] == run.file()).unwrap_or(&Value::Null);
         assert!(finished.code != Some(0) || line["outcome"] == "trusted", "{finished:?}");
         (
-            [line["outcome"].clone(), line["doubt"].clone()],
+            [line["outcome"].clone(), line["doubt"].clone(), line["not_asked"].clone()],
             format!("{} {}", line["outcome_reason"], finished.stderr.trim()),
         )
     });

@@ -5,7 +5,7 @@ from ._client import Attested, Found, attest, find, withdraw
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
-from ._outcome import Doubt, Outcome
+from ._outcome import Doubt, Outcome, Question
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
 from ._text import Failure
@@ -26,6 +26,7 @@ __all__ = [
     "Manifest",
     "Outcome",
     "ProofVerdict",
+    "Question",
     "Redacted",
     "Ruling",
     "Standing",

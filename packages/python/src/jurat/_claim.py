@@ -104,13 +104,16 @@ class Checker:
         except Failure as failure:
             return replace(failed(failure), is_private=True)
 
-        claim = replace(claim, is_private=True)
+        may_be_private = True
         try:
-            if claim.type != MANIFEST_TYPE:
+            # A finding endorses nothing, whatever its type.
+            if claim.type != MANIFEST_TYPE or claim.verdict.finding:
                 problem = "the manifest was attested only as a file, which does not endorse its contents"
                 raise Unrelated("manifest", problem)
             manifest, subjects, predicate = parse_manifest(data)
-            plain, finding = nature_of(manifest.predicate_type, predicate, claim.attestation.attestor.text)
+            # From here on, a failure means that the manifest doesn't list the file, and so keeps no secret about it.
+            may_be_private = False
+            plain, finding = nature_of(manifest.predicate_type, predicate)
             verdict = replace(claim.verdict, manifest=manifest, plain=plain, finding=finding)
             claim = self._with_type(replace(claim, verdict=verdict, is_private=manifest.private))
             if not callable(target):
@@ -121,7 +124,7 @@ class Checker:
             signed, renamed = _subject_for(((each.sha256, each.name) for each in own or subjects), target(), name)
             return replace(claim, verdict=replace(verdict, renamed=renamed, manifest=replace(manifest, name=signed)))
         except Failure as failure:
-            return failed(failure, claim)
+            return replace(failed(failure), is_private=may_be_private)
 
     def with_pins(self, claim: Genuine) -> Genuine:
         """Applies the pins again, after the log has proven keys."""
@@ -156,7 +159,7 @@ class Checker:
             raise Failure("inclusion", "the entry is not in the checkpoint's tree")
         endorsement = endorse(receipt.note)
         signer = fingerprint_of(attestor.key)
-        plain, finding = nature_of(statement.predicate_type, statement.predicate, attestor.text)
+        plain, finding = nature_of(statement.predicate_type, statement.predicate)
 
         verdict = Verdict(
             valid=True,

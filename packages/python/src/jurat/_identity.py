@@ -48,7 +48,7 @@ class Standing:
     enrolled_index: int | None = None
     """A federation's key is trusted from this entry on. If that is unknown, its statements are `unchecked`."""
     retired_index: int | None = None
-    """The first entry for which the federation's key is not trusted."""
+    """The first entry for which the federation's key is not trusted: it was revoked, or its federation ended."""
     ended_index: int | None = None
     """The entry that first rotated or revoked the key; 0 if that was under earlier rules."""
     enrolled_later: bool = False
@@ -166,6 +166,8 @@ def may_be_stolen(standing: Standing | None, time: str | None) -> bool:
 def is_suspect(standing: Standing | None, time: str | None, index: int) -> bool:
     """Whether a key may have been stolen or retired by then. A retired key can log entries only in its grace."""
     if may_be_stolen(standing, time):
+        return True
+    if standing and standing.retired_index is not None and standing.retired_index <= index:
         return True
     if not standing or not standing.revoked_at:
         return False

@@ -10,7 +10,7 @@ from ._identity import Pins, fingerprint_of, may_be_stolen
 from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
-from ._outcome import Doubt, Facts, decide
+from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
 from ._redaction import Redacted, signer_in
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
@@ -51,25 +51,30 @@ class Inquiry:
         self._doubts: set[Doubt] = set()
         self._times: list[str | None] = []
         self._is_asked = False
+        # Whether the log was searched for statements about the file, or about the files of the folder.
+        self._is_searched = False
+        # Whether a private manifest has prevented that search.
+        self._is_silenced = False
 
     def ask(self, lookup: Lookup, sha256: str | None, name: str | None) -> None:
         """A folder has no digest."""
         self._is_asked = True
 
-        is_private = any(claim.is_private for claim in self.at_hand)
+        # The receipt of a manifest, even of a public one, has only the manifest's digest.
+        is_published = any(not claim.verdict.manifest for claim in self._held)
+        is_private = not is_published and any(claim.is_private for claim in self.at_hand)
         if sha256 and not is_private:
             self.answer = self._read(lookup, sha256, name, "file")
+            self._is_searched = True
         manifests = {claim.verdict.manifest.sha256: claim for claim in self._held if claim.verdict.manifest}
         for digest, claim in manifests.items():
             self._read(lookup, digest, None, claim)
 
         parts = set() if self._pins.is_empty else {part for claim in self._held for part in claim.parts}
-        # Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
-        is_own = any(claim.is_private and self._matters(claim.attestation, claim.index) for claim in self._held)
-        if not is_private:
+        if is_private:
+            self._is_silenced = bool(sha256 or parts)
+        else:
             self._read_parts(lookup, parts)
-        elif (sha256 or parts) and not is_own:
-            self._doubts.add("incomplete")
 
         self.at_hand = [self._consult(lookup, claim, is_at_hand=True) for claim in self.at_hand]
         self._logged = [self._consult(lookup, claim, is_at_hand=False) for claim in self._logged]
@@ -86,6 +91,7 @@ class Inquiry:
             self._doubts.add("incomplete")
             return
         for part in sorted(parts):
+            self._is_searched = True
             # A source that fails would do so for each of thousands of files.
             answer = self._read(lookup, part, None, "part")
             if isinstance(answer, Failure) or not (answer.is_complete or answer.redacted):
@@ -126,19 +132,17 @@ class Inquiry:
             return failure
 
         self._erased += (gap for gap in listing.redacted if gap.decision is not None)
-        if not listing.is_complete:
+        if not listing.is_complete_with({claim.index for claim in self._held}):
             self._doubts.add("incomplete")
         return listing
 
     def _add(self, search: Search, entry: Entry, name: str | None, about: About) -> None:
         statement = entry.attestation.statement
-        endorsed = about if isinstance(about, Genuine) and statement.predicate_type == MANIFEST_TYPE else None
+        is_finding = nature_of(statement.predicate_type, statement.predicate).finding
+        is_endorsement = statement.predicate_type == MANIFEST_TYPE and not is_finding
+        endorsed = about if isinstance(about, Genuine) and is_endorsement else None
         # Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
-        if (
-            about != "file"
-            and not endorsed
-            and not nature_of(statement.predicate_type, statement.predicate, "").finding
-        ):
+        if about != "file" and not endorsed and not is_finding:
             return
 
         id = withdrawal_subject(entry.attestation)
@@ -189,6 +193,11 @@ class Inquiry:
         unfetched = self._firsts.keys() - earliest.keys() - {claim.id for claim in self._held}
         return fetched + [Facts(id=id, index=self._firsts[id]) for id in unfetched]
 
+    def _not_asked(self) -> tuple[Question, ...]:
+        if not self._is_asked or not self._times:
+            return QUESTIONS
+        return () if self._is_searched else ("findings",)
+
     def conclude(self, now: datetime.datetime | None = None) -> Conclusion:
         genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
         earliest = _earliest(genuine)
@@ -196,6 +205,10 @@ class Inquiry:
         signers = self._signers | {gap.fingerprint for gap in self._erased}
         if any(self._pins.is_open(signer, self._is_asked) for signer in signers):
             self._doubts.add("key-unproven")
+        # Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
+        manifests = (earliest[facts.id].verdict.manifest for facts in statements if facts.is_theirs and facts.stands)
+        if self._is_silenced and not self._pins.is_empty and not any(each and each.private for each in manifests):
+            self._doubts.add("incomplete")
         if any(is_stale(time, now) for time in self._times):
             self._doubts.add("stale")
 
@@ -219,6 +232,7 @@ class Inquiry:
             doubt=decision.doubt,
             log_asked=self._is_asked,
             as_of=min((time or "" for time in self._times), default="") or None,
+            not_asked=self._not_asked(),
             strangers=len(statements) - len(theirs),
         )
         ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *genuine, *flawed) if claim)

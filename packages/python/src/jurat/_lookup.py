@@ -2,7 +2,7 @@
 
 import struct
 import urllib.parse
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
 from ._anchor import Anchor, rule_for, update_anchor
@@ -216,14 +216,24 @@ class Listing:
         return next((gap for gap in self.redacted if gap.decision is None), None)
 
     @property
+    def _lacks_indexes(self) -> bool:
+        """Whether the source is known to have left an index out of its list."""
+        return self.is_cut_short or self.search.chain not in (None, chain_of(self._indexes))
+
+    @property
     def is_broken(self) -> bool:
         """Whether the pass is known to have missed an entry."""
-        return self.is_cut_short or bool(self.withheld) or self.search.chain not in (None, chain_of(self._indexes))
+        return self._lacks_indexes or bool(self.withheld)
 
     @property
     def is_complete(self) -> bool:
         """Whether the pass is proven to have missed no entry."""
-        return self.search.chain is not None and not self.is_broken
+        return self.is_complete_with(())
+
+    def is_complete_with(self, at_hand: Collection[int]) -> bool:
+        """Like `is_complete`, for a reader who has the receipts of these entries, withheld or not."""
+        has_gap = any(gap.decision is None and gap.index not in at_hand for gap in self.redacted)
+        return self.search.chain is not None and not self._lacks_indexes and not has_gap
 
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:

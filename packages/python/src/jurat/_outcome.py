@@ -6,6 +6,9 @@ from typing import Literal
 
 Outcome = Literal["invalid", "disputed", "stolen", "withdrawn", "unchecked", "trusted", "unknown-signer"]
 Doubt = Literal["no-evidence", "incomplete", "voided-finding", "erased", "stale", "key-unproven"]
+Question = Literal["findings", "withdrawals", "keys"]
+
+QUESTIONS: tuple[Question, ...] = ("findings", "withdrawals", "keys")
 
 # The gravest comes first.
 DOUBTS: dict[Doubt, str] = {
@@ -13,7 +16,7 @@ DOUBTS: dict[Doubt, str] = {
     "incomplete": "a statement or a withdrawal may be missing",
     "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
     "erased": "a trusted key's last statement was erased",
-    "stale": "the log's answer is over an hour old",
+    "stale": "the log's answer is over an hour old, or this device's clock is ahead",
     "key-unproven": "the standing of the signer's key is not proven",
 }
 REASONS: dict[Outcome, str] = {

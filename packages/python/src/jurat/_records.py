@@ -67,6 +67,13 @@ class _KeyRecord:
         return None if theirs is None else "federation", theirs
 
 
+def _read_federation(id: str, body: bytes) -> Voucher:
+    reader = Reader(body, "registry")
+    name = reader.text()
+    status, seat, admission = reader.take(3)
+    return Voucher(id=id, name=name, status=STATUSES.get(status, ""), on_council=seat == 1, admitted=admission == 1)
+
+
 class Records:
     """The records of a log at one certified checkpoint."""
 
@@ -82,9 +89,15 @@ class Records:
         # Under the fifth rules, a log without records has accepted no operation.
         if not start or not (start.body or start.are_fifth) or not (record := self._key(key, start)):
             return None
-        federation = self._federation(record.holder[0]) if record.holder else None
-        if record.holder and not federation:
-            return None
+        federation, retired = None, record.retired
+        if record.holder:
+            last = self._last(FEDERATION + prefixed(record.holder[0]))
+            if not last or not last.body:
+                return None
+            federation = _read_federation(record.holder[0], last.body)
+            # The admins of a federation that has ended can't be relied on to retire a key or report it stolen.
+            if federation.status != "active" and (retired is None or last.index < retired):
+                retired = last.index
 
         state, revoked_at, until = "in-use" if federation else "unknown", None, None
         if record.revocation:
@@ -108,7 +121,7 @@ class Records:
             proven=bool(federation or revoked_at) or not has_gap,
             enrolled_index=record.enrolled,
             ended_index=record.ended,
-            retired_index=record.retired,
+            retired_index=retired,
         )
 
     def started_before(self, index: int) -> bool:
@@ -122,15 +135,6 @@ class Records:
         # Under earlier rules, anyone could attest a reserved subject.
         body = BLANK if last.index <= start.index else last.body
         return _KeyRecord(body) if body else None
-
-    def _federation(self, id: str) -> Voucher | None:
-        last = self._last(FEDERATION + prefixed(id))
-        if not last or not last.body:
-            return None
-        reader = Reader(last.body, "registry")
-        name = reader.text()
-        status, seat, admission = reader.take(3)
-        return Voucher(id=id, name=name, status=STATUSES.get(status, ""), on_council=seat == 1, admitted=admission == 1)
 
     def _successor(self, key: bytes | None, start: _Last) -> str | None:
         for _ in range(MAX_ROTATIONS):

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from ._identity import Standing, may_be_stolen
 from ._json import Predicate
 from ._manifest import Manifest
-from ._outcome import Doubt, Outcome
+from ._outcome import QUESTIONS, Doubt, Outcome, Question
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,6 +50,8 @@ class Judgement:
     """If `False`, the outcome rests on the evidence at hand."""
     as_of: str | None = None
     """The time of the log's oldest answer (RFC 3339, UTC). Nothing is known about later entries."""
+    not_asked: tuple[Question, ...] = QUESTIONS
+    """What the log was not asked, so that the outcome may miss it. For a private file, that includes findings."""
     strangers: int = 0
     """Number of statements that are not by a pinned key, or not of the type that you asked for."""
 
