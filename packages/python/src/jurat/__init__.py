@@ -6,7 +6,7 @@ from ._content import Digest
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
-from ._outcome import Doubt, Outcome
+from ._outcome import Doubt, Outcome, Question
 from ._place import save_receipt
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
@@ -31,6 +31,7 @@ __all__ = [
     "NotTrusted",
     "Outcome",
     "ProofVerdict",
+    "Question",
     "Redacted",
     "Ruling",
     "Standing",
