@@ -184,6 +184,8 @@ export class Model {
     const answer = (outcome, doubt = null, vouchers = []) => ({ outcome, doubt, vouchers, notAsked, isSecret });
 
     if (source === "pack" && (question.isChanged || seen.length + erased.length === 0)) return answer("no pack");
+    // Without the receipt of its manifest, a folder is only its files, and nothing vouches for the album's notes.
+    if (source === "pack" && question.about === "album" && held.length === 0) return answer("only files");
     if (question.isChanged) return answer("invalid");
 
     // Without pins, withdrawal and theft are judged for the receipts' signers.

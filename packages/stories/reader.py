@@ -18,7 +18,7 @@ def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict
     return {
         "outcome": verdict.outcome,
         "doubt": verdict.doubt,
-        "notAsked": getattr(verdict, "not_asked", None),
+        "notAsked": verdict.not_asked,
         "isYes": True,
         "predicate": statement.predicate,
         "said": repr(verdict),

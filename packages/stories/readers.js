@@ -100,6 +100,7 @@ export class Reader {
     const all = objects.filter(({ outcome }) => outcome);
     const verdicts = all.filter(({ file }) => basename(file) === basename(target));
     const isYes = code !== 0 && verdicts.length < all.length ? undefined : hasPins && code === 0;
+    if (verdicts.length === 0 && all.length > 0) return { outcome: "only files", isYes, said };
     const outcome = [...new Set(verdicts.map(({ outcome }) => outcome))].join(" and ") || `exit code ${code}`;
     return { outcome, doubt: verdicts[0]?.doubt, notAsked: verdicts[0]?.not_asked, isYes, said };
   }
