@@ -1,6 +1,7 @@
 // The types as a caller sees them; compiled, never run.
 
-import { type Verdict, describePolicy, digest, verify } from "jurat";
+import { type Key, NotTrusted, type Verdict, attest, describePolicy, digest, trusted, verify } from "jurat";
+import { saveReceipt } from "jurat/node";
 
 export async function describe(file: File, receipt: string, policy: Uint8Array): Promise<string> {
   const verdict: Verdict = await verify(file, receipt, policy, { progress: (bytes) => bytes / file.size });
@@ -9,4 +10,14 @@ export async function describe(file: File, receipt: string, policy: Uint8Array):
   verdict.reason;
   const { witnesses } = describePolicy(policy);
   return `${verdict.attestor} ${verdict.cosignatures[0]?.time} ${witnesses.length} ${await digest(file)}`;
+}
+
+export async function upload(file: File, key: Key, node: URL, council: string): Promise<string | null> {
+  const attested = await attest(file, key, node, council, { caption: "A bridge", private: true });
+  await saveReceipt(file.name, attested);
+  try {
+    return (await trusted(file, [attested], council, { attestors: [key.vkey], node })).caption;
+  } catch (error) {
+    return error instanceof NotTrusted ? error.outcome : null;
+  }
 }
