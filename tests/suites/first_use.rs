@@ -372,7 +372,7 @@ fn a_colleague_is_enrolled_as_printed_and_is_vouched_for_from_then_on() {
         assert_eq!(again.stderr.contains("before its key joined"), is_earlier, "{again:?}");
     }
 
-    user.is_refused("page --federation fed:node-1", 2, "--registry");
+    user.run("page --federation fed:node-1").success();
     let page = user.run(&format!("page --federation fed:node-1 --lookup {url}"));
     assert!(page.success().stdout.contains("fed:node-1 (on the council), 1 in all"), "{page:?}");
 }
