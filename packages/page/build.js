@@ -2,17 +2,20 @@
 // `node build.js --check` writes nothing, and fails if what is checked in is not what the source gives.
 
 import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const SOURCE = new URL("src/", import.meta.url);
 const OUTPUT = new URL("../../crates/pages/assets/", import.meta.url);
 
-/** The styles of each page. */
+/** The names of the tables of texts. English comes first, as the one that the others fall back on. */
+const TABLES = new Set(["en.json", ...readdirSync(new URL("texts/", SOURCE)).sort()]);
+
+/** The styles and the tables of each page. */
 const PAGES = {
-  node: ["page.css", "verdict.css", "node.css"],
-  verify: ["page.css", "verdict.css"],
+  node: { styles: ["page.css", "verdict.css", "node.css"], tables: ["en.json"] },
+  verify: { styles: ["page.css", "verdict.css"], tables: [...TABLES] },
 };
 
 const read = (name) => readFileSync(new URL(name, SOURCE), "utf8");
@@ -53,11 +56,19 @@ function contentSecurityPolicy(script, style) {
   ].join("; ");
 }
 
-for (const [name, styles] of Object.entries(PAGES)) {
+/** A page that can't run can't choose a language either, so it has such a text in all of them. */
+function inAllLanguages(tables, key) {
+  const escaped = (text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+  return tables.map(({ language, direction, texts }) => `<p lang="${language}" dir="${direction}">${escaped(texts[key])}</p>`).join("");
+}
+
+for (const [name, { styles, tables: files }] of Object.entries(PAGES)) {
+  const tables = files.map((file) => JSON.parse(read(`texts/${file}`)));
+  const texts = JSON.stringify(tables).replaceAll("<", "\\u003c");
   const script = await bundle(`${name}.js`);
   const style = styles.map(read).join("\n");
-  const parts = { script, style, licence: LICENCE, footer: read("footer.html"), csp: contentSecurityPolicy(script, style) };
-  const page = read(`${name}.html`).replace(/{{(\w+)}}/g, (_, part) => parts[part]);
+  const parts = { script, style, texts, licence: LICENCE, footer: read("footer.html"), csp: contentSecurityPolicy(script, style) };
+  const page = read(`${name}.html`).replace(/{{([\w.]+)}}/g, (_, part) => parts[part] ?? inAllLanguages(tables, part));
   const place = new URL(`${name}.html`, OUTPUT);
   if (!process.argv.includes("--check")) {
     writeFileSync(place, page);

@@ -1,6 +1,7 @@
 // Making elements without markup: whatever a file or a node says stays text.
 
-import { printable } from "./text.js";
+import { locale, ReaderError, say } from "./language.js";
+import { printable, readable } from "./text.js";
 
 /** @typedef {Node | string | null | undefined | false} Child */
 
@@ -30,9 +31,27 @@ export const hint = (...children) => element("p", { className: "hint" }, ...chil
 /** Someone else's text. Its writing direction can't reorder the words around it. @param {string} text */
 export const isolated = (text) => element("bdi", {}, text);
 
+/** Someone else's sentence, which keeps its direction marks and joiners. @param {string} text */
+export const prose = (text) => element("bdi", { textContent: readable(text) });
+
 /** Someone else's text, with its line breaks. @param {string} text */
-export const lines = (text) =>
-  element("span", { className: "lines", dir: "auto", textContent: text.split(/\r?\n/).map(printable).join("\n") });
+export const lines = (text, shown = readable) =>
+  element("span", { className: "lines", dir: "auto", textContent: text.split(/\r?\n/).map(shown).join("\n") });
+
+/** Joins whole sentences. Other languages can't build one from parts as English does. @param {Child[]} children */
+export const sentences = (...children) =>
+  span(...children.filter(Boolean).flatMap((child, at) => [at > 0 && " ", child]));
+
+/** A node can be in only one place. @param {Child} child */
+export const copy = (child) => (child instanceof Node ? child.cloneNode(true) : child);
+
+/** @param {Child} title @param {Child[]} children */
+export const details = (title, ...children) =>
+  element("details", { className: "more" }, element("summary", {}, title), ...children);
+
+/** "Details", the only part that stays in English: it has the words of the program and the manual. @param {Child[]} children */
+export const technical = (...children) =>
+  details(say("details"), element("div", { className: "technical", lang: "en", dir: "ltr" }, ...children));
 
 /** @param {string} text */
 export const code = (text) => element("code", { dir: "ltr" }, text);
@@ -43,10 +62,14 @@ export const button = (text, onclick) => element("button", { type: "button", onc
 /** @param {unknown} error */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
+/** Says what went wrong. The package's and the browser's own messages are in English. @param {unknown} error */
+export const explanationOf = (error) =>
+  error instanceof ReaderError ? paragraph(error.said) : technical(paragraph(messageOf(error)));
+
 /** @param {unknown} error */
 export const problem = (error) => element("p", { className: "notice unsure" }, messageOf(error));
 
-/** A list of terms and their values, without the terms that have none. @param {[string, Child][]} rows */
+/** A list of terms and their values, without the terms that have none. @param {[Child, Child][]} rows */
 export const definitions = (rows) =>
   element(
     "dl",
@@ -54,8 +77,8 @@ export const definitions = (rows) =>
     ...rows.flatMap(([term, value]) => (value ? [element("dt", {}, term), element("dd", {}, value)] : [])),
   );
 
-/** A link that saves a file. @param {BlobPart} content @param {string} download */
-export function saveLink(content, download, text = `Save ${download}`) {
+/** A link that saves a file. @param {BlobPart} content @param {string} download @param {Child} text */
+export function saveLink(content, download, text = say("button.save", { file: download })) {
   const href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
   return element("a", { className: "button", href, download: printable(download) }, text);
 }
@@ -75,7 +98,7 @@ export function longList(items, show, portion = 200) {
   function extend() {
     const shown = list.childElementCount;
     list.append(...items.slice(shown, shown + portion).map((item) => element("li", {}, show(item))));
-    more.textContent = `Show more (${list.childElementCount} of ${items.length} are shown)`;
+    more.replaceChildren(say("button.more", { shown: list.childElementCount, total: items.length }));
     more.hidden = list.childElementCount === items.length;
   }
   extend();
@@ -106,13 +129,13 @@ const TIME_FORMAT = {
   timeZoneName: "short",
 };
 
-/** A date and time in the reader's own language and time zone, with the zone's name. @param {string} rfc3339 */
+/** A date and time in the page's language and the reader's time zone, with the zone's name. @param {string} rfc3339 */
 export function localTime(rfc3339) {
   const date = new Date(rfc3339);
   const isDate = !Number.isNaN(date.getTime());
   if (!isDate) return rfc3339;
   // Some languages write dates with marks of direction.
-  const textContent = date.toLocaleString(undefined, TIME_FORMAT);
+  const textContent = date.toLocaleString(locale, TIME_FORMAT);
   return element("time", { dateTime: rfc3339, title: rfc3339, dir: "auto", textContent });
 }
 

@@ -4,6 +4,7 @@ import { mayBeStolen } from "../../js/src/identity.js";
 import { isStale } from "../../js/src/outcome.js";
 import {
   code,
+  copy,
   definitions,
   element,
   hint,
@@ -12,18 +13,34 @@ import {
   longList,
   paragraph,
   receiptLink,
+  sentences,
   span,
+  technical,
 } from "./dom.js";
 import { signed } from "./headline.js";
-import { dateOfTheft, describeFederation, describeRevocation, nameIn, signerOf } from "./signer.js";
+import { listOf, say } from "./language.js";
+import {
+  dateOfTheft,
+  describeEnd,
+  describeFederation,
+  describeRevocation,
+  federationName,
+  nameIn,
+  signerOf,
+} from "./signer.js";
 import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
-import { count } from "./text.js";
 
 /** @import { Manifest, Valid, Verdict } from "jurat" */
 /** @import { Child } from "./dom.js" */
 /** @import { Claim } from "../../js/src/claim.js" */
 /** @import { Headline } from "./headline.js" */
+/** @import { Key } from "./language.js" */
 /** @import { Signer } from "./signer.js" */
+/**
+ * @typedef {object} Context What the other statements about the file add to a verdict.
+ * @property {string} [reported] A failure of the log that the caller reports, so that it isn't repeated.
+ * @property {Child} [words] It is shown in place of the statement.
+ */
 
 /** @param {Child[]} children */
 export const notice = (...children) => element("p", { className: "notice" }, ...children);
@@ -31,91 +48,98 @@ export const notice = (...children) => element("p", { className: "notice" }, ...
 /** @param {string} text */
 export const named = (text) => element("strong", {}, isolated(text));
 
-/** @param {string} title @param {Child[]} children */
-export const details = (title, ...children) =>
-  element("details", { className: "more" }, element("summary", {}, title), ...children);
+/** @param {Key} key */
+export const stressed = (key) => element("strong", {}, say(key));
 
 /** @param {Headline} headline @param {Child[]} children */
-export const card = ({ tone, title, advice, reservation }, ...children) =>
+export const card = ({ tone, title, advice, notes = [] }, ...children) =>
   element(
     "article",
     { className: `verdict ${tone}` },
-    element("header", {}, element("div", {}, element("h2", {}, title), advice && paragraph(advice)), reservation),
+    element(
+      "header",
+      {},
+      element("div", {}, element("h2", {}, copy(title)), advice && paragraph(copy(advice))),
+      ...notes,
+    ),
     element("div", {}, ...children),
   );
 
 /** The time up to which a proof holds. A node could replay an old one. @param {string | null} time */
 export function asOf(time) {
-  if (time === null) return span("as of an unknown time");
-  return span(
-    "as of ",
-    localTime(time),
-    isStale(time, Date.now()) && named(" (over an hour ago: newer entries may be missing)"),
-  );
+  if (time === null) return say("asOf.unknown");
+  const isOld = isStale(time, Date.now());
+  return sentences(say("asOf.time", { time: localTime(time) }), isOld && stressed("asOf.old"));
 }
 
-/** The package's reason, without its advice to programmers: a reader can't change the log's URL. @param {string} reason */
-export const forReader = (reason) => isolated(reason.replace(/; check its URL$/, ""));
-
-/**
- * @param {Claim} claim
- * @param {Headline} headline
- * @param {string} path
- * @param {string} [reported] A failure of the log that the caller reports, so that it isn't repeated.
- */
-export function explain({ verdict, receipt, sha256 = "" }, headline, path, reported) {
+/** @param {Claim} claim @param {Headline} headline @param {string} path @param {Context} context */
+export function explain({ verdict, receipt, sha256 = "" }, headline, path, context) {
   const sound = signed(verdict);
   if (!sound) return card(headline, ...refusal(verdict, path));
 
   const link = typeof receipt === "string" && receiptLink(receipt, path);
-  return card(headline, ...confirmation(sound, path, sha256, reported), details("Details", technical(sound)), link);
+  return card(headline, ...confirmation(sound, path, sha256, context), technical(facts(sound)), link);
 }
 
 /** @param {Verdict} verdict @param {string} path */
 const refusal = (verdict, path) => [
   paragraph(named(path)),
   ...differences(verdict.manifest),
-  !verdict.valid && details("Details", paragraph(`${verdict.failed}: `, isolated(verdict.reason))),
+  !verdict.valid && technical(paragraph(`${verdict.failed}: `, isolated(verdict.reason))),
 ];
 
 /** @param {Manifest} [manifest] */
 function differences(manifest) {
   const { changed = [], missing = [], added = [], excluded = [] } = manifest ?? {};
-  const lists = { Changed: changed, Missing: missing, Added: added, "Not covered by the signature": excluded };
-  return Object.entries(lists)
+  /** @type {[Key, string[]][]} */
+  const lists = [
+    ["folder.changed", changed],
+    ["folder.missing", missing],
+    ["folder.added", added],
+    ["folder.excluded", excluded],
+  ];
+  return lists
     .filter(([, paths]) => paths.length > 0)
-    .flatMap(([title, paths]) => [element("h3", {}, `${title}: ${paths.length}`), longList(paths, isolated, 20)]);
+    .flatMap(([title, paths]) => [
+      element("h3", {}, say(title, { count: paths.length })),
+      longList(paths, isolated, 20),
+    ]);
 }
 
-/** @param {Valid} verdict @param {string} path @param {string} sha256 @param {string} [reported] */
-function confirmation(verdict, path, sha256, reported) {
+/** @param {Valid} verdict @returns {Key} */
+function titleOfWords({ pinned, finding }) {
+  if (finding) return pinned ? "words.finding" : "words.strangersFinding";
+  return pinned ? "words.signer" : "words.stranger";
+}
+
+/** @param {Valid} verdict @param {string} path @param {string} sha256 @param {Context} context */
+function confirmation(verdict, path, sha256, { reported, words }) {
   const { manifest, pinned, no_later_than: time } = verdict;
   const signer = signerOf(verdict);
   const formerName = otherName(verdict, path);
+  const isOneOfFolder = path.endsWith("/") && !manifest;
 
   return [
-    hint(time ? span("On record by ", localTime(time)) : "The receipt proves no time."),
+    hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
     withdrawal(verdict, reported),
     revocation(verdict, signer),
     outsideTerm(signer),
-    showStatement(
-      statementOf(verdict),
-      `The ${pinned ? "signer" : "unknown key"}'s ${verdict.finding ? "finding" : "words"}`,
-    ),
+    words || showStatement(statementOf(verdict), say(titleOfWords(verdict))),
     !pinned && stranger(verdict, signer),
-    path.endsWith("/") &&
-      !manifest &&
-      notice("This is about one file in the folder: ", named(signedName(verdict) ?? sha256), "."),
-    formerName && notice("The file was signed under another name: ", named(formerName)),
+    isOneOfFolder && notice(say("folder.oneFile", { file: named(signedName(verdict) ?? sha256) })),
+    formerName && notice(say("file.renamed", { file: named(formerName) })),
     ...differences(manifest),
     definitions([
-      ["Content", span(named(path), ` is unchanged since ${pinned ? "it was signed" : "this key signed it"}.`)],
-      ["Manifest", manifest && `${manifest.private ? "Private; lists" : "Lists"} ${count(manifest.subjects, "file")}`],
-      ["Key's name", signer.keyName && isolated(signer.keyName)],
-      ["Federation", !signer.outside && federation(signer)],
-      ["Statement", withdrawalStatus(verdict)],
-      ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked."],
-      ["Recorded by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
+      [say("row.content"), say(pinned ? "file.unchanged" : "file.unchangedByStranger", { file: named(path) })],
+      [
+        say("row.list"),
+        manifest && say(manifest.private ? "file.listedPrivately" : "file.listed", { count: manifest.subjects }),
+      ],
+      [say("row.keyName"), signer.keyName && isolated(signer.keyName)],
+      [say("row.organisation"), !signer.outside && organisation(signer)],
+      [say("row.statement"), withdrawalStatus(verdict)],
+      [say("row.revoked"), verdict.withdrawal && !signer.standing && say("key.notChecked")],
+      [say("row.recordedBy"), listOf(verdict.cosigners)],
     ]),
   ];
 }
@@ -126,67 +150,75 @@ const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isName
     "div",
     {},
     paragraph(
-      "The signer is a key that calls itself \u201c",
-      isolated(nameIn(attestor)),
-      "\u201d. ",
-      isNamesake ? named("It is not the key that this page knows by that name.") : "Anyone can choose any name.",
-      !isNameSigned && " The signature doesn't cover the name.",
+      sentences(
+        say("stranger.name", { name: nameIn(attestor) }),
+        isNamesake ? stressed("stranger.namesake") : say("stranger.anyName"),
+        !isNameSigned && say("stranger.unsignedName"),
+      ),
     ),
-    definitions([["Fingerprint", code(fingerprint)]]),
-    hint("Get the real signer's fingerprint from them, and compare all of it."),
+    definitions([[say("row.fingerprint"), code(fingerprint)]]),
+    hint(say("stranger.compare")),
   );
 
 /** @param {Signer} signer */
-export const outsideTerm = ({ outside }) =>
-  outside && notice("The key did not belong to ", named(outside.id), " when this was logged.");
+export function outsideTerm({ outside, isLate, standing }) {
+  if (!outside) return null;
+  const name = named(federationName(outside));
+  const end = isLate && describeEnd(standing?.federation ?? outside);
+  return notice(end ? sentences(say("key.afterEnd", { name }), end) : say("key.outsideTerm", { name }));
+}
 
 /** @param {Signer} signer */
-function federation({ federation: pinned, standing }) {
+function organisation({ federation: pinned, standing }) {
   const voucher = standing?.federation ?? pinned;
   if (!voucher) return null;
   if (standing?.proven) return describeFederation(voucher);
-  const source = pinned?.as_of ? span(" This page has its keys as of ", localTime(pinned.as_of), ".") : null;
-  return span(describeFederation(voucher), pinned ? source : " This is the registry's word; the page can't prove it.");
+  const date = pinned?.as_of && say("organisation.keysAsOf", { time: localTime(pinned.as_of) });
+  return sentences(describeFederation(voucher), pinned ? date : say("organisation.unproven"));
 }
 
 /** @param {Valid} verdict @param {Signer} signer */
 function revocation(verdict, { standing }) {
   if (!standing?.revoked_at) return null;
   if (!mayBeStolen(standing, verdict.no_later_than)) {
-    return hint(describeRevocation(standing), standing.stolen_since && " This statement was on record before that.");
+    return hint(sentences(describeRevocation(standing), standing.stolen_since && say("key.signedBefore")));
   }
 
-  const order = dateOfTheft(standing)
-    ? "This statement may have been signed after that."
-    : "No date of a theft is known, so a thief may have signed at any time.";
-  return element("figure", {}, describeRevocation(standing), " ", named(order));
+  const order = stressed(dateOfTheft(standing) ? "key.signedAfter" : "key.signedAnyTime");
+  return element("figure", {}, sentences(describeRevocation(standing), order));
 }
 
 /** @param {Valid} verdict @param {string} [reported] */
-export function withdrawal({ withdrawal }, reported) {
-  if (withdrawal?.status === "unknown" && withdrawal.reason !== reported) {
-    return notice("Can't check whether the statement was withdrawn: ", forReader(withdrawal.reason ?? ""), ".");
-  }
+export function withdrawal({ withdrawal, attestor_key: standing }, reported) {
+  if (withdrawal?.status === "unknown" && withdrawal.reason !== reported) return notice(say("withdrawal.unknown"));
   if (withdrawal?.status !== "withdrawn") return null;
 
-  const title = `Withdrawn by ${withdrawal.federation ?? "its signer"}, in entry ${withdrawal.index}`;
-  const reason = folded(withdrawal.reason ?? "No reason was given.");
-  return element("figure", {}, element("figcaption", {}, title), reason);
+  const { federation: id, reason } = withdrawal;
+  const title = id
+    ? say("withdrawal.byOrganisation", { name: federationName(standing?.federation ?? { id }) })
+    : say("withdrawal.bySigner");
+  return element("figure", {}, element("figcaption", {}, title), reason ? folded(reason) : say("withdrawal.noReason"));
 }
 
 /** @param {Valid} verdict */
 function withdrawalStatus({ withdrawal }) {
-  if (!withdrawal) return "Not checked for later withdrawals and revocations.";
-  return withdrawal.status === "not-withdrawn" && span("Not withdrawn ", asOf(withdrawal.as_of));
+  if (!withdrawal) return say("withdrawal.notChecked");
+  return withdrawal.status === "not-withdrawn" && say("withdrawal.none", { asOf: asOf(withdrawal.as_of) });
 }
 
-/** @param {Valid} verdict */
-const technical = (verdict) =>
-  definitions([
+/** The content of "Details", in the words of the program and the manual. @param {Valid} verdict */
+function facts(verdict) {
+  const { federation, standing } = signerOf(verdict);
+  const voucher = standing?.federation ?? federation;
+  const { status, index, reason } = verdict.withdrawal ?? {};
+  return definitions([
     ["Signed as", signedName(verdict) && isolated(signedName(verdict) ?? "")],
     ["Fingerprint", code(verdict.fingerprint)],
     ["Record", span(isolated(verdict.origin), `, entry ${verdict.index} of ${verdict.log_size}`)],
+    ["Withdrawal", status === "withdrawn" ? `entry ${index}` : reason && isolated(reason)],
     ["Key", span(code(verdict.attestor), !verdict.name_signed && " (the signature doesn't cover the name)")],
+    ["Federation", voucher && code(voucher.id)],
     ["Type", code(verdict.predicate_type)],
     ["Predicate", verdict.predicate_text && code(verdict.predicate_text)],
   ]);
+}

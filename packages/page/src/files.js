@@ -2,6 +2,7 @@
 
 import { digest } from "jurat";
 import { element } from "./dom.js";
+import { ReaderError, say } from "./language.js";
 
 /**
  * @typedef {object} Picked
@@ -86,18 +87,18 @@ async function dropped(transfer) {
     if (entry?.isDirectory) await walk(entry, files);
     else if (file) files.push(pick(file));
   }
-  if (files.length === 0) throw new Error("The folder is empty.");
+  if (files.length === 0) throw new ReaderError("folder.empty");
   return sorted(files);
 }
 
 /** Chromium refuses this to a page on a disk. @param {FileSystemEntry} entry @param {Picked[]} files */
 async function walk(entry, files) {
-  if (files.length >= MAX_FILES) throw new Error(`This page takes at most ${MAX_FILES.toLocaleString()} files.`);
+  if (files.length >= MAX_FILES) throw new ReaderError("folder.tooLarge", { limit: MAX_FILES });
   const path = entry.fullPath.slice(1);
   /** @template T @param {(done: (value: T) => void, failed: () => void) => void} start @returns {Promise<T>} */
   const read = (start) =>
     new Promise((resolve, reject) =>
-      start(resolve, () => reject(new Error(`The browser can't read ${path}. Choose it with the folder button.`))),
+      start(resolve, () => reject(new ReaderError("folder.unreadable", { file: path }))),
     );
 
   if (entry.isFile) {
@@ -150,23 +151,23 @@ export class Task {
     }
   }
 
-  /** Shows progress, or throws if the work was cancelled. @param {AbortSignal} signal @param {string} text @param {number} share */
+  /** Shows progress, or throws if the work was cancelled. @param {AbortSignal} signal @param {Node} text @param {number} share */
   report(signal, text, share) {
     if (signal.aborted) throw new Error("cancelled");
     this.place.hidden = false;
-    this.label.textContent = text;
+    this.label.replaceChildren(text);
     this.bar.value = share;
   }
 
   /**
    * Reports the next of several files, and lets the browser paint.
    * @param {AbortSignal} signal
-   * @param {string} action
+   * @param {import("./language.js").Key} action
    * @param {number} done
    * @param {number} total
    */
   async step(signal, action, done, total) {
-    this.report(signal, `${action} ${done + 1} of ${total}`, done / total);
+    this.report(signal, say(action, { number: done + 1, total }), done / total);
     // Timers are slow in a tab that isn't shown.
     if (!document.hidden) await new Promise((resolve) => setTimeout(resolve));
   }
@@ -178,7 +179,7 @@ export class Task {
     let before = 0;
     /** @param {number} bytes */
     const progress = (bytes) => {
-      const text = `Reading: ${Math.round((before + bytes) / MIB)} of ${Math.ceil(total / MIB)} MiB`;
+      const text = say("progress.reading", { done: Math.round((before + bytes) / MIB), total: Math.ceil(total / MIB) });
       this.report(signal, text, (before + bytes) / Math.max(total, 1));
     };
 

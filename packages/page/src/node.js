@@ -2,6 +2,7 @@
 
 import { byId, field } from "./dom.js";
 import { onChoice, onDrop } from "./files.js";
+import { translatePage } from "./language.js";
 import { choose, showAttesting } from "./node/attesting.js";
 import { showEntries } from "./node/entries.js";
 import { introduce } from "./node/front.js";
@@ -40,7 +41,8 @@ async function keepFresh() {
   }
 }
 
-byId("unsupported").hidden = true;
+translatePage();
+byId("unsupported").remove();
 byId("insecure").hidden = isSecureContext;
 loadAnchor();
 introduce();

@@ -2,6 +2,8 @@
 
 import { element } from "./dom.js";
 import { MIB } from "./files.js";
+import { TONES } from "./headline.js";
+import { say } from "./language.js";
 
 /** @import { Picked } from "./files.js" */
 /** @import { Tone } from "./headline.js" */
@@ -16,18 +18,6 @@ const RASTER_FORMATS = {
   "image/gif": /^GIF8[79]a/,
   "image/webp": /^RIFF.{4}WEBP/s,
   "image/avif": /^\0.{3}ftypavi[fs]/s,
-};
-
-/** These words lie on the picture, so that it doesn't look endorsed at a glance. @type {Record<Tone, string | null>} */
-const STAMPS = {
-  bad: "Not verified",
-  disputed: "Disputed",
-  revoked: "Revoked key",
-  withdrawn: "Withdrawn",
-  unsure: "Unknown signer",
-  unchecked: "Not confirmed",
-  stated: "Read the statement",
-  good: null,
 };
 
 /**
@@ -46,16 +36,17 @@ export function pictureOf({ file, host }, beginning) {
 export function showPicture(card, { content, host }, tone) {
   const image = element("img", {
     src: URL.createObjectURL(content),
-    alt: "The picture that was checked",
+    alt: say("picture.alt").textContent ?? "",
     draggable: false,
   });
+  const { stamp } = TONES[tone];
   const frame = element(
     "aside",
     { className: "picture" },
     image,
-    STAMPS[tone] && element("strong", {}, STAMPS[tone]),
+    stamp && element("strong", { className: tone }, say(stamp)),
     // Anyone can put a genuine link under another picture.
-    host && element("small", {}, `From ${host}. Is this the picture that you saw?`),
+    host && element("small", {}, say("picture.from", { host })),
   );
   card.dataset.pictured = "";
   card.firstElementChild?.after(frame);

@@ -1,25 +1,44 @@
 // The results for any number of files: one verdict in full, or a summary with a line for each.
 
-import { code, definitions, element, hint, isolated, localTime, longList, paragraph, saveLink, span } from "./dom.js";
-import { asOf, card, details, explain, forReader, named, notice } from "./explain.js";
+import { correctionOf, showCorrection, showReplaced } from "./captions.js";
+import {
+  code,
+  copy,
+  definitions,
+  details,
+  element,
+  hint,
+  isolated,
+  longList,
+  paragraph,
+  prose,
+  saveLink,
+  sentences,
+  span,
+  technical,
+} from "./dom.js";
+import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { caveat, GROUPS, headlineFor, headlineOf, signed } from "./headline.js";
+import { caveat, decisiveObjection, headlineFor, headlineOf, signed, TONES } from "./headline.js";
+import { listOf, say } from "./language.js";
+import { meaningNote, objectionNote, objectionSummary, objectors, unprovenObjectionNote } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
-import { gist, otherName, showStatement, statementOf } from "./statement.js";
-import { count } from "./text.js";
+import { gist, otherName, statementOf } from "./statement.js";
 import { council } from "./trust.js";
 
-/** @import { Redacted, Valid } from "jurat" */
-/** @import { Claim } from "../../js/src/claim.js" */
+/** @import { Redacted } from "jurat" */
+/** @import { Claim, Genuine } from "../../js/src/claim.js" */
 /** @import { List, Ruling } from "../../js/src/inquiry.js" */
+/** @import { Correction } from "./captions.js" */
+/** @import { Child } from "./dom.js" */
 /** @import { Headline, Result } from "./headline.js" */
-/** @typedef {Result & { headline: Headline, claims: Claim[], found?: List }} Judged */
+/** @typedef {Result & { headline: Headline, claims: Claim[], objections: Genuine[], found?: List }} Judged */
 
 /**
  * @param {Result[]} results
  * @param {string[]} skipped Paths that were not checked.
- * @param {Headline["reservation"]} [reservation] It becomes a part of the first headline.
+ * @param {Child} [reservation] It becomes a part of the first headline.
  */
 export function report(results, skipped = [], reservation) {
   const judged = results.map(withHeadline);
@@ -29,16 +48,15 @@ export function report(results, skipped = [], reservation) {
     conflict(),
     judged.length === 1 && labelled(inFull(judged[0], reservation), judged[0]),
     judged.length > 1 && summary(judged, reservation),
-    skipped.length > 0 &&
-      details(`Not checked: ${count(skipped.length, "hidden or unneeded file")}`, longList(skipped, isolated)),
+    skipped.length > 0 && details(say("summary.skipped", { count: skipped.length }), longList(skipped, isolated)),
   );
 }
 
 /** The alarm about two histories of the council, if there are two. */
 export function conflict() {
   if (!council.conflict) return null;
-  const advice = "Former members may be forging the record. Rely on no verdict here, and tell the council.";
-  return card({ tone: "bad", title: "The council has two histories", advice }, paragraph(council.conflict));
+  const headline = { title: say("conflict.title"), advice: say("conflict.advice") };
+  return card({ tone: "bad", ...headline }, technical(paragraph(council.conflict)));
 }
 
 /** @param {Result} result @returns {Judged} */
@@ -46,6 +64,7 @@ const withHeadline = (result) => ({
   ...result,
   headline: headlineOf(result),
   claims: result.ruling?.claims ?? [],
+  objections: result.objections ?? [],
   found: result.ruling?.list,
 });
 
@@ -56,13 +75,14 @@ function labelled(shown, { path, ruling }) {
 }
 
 /** @param {Redacted} redacted */
-const missing = ({ index, decision, reason, fingerprint }) =>
-  notice(
-    `A statement about this file${isKnown(fingerprint) ? ", by a key that this page knows," : ""} can't be read. `,
-    decision === null && "Another node may have it. ",
-    `Entry ${index} is `,
-    isolated(reason),
-  );
+function missing({ index, decision, reason, fingerprint }) {
+  const entry = String(index);
+  const fate =
+    decision === null
+      ? say("gap.withheld", { entry, reason: reason.replace(/^withheld: /, "") })
+      : say("gap.erased", { entry, decision: String(decision) });
+  return notice(sentences(say(isKnown(fingerprint) ? "gap.knownKey" : "gap.anyKey"), fate));
+}
 
 /** A further receipt is green only if the file is. @param {Claim} claim @param {Ruling} ruling */
 function furtherHeadline(claim, { alone, outcome }) {
@@ -74,83 +94,89 @@ function furtherHeadline(claim, { alone, outcome }) {
 const byInterest = ({ verdict: one }, { verdict: other }) =>
   Number(other.pinned) - Number(one.pinned) || (other.index ?? 0) - (one.index ?? 0);
 
-/**
- * The newest caption that the signer added, which may correct the deciding one.
- * @param {Claim} decisive
- * @param {Claim[]} further The newest first.
- * @param {Ruling} ruling
- */
-function laterWords({ verdict }, further, { alone }) {
-  const first = signed(verdict);
-  const wordsOf = (/** @type {Valid} */ one) => statementOf(one).fields[0]?.value;
-  const later = further
-    .flatMap((claim) => (alone.get(claim) === "trusted" && signed(claim.verdict)) || [])
-    .find((one) => one.fingerprint === first?.fingerprint && one.index > first.index && wordsOf(one));
-  if (!first || !later || wordsOf(later) === wordsOf(first)) return null;
-  const date = later.no_later_than && span(", on record by ", localTime(later.no_later_than));
-  return showStatement(statementOf(later), span("Added later", date));
-}
+/** @param {Judged} judged @param {Child} [reservation] */
+function inFull(judged, reservation) {
+  const { path, picture, claims, headline, found, ruling, note } = judged;
+  const decisive = decisiveObjection(judged) ?? ruling?.decisive;
+  const objections = judged.objections.filter((claim) => claim !== decisive);
+  const isObjected = judged.objections.length > 0;
+  const correction = ruling && !path.endsWith("/") ? correctionOf(ruling) : null;
 
-/** @param {Judged} judged @param {Headline["reservation"]} [reservation] */
-function inFull({ path, picture, claims, headline, found, ruling, note }, reservation) {
-  const top = { ...headline, reservation };
-  const first = ruling?.decisive
-    ? explain(ruling.decisive, top, path, found?.reason)
-    : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint("To check the files inside, unpack it first."));
-  // The reservation about a single file already reports a failed look-up.
-  const isReported = reservation && !found?.checked;
+  const notes = [
+    objectionNote(objections),
+    judged.mayLackObjections && ruling?.outcome === "trusted" && unprovenObjectionNote(),
+    reservation,
+    meaningNote(decisive && decisive !== ruling?.decisive ? undefined : headline.tone, isObjected),
+  ];
+  const top = { ...headline, notes };
+  const first = decisive
+    ? explain(decisive, top, path, { reported: found?.reason, words: correction && showCorrection(correction) })
+    : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
   const gaps = found?.redacted.map(missing) ?? [];
   first.lastElementChild?.append(
-    element("div", {}, ...gaps, note && notice(note), found && !isReported && coverage(found, claims, path)),
+    element("div", {}, ...gaps, note && notice(note), found && coverage(found, claims, path, Boolean(reservation))),
   );
-  if (picture) showPicture(first, picture, headline.tone);
-  if (!ruling?.decisive || claims.length === 1) return first;
+  if (picture) showPicture(first, picture, isObjected && headline.tone === "good" ? "disputed" : headline.tone);
 
-  const further = claims.slice(1).sort(byInterest);
-  const later = headline.tone === "good" && !path.endsWith("/") && laterWords(ruling.decisive, further, ruling);
-  if (later) first.lastElementChild?.prepend(later);
-  return element(
-    "div",
-    {},
-    first,
-    element(
-      "section",
-      { className: "further" },
-      element("h3", {}, `This file has ${count(further.length, "more receipt")}. The one above decides.`),
-      ...further.map((claim) => explain(claim, furtherHeadline(claim, ruling), path, found?.reason)),
-    ),
-  );
+  const further = [
+    ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, {})),
+    ...furtherCards(judged, correction),
+  ];
+  if (further.length === 0) return first;
+  const title = element("h3", {}, say("file.moreReceipts", { count: further.length }));
+  return element("div", {}, first, element("section", { className: "further" }, title, ...further));
+}
+
+/** @param {Judged} judged @param {Correction | null} correction */
+function furtherCards({ path, claims, objections, found, ruling }, correction) {
+  if (!ruling?.decisive) return [];
+  const shown = new Set(objections.map(({ signed }) => signed.id));
+  const others = claims.slice(1).filter(({ signed }) => !signed || !shown.has(signed.id));
+  return others.sort(byInterest).map((claim) => {
+    const replaced = correction?.replaced.find(({ id }) => id === claim.signed?.id);
+    const words = replaced && showReplaced(replaced);
+    return explain(claim, furtherHeadline(claim, ruling), path, { reported: found?.reason, words });
+  });
 }
 
 /** Says why a look-up failed. */
 export const logFailure = (reason = "") =>
-  reason.startsWith("the log can't be reached")
-    ? span("The page got no usable answer: ", forReader(reason), ".")
-    : span("The log's answer can't be checked: ", isolated(reason), ".");
+  say(/^the log (can't be reached|answers 5)/.test(reason) ? "log.silent" : "log.unusable");
 
-/** Says how much of the log's answer is proven. @param {List} found @param {Claim[]} claims @param {string} path */
-function coverage({ checked, reason, proof, complete, entries, redacted, as_of: time, sha256 }, claims, path) {
-  if (!checked) return notice(logFailure(reason));
-  if (proof === null) return hint("A published log can't prove that it has nothing else about a file. A node can.");
+/**
+ * Says how much of the log's answer is proven.
+ * @param {List} found
+ * @param {Claim[]} claims
+ * @param {string} path
+ * @param {boolean} isReported Whether the headline already says that the look-up failed.
+ */
+function coverage(
+  { checked, reason = "", proof, complete, entries, redacted, as_of: time, sha256 },
+  claims,
+  path,
+  isReported,
+) {
+  if (!checked) {
+    // The verdict's own details have the reason if it kept the page from learning of withdrawals.
+    const isInVerdict = claims.some(({ verdict }) => verdict.withdrawal?.reason === reason);
+    return element("div", {}, !isReported && notice(logFailure(reason)), !isInVerdict && technical(paragraph(reason)));
+  }
+  if (proof === null) return hint(say("proof.copy"));
 
-  const proven = `The log has ${count(entries ?? 0, "statement")} about this file`;
+  const count = entries ?? 0;
   const shown = claims.filter(({ verdict }) => signed(verdict) && !verdict.manifest).length;
-  if (!complete) return notice(`${proven}, but only ${shown} could be shown. Use jurat find for the rest.`);
+  if (!complete) return notice(say("proof.partial", { count, shown }));
 
-  const scope = hint(
-    `${proven}, proven `,
-    asOf(time),
-    ". This covers only files attested by their own digest, not files inside manifests (folders, private attestations).",
-  );
+  const scope = hint(sentences(say("proof.complete", { count, asOf: asOf(time) }), say("proof.scope")));
   return element(
     "div",
     {},
-    shown + redacted.length < (entries ?? 0) && hint("Further statements by unknown keys, and copies, are not shown."),
+    shown + redacted.length < count && hint(say("proof.notShown")),
     shown === 0 && scope,
     details(
-      "The log's proof",
+      say("proof.title"),
       shown > 0 && scope,
-      definitions([["SHA-256", code(sha256)]]),
+      definitions([[code("SHA-256"), code(sha256)]]),
       saveLink(proof, `${baseName(path)}.proof`),
     ),
   );
@@ -159,42 +185,47 @@ function coverage({ checked, reason, proof, complete, entries, redacted, as_of: 
 /**
  * The summary has the colour of the most alarming line, and those lines come first.
  * @param {Judged[]} judged
- * @param {Headline["reservation"]} reservation
+ * @param {Child} reservation
  */
 function summary(judged, reservation) {
-  const groups = Object.entries(GROUPS).map(([tone, words]) => ({
-    words,
-    members: judged.filter(({ headline }) => headline.tone === tone),
+  const objectedFirst = [...judged].sort((one, other) => other.objections.length - one.objections.length);
+  const groups = Object.entries(TONES).map(([tone, { group }]) => ({
+    group,
+    members: objectedFirst.filter(({ headline }) => headline.tone === tone),
   }));
   const [worst, ...others] = groups.filter(({ members }) => members.length > 0);
 
-  const share = others.length === 0 ? "All" : `${worst.members.length} of`;
-  const title = `${share} ${judged.length} files ${worst.words}`;
+  const share = { count: worst.members.length, total: judged.length, group: say(worst.group) };
+  const title = say(others.length === 0 ? "summary.all" : "summary.some", share);
   const warned = judged.filter((one) => warnings(one).length > 0).length;
-  const counts = others.map(({ words, members }) => `${members.length} ${words}`);
-  if (warned > 0) counts.push(`${warned} with a warning`);
+  const counts = others.map(({ group, members }) => say("summary.group", { count: members.length, group: say(group) }));
+  if (warned > 0) counts.push(say("summary.group", { count: warned, group: say("group.warned") }));
+  const advice = counts.length > 0 && span(...counts.flatMap((count, at) => [at > 0 && " \u00b7 ", count]));
 
+  const notes = [objectionSummary(judged.map(({ objections }) => objections)), reservation, meaningNote()];
   const rows = longList(
     groups.flatMap(({ members }) => members),
     row,
   );
   return card(
-    { tone: worst.members[0].headline.tone, title, advice: counts.join(" \u00b7 "), reservation },
+    { tone: worst.members[0].headline.tone, title, advice, notes },
     element("div", { className: "rows" }, rows),
   );
 }
 
 /** @param {Judged} judged */
-function warnings({ path, claims, found }) {
+function warnings({ path, claims, objections, mayLackObjections, found }) {
   const verdict = claims[0]?.verdict;
   const formerName = verdict && otherName(verdict, path);
   const isWithdrawn = claims.slice(1).some(({ verdict }) => verdict.pinned && verdict.failed === "withdrawn");
+  const doubt = verdict && caveat(verdict);
   return [
-    formerName && span("Signed under another name: ", isolated(formerName)),
-    claims.length > 1 && `It has ${claims.length} receipts${isWithdrawn ? ", and a withdrawal" : ""}`,
-    verdict && caveat(verdict),
-    found && found.redacted.length > 0 && `${count(found.redacted.length, "statement")} erased or withheld`,
-    verdict && found && !found.complete && "The log may have more about it",
+    objections.length > 0 && say("verdict.disputed", { name: listOf([...objectors(objections).keys()]) }),
+    formerName && say("warning.renamed", { file: formerName }),
+    claims.length > 1 && say(isWithdrawn ? "warning.withdrawal" : "warning.receipts", { count: claims.length }),
+    doubt && say(doubt),
+    found && found.redacted.length > 0 && say("warning.gaps", { count: found.redacted.length }),
+    verdict && (mayLackObjections || found?.complete === false) && say("warning.more"),
   ].filter(Boolean);
 }
 
@@ -205,18 +236,17 @@ function row(judged) {
   const said = verdict && gist(statementOf(verdict));
   const line = span(
     named(path),
-    element("small", {}, headline.title),
+    element("small", {}, copy(headline.title)),
     verdict &&
       !verdict.pinned &&
       element(
         "small",
         {},
-        "It calls itself ",
-        isolated(nameIn(verdict.attestor)),
+        say("stranger.briefName", { name: nameIn(verdict.attestor) }),
         element("br"),
         code(verdict.fingerprint),
       ),
-    said && element("small", {}, "\u201c", isolated(said), "\u201d"),
+    said && element("small", {}, say("words.quoted", { words: prose(said) })),
     ...warnings(judged).map((warning) => element("small", { className: "warning" }, warning)),
   );
 

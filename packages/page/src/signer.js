@@ -3,10 +3,13 @@
 import { fingerprint } from "jurat";
 import { hex } from "../../js/src/bytes.js";
 import { parseVkey } from "../../js/src/vkey.js";
-import { isolated, localTime, span } from "./dom.js";
-import { settings } from "./trust.js";
+import { localTime, sentences } from "./dom.js";
+import { say } from "./language.js";
+import { settings } from "./settings.js";
 
 /** @import { Standing, Valid } from "jurat" */
+/** @import { Key } from "./language.js" */
+/** @typedef {{ id: string, name?: string, on_council?: boolean, admitted?: boolean, status?: string }} Voucher */
 /** @typedef {ReturnType<typeof signerOf>} Signer */
 
 /** @param {string} vkey */
@@ -42,17 +45,19 @@ export function signerOf(verdict) {
   // Anyone can resubmit a signature under another name, so a known key goes by the name in its pin.
   const pinnedName = pin?.label ?? (pin?.vkey ? nameIn(pin.vkey) : null);
   const voucher = federation ?? verdict.attestor_key?.federation;
-  const federationName = voucher && (voucher.name === voucher.id ? voucher.id : `${voucher.name} (${voucher.id})`);
   const index = verdict.index ?? 0;
   const { enrolled_index: from, retired_index: to } = verdict.attestor_key ?? {};
-  const isOutside = !verdict.pinned && (index < (from ?? 0) || index >= (to ?? Infinity));
+  const isLate = index >= (to ?? Infinity);
+  const isOutside = !verdict.pinned && (index < (from ?? 0) || isLate);
   return {
-    name: verdict.pinned ? (pinnedName ?? federationName ?? "a key that this page knows") : "an unknown key",
+    /** The name for a headline, if the key is pinned. */
+    name: pinnedName ?? (voucher ? federationName(voucher) : say("key.known")),
     /** The name that a federation's key gives itself, if the signature covers it. */
     keyName: verdict.pinned && !pinnedName && verdict.name_signed ? nameIn(verdict.attestor) : null,
     federation,
     /** The key's federation, if the statement is from before its enrolment or after its retirement. */
     outside: isOutside ? voucher : null,
+    isLate,
     standing: verdict.attestor_key,
     isNamesake: !verdict.pinned && knownNames().includes(nameIn(verdict.attestor)),
   };
@@ -60,16 +65,42 @@ export function signerOf(verdict) {
 
 const knownNames = () => settings.attestors.flatMap(({ label, vkey }) => [label, vkey && nameIn(vkey)]);
 
-/** @param {{ id: string, name?: string, on_council?: boolean, admitted?: boolean, status?: string }} federation */
-export const describeFederation = ({ id, name = id, on_council: isSeated, admitted, status = "active" }) =>
-  span(
-    isolated(id),
-    name !== id && span(", which calls itself \u201c", isolated(name), "\u201d,"),
-    isSeated
-      ? " has a seat on the council."
-      : ` is registered. The council has ${admitted ? "admitted" : "not admitted"} it.`,
-    status !== "active" && ` It is ${status}.`,
+/** @param {string} id */
+const withoutPrefix = (id) => id.replace(/^fed:/, "");
+
+/**
+ * A federation's name for readers. Two may choose the same name, so the id is added unless the page's maker pinned it.
+ * @param {Voucher} federation
+ */
+export function federationName({ id, name = id }) {
+  const pinned = settings.federations.find((federation) => federation.id === id);
+  const shown = withoutPrefix(pinned?.name ?? name);
+  const unique = withoutPrefix(id);
+  return pinned || shown.toLowerCase() === unique.toLowerCase() ? shown : `${shown} (${unique})`;
+}
+
+/** @type {Record<string, Key | undefined>} */
+const STATUSES = {
+  suspended: "organisation.suspended",
+  quarantined: "organisation.quarantined",
+  dissolved: "organisation.dissolved",
+};
+
+/** Says how a federation has ended, if it has. @param {Voucher} federation */
+export function describeEnd({ status = "active" }) {
+  const end = STATUSES[status];
+  return end && say(end);
+}
+
+/** @param {Voucher} federation */
+export function describeFederation(federation) {
+  const { on_council: isSeated, admitted } = federation;
+  const outsider = admitted ? "organisation.admitted" : "organisation.registered";
+  return sentences(
+    say(isSeated ? "organisation.keeper" : outsider, { name: federationName(federation) }),
+    describeEnd(federation),
   );
+}
 
 /** A theft of unknown date is logged as one in the first second of 1970. @param {Standing} standing */
 export const dateOfTheft = ({ stolen_since: time }) => (Date.parse(time ?? "") >= 1000 ? time : null);
@@ -77,14 +108,18 @@ export const dateOfTheft = ({ stolen_since: time }) => (Date.parse(time ?? "") >
 /** Says how a key's use ended, if it did. @param {Standing | null | undefined} standing */
 export function describeRevocation(standing) {
   if (!standing?.revoked_at) return null;
-  const { revoked_at: time, revoked_by: revoker, stolen_since: theft, federation } = standing;
-  const who = revoker === "itself" ? "The key's holder" : (federation?.id ?? "Its federation");
-  return span(
-    revoker
-      ? `${who} ${theft || revoker === "itself" ? "revoked" : "retired"} the key on `
-      : "The key was replaced on ",
-    localTime(time),
-    theft && span(", and claims that it was stolen", dateOfTheft(standing) && span(" since ", localTime(theft))),
-    ".",
+  const { revoked_at: time, stolen_since: theft, federation } = standing;
+  const name = federation ? federationName(federation) : null;
+  return sentences(
+    say(endOfUse(standing), { name, time: localTime(time) }),
+    theft && (dateOfTheft(standing) ? say("key.stolenSince", { time: localTime(theft) }) : say("key.stolen")),
   );
+}
+
+/** @param {Standing} standing @returns {Key} */
+function endOfUse({ revoked_by: revoker, stolen_since: theft, federation }) {
+  if (!revoker) return "key.replaced";
+  if (revoker === "itself") return "key.revokedByHolder";
+  if (!federation) return "key.revoked";
+  return theft ? "key.revokedBy" : "key.retiredBy";
 }

@@ -2,15 +2,17 @@
 
 import { children, textOf } from "../../js/src/json.js";
 import { PLAIN_TYPE } from "../../js/src/nature.js";
-import { code, element, hint, isolated, lines } from "./dom.js";
+import { code, element, hint, isolated, lines, prose, sentences } from "./dom.js";
 import { baseName } from "./files.js";
+import { say } from "./language.js";
+import { printable, readable } from "./text.js";
 
 /** @import { Valid, Verdict } from "jurat" */
 /** @typedef {ReturnType<typeof statementOf>} Statement */
 
 const BRIEF_CHARACTERS = 60;
 const FOLDED_CHARACTERS = 600;
-/** A statement's title already says what these fields are. */
+/** These fields are sentences, and a statement's title already says what they are. Others may be names or addresses. */
 const TITLED_FIELDS = ["caption", "finding"];
 
 /** @param {Verdict} verdict */
@@ -37,21 +39,30 @@ export function statementOf({
   const parts = children(text ?? "{}").map((part) => (part.startsWith('"') ? String(JSON.parse(part)) : part));
   const fields = parts
     .flatMap((name, at) => (at % 2 === 0 ? [{ name, value: parts[at + 1] }] : []))
-    .filter(({ name, value }) => name !== "attestor" || value !== attestor);
+    .filter(({ name, value }) => name !== "attestor" || value !== attestor)
+    .filter(({ name, value }) => name !== "caption" || value.trim() !== "");
 
   const isOmitted = manifest !== undefined && text === null;
   const isBrief = fields.length === 1 && fields[0].value.length <= BRIEF_CHARACTERS;
   return { type, fields, isBrief, isPlain, isOmitted };
 }
 
-/** @param {string} text @param {number} length */
-const shortened = (text, length) =>
-  text.length > length ? `${text.slice(0, length).replace(/\p{Cs}$/u, "")}\u2026` : text;
+/** The beginning of a text, on one line. @param {string} text @param {number} length */
+export function brief(text, length) {
+  const line = text.replace(/\s*\n\s*/g, " ");
+  return line.length > length ? `${line.slice(0, length).replace(/\p{Cs}$/u, "")}\u2026` : line;
+}
+
+/** @param {string} name Of a field. */
+const escapingFor = (name) => (TITLED_FIELDS.includes(name) ? readable : printable);
 
 /** The beginning of a statement, for a list. @param {Statement} statement */
 export function gist({ type, fields, isPlain }) {
-  const said = fields.map(({ name, value }) => (isPlain ? value : `${name}: ${value}`)).join(", ");
-  return shortened((said || (isPlain ? "" : type)).replace(/\r?\n/g, " "), BRIEF_CHARACTERS);
+  const said = fields.map(({ name, value }) => {
+    const shown = escapingFor(name)(brief(value, BRIEF_CHARACTERS));
+    return isPlain ? shown : `${printable(name)}: ${shown}`;
+  });
+  return brief(said.join(", ") || (isPlain ? "" : printable(type)), BRIEF_CHARACTERS);
 }
 
 /** @param {Statement} statement @param {string | HTMLElement} title */
@@ -62,21 +73,24 @@ export function showStatement({ type, fields, isBrief, isPlain, isOmitted }, tit
   const className = isBrief ? "brief" : "";
   for (const { name, value } of fields) {
     const hidden = fields.length === 1 && TITLED_FIELDS.includes(name);
-    list.append(element("dt", { hidden }, isolated(name)), element("dd", { className }, folded(value)));
+    list.append(
+      element("dt", { hidden }, isolated(name)),
+      element("dd", { className }, folded(value, escapingFor(name))),
+    );
   }
   return element(
     "figure",
     { className: "statement" },
     element("figcaption", {}, title),
     list,
-    isOmitted && hint("The statement is empty, or too large to show. Read it in the manifest."),
-    type !== PLAIN_TYPE && hint("Type: ", code(type)),
+    isOmitted && hint(say("words.omitted")),
+    type !== PLAIN_TYPE && hint(say("words.type", { type: code(type) })),
   );
 }
 
 /** Folds a long text, so that it can't push the rest of the verdict out of sight. @param {string} text */
-export function folded(text) {
-  if (text.length <= FOLDED_CHARACTERS && text.split("\n").length <= 8) return lines(text);
-  const start = isolated(shortened(text.replace(/\s+/g, " "), FOLDED_CHARACTERS / 2));
-  return element("details", {}, element("summary", {}, start, " (show all)"), lines(text));
+export function folded(text, shown = readable) {
+  if (text.length <= FOLDED_CHARACTERS && text.split("\n").length <= 8) return lines(text, shown);
+  const start = prose(shown(brief(text, FOLDED_CHARACTERS / 2)));
+  return element("details", {}, element("summary", {}, sentences(start, say("words.showAll"))), lines(text, shown));
 }

@@ -25,5 +25,20 @@ export function printable(text) {
   return shown.join("");
 }
 
-/** "1 file" or "2 files". @param {number} number @param {string} noun */
+/**
+ * Direction marks, embeddings and isolates, joiners, hints for breaking lines, and variation selectors. An override of the
+ * direction is not among them, since it can make a word read backwards.
+ */
+const TYPOGRAPHY = /([\u00ad\u061c\u200b-\u200f\u202a-\u202c\u2060\u2066-\u2069]|\p{Variation_Selector})/u;
+/** A mark after an address belongs to the sentence around it. */
+const ADDRESS = /(https?:\/\/\S*[^\s\p{C}])/iu;
+
+/** Like `printable`, but a sentence keeps the invisible characters that its layout needs. @param {string} text */
+export const readable = (text) =>
+  alternately(text.split(ADDRESS), (words) => alternately(words.split(TYPOGRAPHY), printable, String), printable);
+
+/** @param {string[]} parts @param {(part: string) => string} even @param {(part: string) => string} odd */
+const alternately = (parts, even, odd) => parts.map((part, at) => (at % 2 === 0 ? even(part) : odd(part))).join("");
+
+/** For the English views of a node's page: "1 file" or "2 files". @param {number} number @param {string} noun */
 export const count = (number, noun) => `${number.toLocaleString()} ${noun}${number === 1 ? "" : "s"}`;

@@ -1,7 +1,7 @@
 // Whom a page trusts: the council and the signers that it was built with.
 
 import { readAnchor, updateAnchor } from "../../js/src/anchor.js";
-import { equal, fromOctets, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
+import { equal, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
 import { parseCheckpoint } from "../../js/src/checkpoint.js";
 import { failed } from "../../js/src/claim.js";
 import { Failure, Unreadable } from "../../js/src/failure.js";
@@ -10,34 +10,12 @@ import { readReceipt } from "../../js/src/receipt.js";
 import { decodeUtf16 } from "../../js/src/saved.js";
 import { Source } from "../../js/src/source.js";
 import { messageOf } from "./dom.js";
+import { ReaderError } from "./language.js";
+import { embedded, settings } from "./settings.js";
 
-/** @import { Federation, Standing, Text } from "jurat" */
+/** @import { Text } from "jurat" */
 /** @import { Anchor } from "../../js/src/anchor.js" */
 /** @import { Claim } from "../../js/src/claim.js" */
-
-/** @typedef {{ key: string, vkey?: string | null, label?: string | null, standing?: Standing | null }} Pin */
-/**
- * @typedef {object} Settings What the program puts into a page.
- * @property {string | null} [history] The text of council.json.
- * @property {string | null} [made]
- * @property {string | null} [log] The address of a node or a published log.
- * @property {string[]} [files_from] Origins besides the page's own from which a link may load files.
- * @property {boolean} [admitted] Whether the page trusts every federation that is seated or admitted.
- * @property {Pin[]} attestors
- * @property {(Omit<Federation, "keys"> & { keys: Standing[] })[]} federations
- */
-
-/** @param {string} selector */
-const embedded = (selector) =>
-  Array.from(/** @type {NodeListOf<HTMLMetaElement>} */ (document.querySelectorAll(selector)))
-    .filter(({ content }) => content)
-    .map(({ content, dataset }) => ({ bytes: fromOctets(atob(content)), dataset }));
-
-/** @type {Settings} */
-export const settings = Object.assign(
-  { attestors: [], federations: [] },
-  ...embedded("meta[name=jurat-page]").map(({ bytes }) => JSON.parse(new TextDecoder().decode(bytes))),
-);
 
 /** A page without a history has a policy for each epoch, and the size and root at which all but the last ended. */
 const epochs = embedded("meta[name=jurat-policy]").map(({ bytes, dataset }) => ({
@@ -55,7 +33,7 @@ export const council = {};
 /** The present anchor. Throws if there is none. */
 export function anchor() {
   if (council.anchor) return council.anchor;
-  throw new Error(`This page has no policy that it can rely on. ${council.flaw ?? ""}`);
+  throw new ReaderError("policy.unreliable");
 }
 
 const storageName = () => `jurat-history-${council.anchor?.network}`;
@@ -85,11 +63,11 @@ export function extendHistory(history) {
   }
 }
 
-/** Gets the newest history from a log. @param {string} log @param {AbortSignal} signal */
-export async function refreshHistory(log, signal) {
+/** Gets the newest history from a log. @param {Source} source */
+export async function refreshHistory(source) {
   if (!anchor().network) return;
   try {
-    const history = await new Source(log, signal).file("api/v1/council");
+    const history = await source.file("api/v1/council");
     if (history) extendHistory(history);
   } catch (error) {
     // The known history still holds, and a verdict that needs a newer one says so.

@@ -2,13 +2,18 @@
 
 import { byId, field } from "./dom.js";
 import { onChoice, onDrop } from "./files.js";
+import { languageLinks, say, translatePage } from "./language.js";
 import { hasOwnAnchor, loadAnchor } from "./trust.js";
 import { Checker } from "./verify/checker.js";
 
+byId("blocked").remove();
+byId("unsupported").remove();
+translatePage();
+document.title = say("page.title").textContent ?? "";
+byId("languages").append(...languageLinks());
+byId("content").hidden = false;
 loadAnchor();
-byId("unsupported").hidden = true;
 byId("insecure").hidden = isSecureContext || location.protocol !== "http:";
-byId("form").hidden = false;
 byId("policy-file").hidden = hasOwnAnchor;
 
 const checker = new Checker(byId("verdict"));

@@ -65,6 +65,11 @@ export async function expectVerdict(page, tone, ...patterns) {
   return text;
 }
 
+/** Asserts the technical words that the leading verdict keeps in "Details". */
+export async function expectDetails(page, pattern) {
+  assert.match((await page.locator(".verdict").first().locator(".technical").allTextContents()).join(" "), pattern);
+}
+
 /** Clicks on something that downloads a file, and saves that. */
 export async function save(control, path) {
   const [download] = await Promise.all([control.page().waitForEvent("download"), control.click()]);

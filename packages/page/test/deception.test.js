@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { digest } from "jurat";
-import { closePages, expectVerdict, goTo, launch, open, picture } from "./browser.js";
+import { closePages, expectDetails, expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -75,7 +75,8 @@ test("a withdrawal by an admin gets no green where the registry is missing or de
     await lie(page, paths, change);
     await hideKeyProofs(page);
     await ask(page, "overruled");
-    await expectVerdict(page, "unchecked", /whose key signed a withdrawal/);
+    await expectVerdict(page, "unchecked", /Can't check whether this was withdrawn/);
+    await expectDetails(page, /whose key signed a withdrawal/);
   }
 });
 

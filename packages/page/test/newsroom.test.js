@@ -7,7 +7,18 @@ import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 import { fingerprint, verify } from "jurat";
-import { closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
+import {
+  closePages,
+  drop,
+  dropPaths,
+  expectDetails,
+  expectVerdict,
+  goTo,
+  launch,
+  open,
+  picture,
+  save,
+} from "./browser.js";
 import { Council, inProject } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -127,7 +138,7 @@ test("real, namesake, debunked, withdrawn and revoked differ in colour, sign and
     ["namesake", "unsure", /a key that calls itself “paper.example\/desk”/, /not the key that this page knows/],
     ["debunked", "disputed", /fabricated/, /paper.example\/fact-check/],
     ["withdrawn", "withdrawn", /It shows an earlier storm/],
-    ["revoked", "revoked", /claims that it was stolen since/, /may have been signed after/],
+    ["revoked", "revoked", /reported stolen since/, /may have been signed after/],
   ]) {
     await choose(page, `${name}.jpg`);
     await expectVerdict(page, "unchecked", /No receipt/);
@@ -167,7 +178,8 @@ test("a withdrawal shows on the node's page and from its receipt, and a node tha
   await page.route(/subject=/, (route) => route.fulfill({ json: { attestations: [] } }));
   await check(page, "mistake.jpg");
   await ask(page);
-  await expectVerdict(page, "unchecked", /Can't check whether this was withdrawn/, /incomplete/);
+  await expectVerdict(page, "unchecked", /Can't check whether this was withdrawn/);
+  await expectDetails(page, /incomplete/);
 });
 
 test("a page holds a federation's keys and revocations as of its making", async () => {
@@ -180,12 +192,13 @@ test("a page holds a federation's keys and revocations as of its making", async 
   council.submit(`federation revoke-key former.pub ${admin}`);
 
   const { page, surprises } = await open(browser, council.page(`--federation fed:wire --registry ${council.url}`));
-  assert.match(await page.locator("#trusted").textContent(), /2 keys \(1 revoked\) as of/);
+  assert.match(await page.locator("#trusted").textContent(), /2 keys \(1 revoked\). This page has its keys as of/);
   await check(page, "staff.txt");
-  await expectVerdict(page, "good", /Signed by The Wire \(fed:wire\)/, /has not admitted it/, /its keys as of/);
+  await expectVerdict(page, "good", /Signed by The Wire\n/, /have not admitted it/, /its keys as of/);
+  await expectDetails(page, /fed:wire/);
   await picture(page, "verify-federation");
   await check(page, "former.txt");
-  await expectVerdict(page, "good", /fed:wire retired the key/);
+  await expectVerdict(page, "good", /The Wire retired the key/);
   await check(page, "desk.txt");
   await expectVerdict(page, "unsure");
   assert.deepEqual(surprises, []);
@@ -193,7 +206,7 @@ test("a page holds a federation's keys and revocations as of its making", async 
   // Registering a federation is not enough for a node's page.
   await page.goto(council.url);
   await page.getByLabel("Look up files").setInputFiles(council.path("staff.txt"));
-  await expectVerdict(page, "unsure", /has not admitted it/);
+  await expectVerdict(page, "unsure", /“The Wire \(wire\)”. The log's keepers have not admitted it/);
 });
 
 test("a new colleague enrols from the browser, and pages that are already open recognise the key", async () => {
@@ -232,8 +245,8 @@ test("a new colleague enrols from the browser, and pages that are already open r
   await attestInPage("late.txt");
 
   for (const [name, ...expected] of [
-    ["early.txt", "unsure", /did not belong to fed:paper/],
-    ["late.txt", "good", /Signed by fed:paper/, /Außenbüro_Nord/, /has a seat on the council/],
+    ["early.txt", "unsure", /did not belong to paper/],
+    ["late.txt", "good", /Signed by paper/, /Außenbüro_Nord/, /paper helps keep this log/],
   ]) {
     for (const one of [door, reader]) await drop(one, [[name, name]]);
     await ask(reader);
@@ -242,7 +255,7 @@ test("a new colleague enrols from the browser, and pages that are already open r
   await goTo(door, "Browse");
   assert.match(await door.locator("#latest > li").first().innerText(), /A key of fed:paper/);
   const early = await door.locator("#latest > li").nth(1).textContent();
-  assert.match(early, /A key that calls itself Außenbüro_Nord.*did not belong to fed:paper/);
+  assert.match(early, /A key that calls itself Außenbüro_Nord.*did not belong to paper/);
 });
 
 test("a statement is shown as it was signed, with nothing hidden in any field", async () => {
@@ -263,7 +276,7 @@ test("a manifest covers a folder as a whole, and each of its files", async () =>
   const evidence = ["dossier.jurat.json", "dossier.jurat.json.jurat"];
   const { page, surprises } = await open(browser, council.page(PINNED), PHONE);
   await choose(page, "dossier/b.txt", ...evidence);
-  await expectVerdict(page, "good", /b.txt is unchanged/, /Lists 3 files/);
+  await expectVerdict(page, "good", /b.txt is unchanged/, /list of 3 files/);
   await page.getByLabel("Choose a folder").setInputFiles(council.path("dossier"));
   await expectVerdict(page, "good", /dossier\/ is unchanged/);
 
@@ -278,7 +291,7 @@ test("a manifest covers a folder as a whole, and each of its files", async () =>
   rmSync(council.path(evidence[1]));
   council.submit(`attest ${evidence[0]} --key desk.key`);
   await choose(page, "copy/b.txt", ...evidence);
-  await expectVerdict(page, "bad", /not signed as a manifest/);
+  await expectVerdict(page, "bad", /not signed as a list of files/);
   assert.deepEqual(surprises, [`${council.url}/verify.html`]);
 });
 
@@ -317,7 +330,7 @@ test("asking the log about a private attestation doesn't reveal the file's diges
   const { page, surprises: requests } = await open(browser, council.page(`${PINNED} --lookup ${council.url}`));
   await choose(page, "memo.txt", "memo.txt.jurat.json", "memo.txt.jurat.json.jurat");
   await ask(page);
-  await expectVerdict(page, "good", /Private/, /Not withdrawn/);
+  await expectVerdict(page, "good", /private list/, /Not withdrawn/);
   assert.ok(requests.length > 0 && !requests.join().includes(digest.sha256));
 });
 

@@ -74,7 +74,7 @@ test("the page says who runs the log, and who attested a file", async () => {
   await expectVerdict(page, "unsure", /calls itself “press.example”/, /another name: known.txt/, /Not withdrawn as of/);
   await picture(page, "node-found");
   await page.getByLabel("Look up files").setInputFiles(file("other.txt", "unknown"));
-  await expectVerdict(page, "unchecked", /This log has nothing about/, /proven as of/, /not files inside manifests/);
+  await expectVerdict(page, "unchecked", /This log has nothing about/, /proven as of/, /not those in a signed folder/);
   await drop(page, [["known.txt", "changed"], ["known.txt.jurat", readFileSync(join(folder, "known.txt.jurat"), "utf8")]]);
   await expectVerdict(page, "bad", /not the file that was signed/);
   assert.deepEqual(surprises, []);

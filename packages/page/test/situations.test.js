@@ -71,7 +71,7 @@ async function headlineAfterDrop({ files, check, source, now }) {
 }
 
 const WORDS = {
-  "key-unproven": /shows nothing against it|The node says|no proof of whose key/,
+  "key-unproven": /shows nothing against it|The server says|no proof of whose key/,
   "voided-finding": /A finding about this file may still hold/,
   erased: /last statement was erased/,
   stale: /over an hour old/,

@@ -43,9 +43,9 @@ test("three files are dropped, and the verdict names who stands behind the first
   await drop(page, [POLICY, RECEIPT, REPORT]);
   await page.getByText("is unchanged since").waitFor();
   await picture(page, "verify-unknown");
-  await page.getByText("Details").click();
+  await page.locator("#verdict").getByText("Details").click();
   const verdict = await text(page, "#verdict");
-  for (const part of ["report.txt", "lab-board.example", "node-1, node-2, node-3, node-4", "entry 412 of 413"]) {
+  for (const part of ["report.txt", "lab-board.example", "node-1, node-2, node-3 and node-4", "entry 412 of 413"]) {
     assert.ok(verdict.includes(part), `${part} in ${verdict}`);
   }
   assert.deepEqual(surprises, []);
@@ -176,9 +176,9 @@ test("markup in a file's name stays text, and what would turn it around is shown
 
 test("a page with its own policy takes no other", async () => {
   const { page } = await open(browser, place(policies.example));
-  assert.ok((await page.locator("#trusted").textContent()).includes("at least 3 of these have confirmed: node-1, node-2"));
+  assert.match(await page.locator("#trusted").textContent(), /kept by node-1, node-2.*At least 3 of them/);
   await drop(page, [POLICY, REPORT, RECEIPT]);
-  await page.getByText("The policy doesn't know this record").waitFor();
+  await page.getByText("This page doesn't know this record").waitFor();
   await picture(page, "verify-other-policy");
 });
 

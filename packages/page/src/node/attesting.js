@@ -3,6 +3,7 @@
 import { attest } from "jurat";
 import { checkFile } from "../../../js/src/claim.js";
 import { inquire } from "../../../js/src/inquiry.js";
+import { Source } from "../../../js/src/source.js";
 import {
   byId,
   code,
@@ -20,12 +21,12 @@ import {
 } from "../dom.js";
 import { notice } from "../explain.js";
 import { baseName, onChoice, Task, withoutClutter } from "../files.js";
-import { unchecked } from "../headline.js";
 import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
+import { settings } from "../settings.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
-import { anchor, lookupAt, refreshHistory, settings } from "../trust.js";
+import { anchor, lookupAt, refreshHistory } from "../trust.js";
 import { download } from "./download.js";
 import { offerEnrolment } from "./enrolment.js";
 import { ownKey, showKey } from "./key.js";
@@ -150,14 +151,14 @@ async function submit() {
 
 /** Each file gets its own statement, so that it can be published and withdrawn alone. @param {Key} key @param {AbortSignal} signal */
 async function attestAll(key, signal) {
-  await refreshHistory(".", signal);
+  await refreshHistory(new Source(".", signal));
 
   /** @type {Result[]} */
   const results = [];
   const attested = [];
   let failures = 0;
   for (const { path, file, sha256 } of chosen) {
-    await task.step(signal, "Attesting", results.length, chosen.length);
+    await task.step(signal, "progress.attesting", results.length, chosen.length);
     try {
       if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
       const { receipt } = await attest({ sha256 }, key, ".", anchor(), {
@@ -169,7 +170,7 @@ async function attestAll(key, signal) {
       attested.push({ path, file, receipt });
       failures = 0;
     } catch (error) {
-      results.push({ path, instead: unchecked("No receipt", messageOf(error)) });
+      results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: messageOf(error) } });
       failures += 1;
     }
   }

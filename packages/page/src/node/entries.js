@@ -2,7 +2,7 @@
 
 import { fingerprint } from "jurat";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
-import { byId, code, element, fill, hint, isolated, localTime, receiptLink } from "../dom.js";
+import { byId, code, element, fill, hint, isolated, localTime, prose, receiptLink } from "../dom.js";
 import { outsideTerm, withdrawal } from "../explain.js";
 import { nameIn, signerOf } from "../signer.js";
 import { gist, showStatement, statementOf } from "../statement.js";
@@ -78,7 +78,7 @@ function entry(attestation, verdict, open = false) {
       {},
       ...marks(verdict),
       element("strong", {}, kind === WITHDRAWAL_TYPE ? "A withdrawal" : isolated(title)),
-      said?.fields.length > 0 && element("p", {}, "\u201c", isolated(gist(said)), "\u201d"),
+      said?.fields.length > 0 && element("p", {}, "\u201c", prose(gist(said)), "\u201d"),
       hint(`${keyLabel(verdict)} that calls itself `, isolated(nameIn(attestor))),
       hint(`Entry ${index} \u00b7 `, localTime(time)),
       hint(code(fingerprint(attestor))),

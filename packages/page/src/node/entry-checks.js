@@ -1,6 +1,7 @@
 // The checks of listed attestations. A node's list has neither their words nor their withdrawals.
 
 import { checkFile } from "../../../js/src/claim.js";
+import { Source } from "../../../js/src/source.js";
 import { consult, WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { element } from "../dom.js";
 import { signed } from "../headline.js";
@@ -22,7 +23,7 @@ export async function checkEntries(rows) {
   const node = new URL(".", location.href).href;
   const { signal } = new AbortController();
   try {
-    await refreshHistory(node, signal);
+    await refreshHistory(new Source(node, signal));
     const lookup = lookupAt(node, signal);
     return await Promise.all(rows.map((row) => checkEntry(row, lookup).catch(() => UNCHECKED)));
   } catch {

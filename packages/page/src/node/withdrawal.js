@@ -1,8 +1,7 @@
 // Withdrawing your own statements about the files that you looked up.
 
 import { fingerprint, withdraw } from "jurat";
-import { element, problem } from "../dom.js";
-import { details } from "../explain.js";
+import { details, element, problem } from "../dom.js";
 import { signed } from "../headline.js";
 import { count } from "../text.js";
 import { anchor } from "../trust.js";

@@ -2,15 +2,18 @@
 
 import { readAnchor } from "../../../js/src/anchor.js";
 import { MAX_HISTORY_BYTES } from "../../../js/src/history.js";
-import { byId, element, hint, messageOf, paragraph, problem } from "../dom.js";
-import { card, named, notice } from "../explain.js";
+import { byId, element, explanationOf, hint, paragraph, sentences } from "../dom.js";
+import { card, notice, stressed } from "../explain.js";
 import { Task } from "../files.js";
 import { unchecked } from "../headline.js";
+import { ReaderError, say } from "../language.js";
 import { logFailure, report } from "../report.js";
-import { council, extendHistory, hasOwnAnchor, refreshHistory, settings } from "../trust.js";
+import { logAddresses } from "../settings.js";
+import { council, extendHistory, hasOwnAnchor } from "../trust.js";
 import { checkAll } from "./checks.js";
 import { loadLinked } from "./link.js";
 import { beginning, classify, extend } from "./selection.js";
+import { Sources } from "./sources.js";
 import { describeTrust } from "./trusted.js";
 
 /** @import { Child } from "../dom.js" */
@@ -29,7 +32,14 @@ export class Checker {
     this.place = place;
     this.offer = offer;
     this.task = new Task(byId("busy"));
-    this.log = logAddress();
+    /** Whether the site's content security policy has stopped a request to the log. */
+    this.isBlocked = false;
+    /** Says why the log gave no answer. The browser may report a blocked request only after the verdict is shown. */
+    this.cause = paragraph();
+    document.addEventListener("securitypolicyviolation", ({ blockedURI }) => {
+      this.isBlocked ||= logAddresses.some(({ origin }) => `${blockedURI}/`.startsWith(`${origin}/`));
+      if (this.isBlocked) this.cause.replaceChildren(say("log.blocked"));
+    });
     /** Choices are applied in their order, however long each takes to read. @type {Promise<Chosen[]>} */
     this.selection = Promise.resolve([]);
     byId("trusted").replaceChildren(describeTrust());
@@ -58,7 +68,6 @@ export class Checker {
   follow(link) {
     this.show(async (signal) => {
       const { chosen, remark } = await loadLinked(link, this.task, signal);
-      this.task.report(signal, "Checking", 0);
       this.selection = Promise.resolve(chosen);
       return [...(await this.check(chosen, signal, true)), remark && notice(remark)];
     });
@@ -70,33 +79,33 @@ export class Checker {
 
   /** @param {Chosen[]} chosen @param {AbortSignal} signal @param {boolean} asksLog @returns {Promise<Child[]>} */
   async check(chosen, signal, asksLog) {
-    if (!council.anchor && !hasOwnAnchor) return [notice("Now choose the policy.")];
+    if (!council.anchor && !hasOwnAnchor) return [notice(say("form.nextPolicy"))];
 
-    const node = asksLog ? this.log?.href : undefined;
-    if (node) {
-      this.task.report(signal, "Asking the log", 0);
-      await refreshHistory(node, signal);
-    }
-    const { results, skipped } = await checkAll(chosen, this.task, { signal, node });
-    if (results.length === 0) return [report(results, skipped), notice("Now choose the files to check.")];
-    if (!node) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
+    const sources = asksLog && logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined;
+    const { results, skipped } = await checkAll(chosen, this.task, { signal, sources });
+    if (results.length === 0) return [report(results, skipped), notice(say("form.nextFiles"))];
+    if (!sources) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
 
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
-    const retry = failed && reservation(paragraph(logFailure(failed.reason)), this.askButton("Ask again"));
+    this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.reason));
+    const retry = failed && reservation(this.cause, this.askButton(say("button.askAgain")));
     return [report(results, skipped, retry), this.offer?.(results, () => this.ask())];
   }
 
   /** @param {Result[]} results */
   unasked(results) {
-    const news = results.some(({ ruling }) => ruling?.decisive) ? "a withdrawal or a correction" : "a receipt";
-    const words = paragraph(named("The log wasn't asked."), ` It may have ${news}.`);
-    if (!this.log) return reservation(words, hint("This page has no log to ask. Any node's page has."));
+    const hasReceipt = results.some(({ ruling }) => ruling?.decisive);
+    const words = paragraph(
+      sentences(stressed("log.unasked"), say(hasReceipt ? "log.mayHaveNews" : "log.mayHaveReceipt")),
+    );
+    if (logAddresses.length === 0) return reservation(words, hint(say("log.none")));
 
-    const privacy = hint(`${this.log.host} learns what you ask about, but gets no file.`);
-    return reservation(words, this.askButton("Ask the log"), privacy);
+    const [{ host }, ...spares] = logAddresses;
+    const privacy = hint(say(spares.length > 0 ? "log.privacyOfSeveral" : "log.privacy", { host }));
+    return reservation(words, this.askButton(say("button.ask")), privacy);
   }
 
-  /** @param {string} text */
+  /** @param {Node} text */
   askButton(text) {
     return element("button", { type: "button", id: "ask", className: "primary", onclick: () => this.ask() }, text);
   }
@@ -117,18 +126,12 @@ export class Checker {
       if (place.offsetParent) scrollTo(0, 0);
       if (hadFocus) place.focus({ preventScroll: true });
     };
-    this.task.run(work, done, (error) => done([card(unchecked("Nothing was checked"), paragraph(messageOf(error)))]));
+    this.task.run(work, done, (error) => done([card(unchecked("page.failed"), explanationOf(error))]));
   }
 }
 
 /** @param {Child[]} children */
 const reservation = (...children) => element("div", { className: "reservation" }, ...children);
-
-/** A page that was saved to a disk has no log beside it. */
-function logAddress() {
-  const url = settings.log ? new URL(settings.log, location.href) : null;
-  return url?.protocol.startsWith("http") ? url : null;
-}
 
 /** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
 async function adoptAnchors(added) {
@@ -139,11 +142,13 @@ async function adoptAnchors(added) {
       const bytes = await beginning(file, MAX_HISTORY_BYTES + 1);
       const isBundled = council.anchor && added.length > 1;
       if (kind === "history" && council.anchor?.network) extendHistory(bytes);
-      else if (hasOwnAnchor || isBundled) throw new Error("this page already has a policy");
+      else if (hasOwnAnchor || isBundled) throw new ReaderError("policy.present");
       else council.anchor = readAnchor(bytes);
     } catch (error) {
       chosen.isDisguised = !ANCHOR_NAME.test(path);
-      refusals.push(problem(`${path} was not used as a policy: ${messageOf(error)}.`));
+      refusals.push(
+        element("div", { className: "notice" }, say("policy.unused", { file: path }), explanationOf(error)),
+      );
     }
   }
   return refusals;

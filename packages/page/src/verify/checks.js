@@ -1,15 +1,15 @@
 // Checking the chosen files against their receipts, and against the log if the reader asks for that.
 
 import { checkFile, checkFolder } from "../../../js/src/claim.js";
-import { inquire } from "../../../js/src/inquiry.js";
 import { children } from "../../../js/src/json.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
-import { isolated, span } from "../dom.js";
-import { NOT_LOOKED_UP, UNREADABLE, unchecked } from "../headline.js";
+import { unchecked } from "../headline.js";
+import { say } from "../language.js";
 import { privacyOf } from "../privacy.js";
 import { pins } from "../signer.js";
-import { lookupAt, underAnchor } from "../trust.js";
+import { underAnchor } from "../trust.js";
 import { match } from "./matching.js";
+import { inquireWithObjections } from "./objections.js";
 import { sortRevisions } from "./revisions.js";
 
 /** @import { Demands } from "jurat" */
@@ -21,23 +21,22 @@ import { sortRevisions } from "./revisions.js";
 /** @import { Evidence, Match } from "./matching.js" */
 /** @import { Checked } from "./revisions.js" */
 /** @import { Chosen } from "./selection.js" */
+/** @import { Sources } from "./sources.js" */
 
-const NO_FILE = unchecked("The file for this receipt is missing", "Choose the file together with its receipt.");
-const NO_ENTRY = unchecked("An entry was erased or is withheld", "To learn more, use jurat verify --pack.");
-const OTHER_LOG = "The receipt on the site is from another log, and was not used.";
-const HAS_LINKS = unchecked(
-  "Can't check this folder in a browser",
-  "Its files match, but it also has symbolic links, which browsers can't read. Use jurat verify.",
-);
+const NO_FILE = unchecked("absent.file", "absent.file.advice");
+const NO_ENTRY = unchecked("absent.entry", "absent.entry.advice");
+const HAS_LINKS = unchecked("folder.links", "folder.links.advice");
+const UNREADABLE = unchecked("file.unreadable", "file.unreadable.advice");
+const NOT_LOOKED_UP = unchecked("file.private", "file.private.advice");
 
 /**
  * @param {Chosen[]} chosen
  * @param {Task} task
- * @param {{ signal: AbortSignal, node?: string }} options Without `node`, no request is sent.
+ * @param {{ signal: AbortSignal, sources?: Sources }} options Without `sources`, no request is sent.
  */
-export async function checkAll(chosen, task, options) {
+export async function checkAll(chosen, task, { signal, sources }) {
   const unread = chosen.filter(({ sha256, receipt }) => sha256 === undefined && !receipt);
-  for (const [at, { sha256 }] of (await task.hash(unread, options.signal)).entries()) unread[at].sha256 = sha256;
+  for (const [at, { sha256 }] of (await task.hash(unread, signal)).entries()) unread[at].sha256 = sha256;
 
   const { matches, orphans, skipped, manifests } = await match(chosen);
   const standIns = chosen.flatMap(({ receipt }) => receipt?.standIn ?? []);
@@ -46,17 +45,18 @@ export async function checkAll(chosen, task, options) {
     matches[0].evidence = orphans.splice(0);
   }
   const pack = { standIns, withdrawals: await withdrawalsIn(chosen) };
-  const lookup = options.node ? lookupAt(options.node, options.signal) : null;
-  const isPrivate = await privacyOf(options.node ? manifests : []);
+  const isPrivate = await privacyOf(sources ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
   const pictures = new Map(chosen.map(({ sha256, picture }) => [sha256, picture]));
 
   /** @type {Result[]} */
   const results = [];
   for (const one of matches) {
-    await task.step(options.signal, "Checking", results.length, matches.length);
-    const demands = { ...pins(lookup !== null), signal: options.signal, name: one.path };
-    const result = await checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
+    await task.step(signal, "progress.checking", results.length, matches.length);
+    const demands = { ...pins(sources !== undefined), signal, name: one.path };
+    /** @param {Lookup | null} lookup */
+    const question = (lookup) => checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
+    const result = await (sources ? sources.ask(question) : question(null));
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
   for (const { source } of orphans) {
@@ -100,24 +100,24 @@ async function checkMatch(match, context, lookup, options) {
   if (match.part && !counted.some(({ claim }) => claim.verdict.failed === "folder")) return null;
   if (counted.length > 0 && counted.every(differsOnlyInLinks)) return { path, instead: HAS_LINKS };
 
+  let search;
   if (lookup && counted.length > 0 && counted.every(isLinkedFromOtherLog)) {
     // The program finds this log's receipt as NAME.ID.jurat. A page can't list a site's folder, so it asks the log.
-    const ruling = await inquire({ ...context, sha256, claims: [] }, lookup, options);
-    if (ruling.decisive || ruling.list?.checked === false) return { path, ruling, note: span(OTHER_LOG) };
+    const found = await inquireWithObjections({ ...context, sha256, claims: [] }, lookup, options);
+    const { decisive, list } = found.ruling;
+    if (decisive || list?.checked === false) return { path, ...found, note: say("link.otherLog") };
+    search = found.ruling;
   }
 
   const claims = counted.map(({ claim }) => claim);
   return {
     path,
-    ruling: await inquire({ ...context, sha256, claims }, lookup, options),
+    ...(await inquireWithObjections({ ...context, sha256, claims }, lookup, options)),
+    search,
     instead: context.isPrivate ? NOT_LOOKED_UP : undefined,
     note: outdated
-      ? span(
-          "It has the earlier state of ",
-          isolated(outdated.evidence.source.path),
-          ` (entry ${outdated.claim.logged?.index}).`,
-        )
-      : foreign && span("Its present content is named in ", isolated(foreign.source.path), ", which is not its own."),
+      ? say("folder.outdated", { file: outdated.evidence.source.path, entry: String(outdated.claim.logged?.index) })
+      : foreign && say("file.foreign", { file: foreign.source.path }),
   };
 }
 

@@ -1,9 +1,10 @@
 // Loading the file and the receipt that a link names. Anyone can write a link, so it never decides whom the page trusts.
 
 import { parseManifest, unedited } from "../../../js/src/manifest.js";
-import { messageOf } from "../dom.js";
+import { sentences } from "../dom.js";
 import { baseName, MIB } from "../files.js";
-import { settings } from "../trust.js";
+import { ReaderError, say } from "../language.js";
+import { settings } from "../settings.js";
 import { beginning, classify, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./selection.js";
 
 /** @import { Picked, Task } from "../files.js" */
@@ -14,24 +15,21 @@ import { beginning, classify, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./selectio
 const MAX_DOWNLOAD_BYTES = 256 * MIB;
 const MAX_SILENCE_MS = 30_000;
 
-const FOREIGN = "This link leads to a site that this page doesn't load from. Save the file, and choose it below.";
-const NO_SERVER = "Links need a web server, and this page was opened from a disk. Choose the file below.";
-const UNUSED = "The link's receipt was not used: it can't be loaded, is private, or is about other content.";
-
-class Missing extends Error {}
+class Missing extends ReaderError {}
 
 /**
  * @param {URLSearchParams} link
  * @param {Task} task
  * @param {AbortSignal} signal
- * @returns {Promise<{ chosen: Chosen[], remark?: string }>}
+ * @returns {Promise<{ chosen: Chosen[], remark?: Node }>}
  */
 export async function loadLinked(link, task, signal) {
   const address = allowed(link.get("file") ?? "");
   const receipt = link.get("receipt");
   const receiptAddress = receipt ? allowed(receipt) : null;
   /** @type {Load} */
-  const load = (url) => download(url, signal, (share) => task.report(signal, `Loading from ${url.host}`, share));
+  const load = (url) =>
+    download(url, signal, (share) => task.report(signal, say("progress.loading", { host: url.host }), share));
 
   const [hashed] = await task.hash([await load(address)], signal);
   const { picture } = await classify(hashed, "document");
@@ -40,10 +38,12 @@ export async function loadLinked(link, task, signal) {
 
   const sha256 = hashed.sha256 ?? "";
   const beside = withPath(address, `${address.pathname}.jurat`);
-  /** @type {string | undefined} */
+  /** @type {Node | undefined} */
   let remark;
   const own = await loadReceipt(beside, load).catch((error) => {
-    if (!(error instanceof Missing)) remark = `The receipt beside the file can't be loaded: ${messageOf(error)}`;
+    if (!(error instanceof Missing)) {
+      remark = sentences(say("link.receiptFailed"), error instanceof ReaderError && error.said);
+    }
     return null;
   });
 
@@ -54,7 +54,7 @@ export async function loadLinked(link, task, signal) {
   if (!receiptAddress || receiptAddress.href === beside.href) return { chosen, remark };
 
   const named = await loadEvidence(receiptAddress, sha256, load).catch(() => []);
-  return { chosen: [...chosen, ...named], remark: named.length === 0 ? UNUSED : undefined };
+  return { chosen: [...chosen, ...named], remark: named.length === 0 ? say("link.receiptUnused") : undefined };
 }
 
 /** @param {URL} url @param {Load} load */
@@ -85,9 +85,9 @@ async function loadEvidence(url, sha256, load) {
 /** Resolves an address, and throws unless the page may load from it. @param {string} address */
 function allowed(address) {
   const url = new URL(address, location.href);
-  if (location.protocol === "file:" && url.protocol === "file:") throw new Error(NO_SERVER);
+  if (location.protocol === "file:" && url.protocol === "file:") throw new ReaderError("link.noServer");
   const origins = [location.href, ...(settings.files_from ?? [])].map((known) => new URL(known).origin);
-  if (!/^https?:$/.test(url.protocol) || !origins.includes(url.origin)) throw new Error(FOREIGN);
+  if (!/^https?:$/.test(url.protocol) || !origins.includes(url.origin)) throw new ReaderError("link.foreign");
   return url;
 }
 
@@ -101,7 +101,7 @@ async function download(url, signal, progress) {
     try {
       return await answer;
     } catch {
-      throw new Error(`${url.host} doesn't answer, or doesn't let this page read the file.`);
+      throw new ReaderError("link.silent", { host: url.host });
     } finally {
       clearTimeout(timer);
     }
@@ -114,8 +114,9 @@ async function download(url, signal, progress) {
     const response = await inTime(fetch(url, { credentials: "omit", signal: control.signal }));
     // The content security policy stops other redirects, but has to allow the log's origin.
     const { host } = allowed(response.url);
-    if (response.status === 404) throw new Missing(`${host} doesn't have the file (error 404).`);
-    if (!response.ok || !response.body) throw new Error(`${host} doesn't give the file (error ${response.status}).`);
+    if (response.status === 404) throw new Missing("link.missing", { host });
+    if (!response.ok || !response.body)
+      throw new ReaderError("link.refused", { host, status: String(response.status) });
 
     const announced = Number(response.headers.get("content-length")) || 0;
     const reader = response.body.getReader();
@@ -128,7 +129,7 @@ async function download(url, signal, progress) {
       length += value.length;
       progress(announced && length / announced);
     }
-    throw new Error(`The file has more than ${MAX_DOWNLOAD_BYTES / MIB} MiB. Save it, and choose it below.`);
+    throw new ReaderError("link.tooLarge", { limit: MAX_DOWNLOAD_BYTES / MIB });
   } finally {
     signal.removeEventListener("abort", abort);
     abort();

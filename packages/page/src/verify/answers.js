@@ -1,0 +1,80 @@
+// Which of several sources' answers about a file the reader gets.
+
+import { isStale } from "../../../js/src/outcome.js";
+
+/** @import { Claim } from "../../../js/src/claim.js" */
+/** @import { Result } from "../headline.js" */
+/**
+ * @typedef {object} Grade
+ * @property {boolean} isUsable Whether the source proved anything.
+ * @property {boolean} isProven Whether it proved that it left nothing out.
+ * @property {boolean} isFresh
+ * @property {number} alarm The higher, the worse the news: none, an objection, a bad outcome, a refuted file.
+ * @property {number} news The last entry on which the alarm rests.
+ * @property {number} size The number of entries that the whole answer covers.
+ * @property {number} time
+ */
+
+const BAD_OUTCOMES = ["disputed", "stolen", "withdrawn"];
+
+/** No other source could change this result. @type {Grade} */
+const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, news: Infinity, size: 0, time: 0 };
+
+/** @param {Claim} claim */
+const lastEntryOf = ({ verdict }) =>
+  Math.max(verdict.index ?? 0, verdict.withdrawal?.index ?? 0, verdict.attestor_key?.ended_index ?? 0);
+
+/** @param {Claim} claim */
+function isOpen({ verdict, signed, areKeysProven }) {
+  // Another source may have the newer history that a receipt needs.
+  if (!signed) return verdict.failed === "epoch" && !verdict.checked;
+  return verdict.withdrawal?.status === "unknown" || (verdict.pinned && !areKeysProven);
+}
+
+/** @param {Result | null} result @param {number} now @returns {Grade} */
+export function gradeOf(result, now) {
+  const { objections = [], mayLackObjections } = result ?? {};
+  const ruling = result?.search ?? result?.ruling;
+  if (!ruling || ruling.outcome === "invalid") return FINAL;
+  const { outcome, doubt, list, claims, decisive, asOf } = ruling;
+
+  const isBad = BAD_OUTCOMES.includes(outcome);
+  const hasGaps = list?.complete === false || doubt === "incomplete" || doubt === "key-unproven";
+  const sizes = [list, ...claims.map(({ verdict }) => verdict.withdrawal)].flatMap((one) => one?.log_size ?? []);
+  const time = Date.parse(asOf ?? "") || 0;
+  // An answer from the future shows that the reader's clock is behind, and so can't tell a fresh one from an old one.
+  const isOutOfDate = asOf !== null && (isStale(asOf, now) || isStale(new Date(now).toISOString(), time));
+  return {
+    isUsable: sizes.length > 0,
+    isProven: !hasGaps && !mayLackObjections && !claims.some(isOpen),
+    isFresh: doubt !== "stale" && !isOutOfDate,
+    alarm: isBad ? 2 : Number(objections.length > 0),
+    news: Math.max(-1, ...[...(isBad && decisive ? [decisive] : []), ...objections].map(lastEntryOf)),
+    size: sizes.length > 0 ? Math.min(...sizes) : 0,
+    time,
+  };
+}
+
+/**
+ * Whether an answer has seen another's bad news and knows better, as when a finding was withdrawn since.
+ * @param {Grade} one
+ * @param {Grade} other
+ */
+const overrules = (one, other) => one.isProven && one.size > other.news && (!other.isProven || one.size > other.size);
+
+/**
+ * Returns the best answer. Bad news counts however old or incomplete its source is, unless another source overrules it.
+ * @template {{ grade: Grade }} T
+ * @param {T[]} answers
+ * @returns {T | undefined}
+ */
+export function bestOf(answers) {
+  const standing = answers.filter((one) => !answers.some(({ grade }) => overrules(grade, one.grade)));
+  return standing.sort(
+    ({ grade: one }, { grade: other }) =>
+      other.alarm - one.alarm ||
+      Number(other.isProven) - Number(one.isProven) ||
+      other.size - one.size ||
+      other.time - one.time,
+  )[0];
+}
