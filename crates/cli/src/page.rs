@@ -1,15 +1,18 @@
 //! `jurat page`
 
+mod sources;
+mod texts;
+
 use std::{
     ffi::{OsStr, OsString},
     path::PathBuf,
 };
 
 use clap::Args;
-use hyper::Uri;
 use jurat_client::time::rfc3339;
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_log::{Policy, internal::fingerprint};
+use jurat_pages::internal::content_security_policy;
 use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 use jurat_trust::{FederationId, KeyBytes, Rejection};
 use jurat_verify::{
@@ -18,6 +21,7 @@ use jurat_verify::{
 };
 use serde::Serialize;
 
+use self::sources::{lookup_url, origin};
 use super::{
     Failure, files,
     history::TypedNetwork,
@@ -42,7 +46,7 @@ use super::{
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
     shows green for this key alone. A page shows any key that it doesn't know in amber.\n\n\
     On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo. Add --lookup, so that \
-    it shows withdrawals and findings.")]
+    it shows withdrawals and findings, and repeat it for other members, so that links work while one is down.")]
 pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
@@ -60,15 +64,23 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
-    /// [default: with --federation, the URL of --lookup]
+    /// [default: with --federation, a URL of --lookup, or else your remembered node]
     #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
-    /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link
+    /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link.
+    /// Repeat it, and the page turns to the next if one is silent, stale or can't prove its answer
     #[arg(long, value_name = "URL", value_parser = lookup_url)]
-    lookup: Option<String>,
+    lookup: Vec<String>,
     /// Let links load files from this origin as well as from the page's own, such as your image server
     #[arg(long, value_name = "ORIGIN", value_parser = origin)]
     files_from: Vec<String>,
+    /// Show the page in this language, unless a link chooses another: en, es, fr, de, ar, or one from --texts
+    /// [default: that of the reader's browser]
+    #[arg(long, value_name = "TAG")]
+    language: Option<String>,
+    /// Add a language, or change some of its texts, with this table in JSON
+    #[arg(long, value_name = "FILE")]
+    texts: Vec<PathBuf>,
     /// Where to write the page
     #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]
     output: PathBuf,
@@ -82,15 +94,17 @@ struct Written<'a> {
     file: &'a PathBuf,
     /// Its size in bytes.
     bytes: usize,
+    /// The value of the header `Content-Security-Policy` under which the page works, for a site that sends one.
+    content_security_policy: &'a str,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut trust =
         signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    let readers_log =
-        arguments.lookup.as_deref().filter(|url| *url != "." && !arguments.federation.is_empty());
-    let registry = arguments.registry.as_deref().or(readers_log.map(OsStr::new));
-    let lookup = registry.map(|log| replay(log, trust.as_mut())).transpose()?;
+    let tables = texts::read(&arguments.texts, arguments.language.as_deref(), output)?;
+    let answering = sources::check(&arguments.lookup, trust.as_ref(), output)?;
+    let registry = registry_source(arguments, answering, trust.as_ref());
+    let lookup = registry.map(|log| replay(&log, trust.as_mut())).transpose()?;
     if let Some(lookup) = &lookup {
         warn_if_stale(lookup, output);
     }
@@ -101,7 +115,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None => PageSettings::default(),
     };
     settings.made = Some(rfc3339(now().0));
-    settings.log.clone_from(&arguments.lookup);
+    settings.log = arguments.lookup.first().cloned();
+    settings.spare_logs = arguments.lookup.iter().skip(1).cloned().collect();
+    settings.language.clone_from(&arguments.language);
+    settings.tables = tables;
     settings.files_from.clone_from(&arguments.files_from);
     for typed in &arguments.attestor {
         settings.attestors.push(pin_attestor(typed, lookup.as_ref(), output)?);
@@ -113,15 +130,36 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.say("the page shows every signer as unknown, even those of your own settings: name the ones that its readers \
              should trust with --attestor or --federation");
     }
-    if settings.log.is_none() {
-        output.say("the page has no log to ask about withdrawals and findings; see --lookup");
-    }
+    sources::advise(&arguments.lookup, trust.as_ref(), output);
 
     let page = settings.verify_page();
     files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
-    let written = Written { file: &arguments.output, bytes: page.len() };
-    output.result(&written, || format!("wrote {}: open it in a browser", names::shown(&arguments.output)));
+    let policy = content_security_policy(&page);
+    let written = Written { file: &arguments.output, bytes: page.len(), content_security_policy: policy };
+    output.result(&written, || {
+        format!(
+            "wrote {}: open it in a browser\n\
+             if your site sends a content security policy, it has to send this one for the page instead:\n  \
+             Content-Security-Policy: {policy}",
+            names::shown(&arguments.output)
+        )
+    });
     Ok(())
+}
+
+/// Returns the log from which keys and revocations are read, if any are. `answering` is a `--lookup` that works.
+fn registry_source(
+    arguments: &Arguments,
+    answering: Option<&str>,
+    trust: Option<&Anchor>,
+) -> Option<OsString> {
+    if arguments.registry.is_some() || arguments.federation.is_empty() {
+        return arguments.registry.clone();
+    }
+    let named = arguments.lookup.iter().find(|url| *url != sources::OWN_FOLDER);
+    let node =
+        answering.map(String::from).or_else(|| sources::default_node(trust?)).or_else(|| named.cloned());
+    node.map(OsString::from)
 }
 
 fn replay(log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
@@ -168,7 +206,7 @@ fn pin_federation(
     output: Output,
 ) -> Result<PinnedFederation, Failure> {
     let Some((lookup, replayed)) = lookup.zip(lookup.and_then(Lookup::replayed)) else {
-        return Err(Failure::Usage("--federation needs --registry, or a URL as --lookup".into()));
+        return Err(Failure::Usage("--federation needs --registry, a URL as --lookup, or a node of this log that 'jurat use' remembers".into()));
     };
     let unknown = |error: Rejection| Failure::False(error.to_string());
     let federation = replayed.registry.voucher(id).map_err(unknown)?;
@@ -184,26 +222,6 @@ fn pin_federation(
         keys.len()
     ));
     Ok(PinnedFederation { federation, as_of: lookup.as_of(), log_size: lookup.size(), keys })
-}
-
-/// Checks a URL that becomes public, and part of the page's content security policy.
-fn lookup_url(text: &str) -> Result<String, &'static str> {
-    let is_plain = |url: Uri| {
-        let is_host =
-            |host: &str| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte));
-        matches!(url.scheme_str(), Some("http" | "https"))
-            && url.authority().is_some_and(|host| is_host(host.as_str()))
-    };
-    if text == "." || (!text.contains(['?', '#']) && text.parse().is_ok_and(is_plain)) {
-        return Ok(text.trim_end_matches('/').into());
-    }
-    Err("give a URL such as https://log.example, without a password or query, or . for the page's own folder")
-}
-
-/// Refuses a path, which would suggest that the page loads only from that folder.
-fn origin(text: &str) -> Result<String, &'static str> {
-    let url = lookup_url(text).ok().filter(|url| url.matches('/').count() == 2);
-    url.ok_or("give an origin such as https://images.example, without a path")
 }
 
 /// A text that every such page contains: the selector of its policy.

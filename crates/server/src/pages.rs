@@ -26,6 +26,12 @@ pub struct PageSettings {
     pub made: Option<String>,
     /// URL at which readers may look things up, or `.` for the page's own folder.
     pub log: Option<String>,
+    /// URLs to which the page turns if that one is silent, stale or can't prove its answer.
+    pub spare_logs: Vec<String>,
+    /// Tag of the language that goes before the browser's.
+    pub language: Option<String>,
+    /// Tables of texts, which add to those in the page.
+    pub tables: Vec<serde_json::Value>,
     /// Origins besides the page's own from which a link may load files.
     pub files_from: Vec<String>,
     /// True if the page trusts every federation that the log proves to be seated or admitted.
@@ -112,12 +118,17 @@ impl PageSettings {
         Self { admitted: true, ..self.with_log(".") }
     }
 
-    /// Returns the page that checks files. It can connect only to its own origin, its log's and those of its files.
+    /// Returns the page that checks files. It can connect only to its own origin, its logs' and those of its files.
     #[must_use]
     pub fn verify_page(&self) -> String {
-        let urls = self.log.iter().chain(&self.files_from).filter(|url| *url != ".");
+        let urls = self.log.iter().chain(&self.spare_logs).chain(&self.files_from);
         let mut allowed = vec![OWN_ORIGIN.to_owned()];
-        allowed.extend(urls.map(|url| url.split('/').take(3).collect::<Vec<_>>().join("/")));
+        for url in urls.filter(|url| *url != ".") {
+            let origin = url.split('/').take(3).collect::<Vec<_>>().join("/");
+            if !allowed.contains(&origin) {
+                allowed.push(origin);
+            }
+        }
 
         let page = self.insert_into(&jurat_pages::verify_page(&self.policies));
         page.replacen(OWN_ORIGIN, &allowed.join(" "), 1)

@@ -11,7 +11,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 
 export const inProject = (path) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
-const JURAT = process.env.JURAT_BIN ?? inProject("target/debug/jurat");
+export const JURAT = process.env.JURAT_BIN ?? inProject("target/debug/jurat");
 
 export class Council {
   folder = mkdtempSync(join(tmpdir(), "jurat-council-"));
@@ -43,13 +43,15 @@ export class Council {
 
   /** Builds a page, and returns its address. */
   page(options, history = "council.json") {
-    this.run(`page --council ${history} ${options} -o verify.html`);
+    const [written] = this.run(`page --council ${history} ${options} -o verify.html`);
+    this.header = written.content_security_policy;
     return pathToFileURL(this.path("verify.html")).href;
   }
 
   async start(origin = "log.example/press") {
     const [{ members }] = this.run(`council new council --names paper,archive,university,lab --origin ${origin}`);
-    this.url = members[0].http;
+    this.urls = members.map(({ http }) => http);
+    this.url = this.urls[0];
     this.nodes = members.map(({ dir }) => spawn(JURAT, ["run", dir], { cwd: this.folder, stdio: "ignore" }));
     this.ended = Promise.all(this.nodes.map((node) => once(node, "exit")));
 

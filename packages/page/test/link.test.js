@@ -6,9 +6,13 @@ import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { expectVerdict, launch, open, picture } from "./browser.js";
+import { subjectOf, topics } from "../../js/src/records.js";
+import { parseVkey } from "../../js/src/vkey.js";
+import { expectDetails, expectVerdict, launch, open, picture } from "./browser.js";
 import { Council, inProject } from "./council.js";
 
+const LANGUAGES = ["en", "es", "fr", "de", "ar"];
+const PINNED = "--attestor 'The Paper, photo desk=desk.pub'";
 const PHONE = { width: 375, height: 667 };
 const CAPTION = "Falcon 9 on the pad at Cape Canaveral, before the launch of DSCOVR.";
 
@@ -17,6 +21,8 @@ const servers = [];
 /** The requests that the three servers got. */
 const served = [];
 let browser, page, photo, site, images, elsewhere;
+/** The site's own content security policy, if it is not the one that the program printed. */
+let sitePolicy;
 
 /** Serves the council's folder, and returns the origin. */
 async function serve() {
@@ -25,6 +31,7 @@ async function serve() {
     const path = decodeURIComponent(pathname);
     served.push({ origin, path, cookie: headers.cookie });
     response.setHeader("access-control-allow-origin", "*").setHeader("set-cookie", "subscriber=1");
+    if (path === "/verify.html") response.setHeader("content-security-policy", sitePolicy ?? council.header);
     if (path === "/moved") response.writeHead(302, { location: searchParams.get("to") }).end();
     else if (path === "/film") response.writeHead(200, { "content-length": 2 ** 30 }).write("a beginning");
     else if (searchParams.has("width") && path.endsWith(".jpg")) response.end(photo);
@@ -44,7 +51,20 @@ function publish(path, key = "desk") {
   council.submit(`attest '${path}' --key ${key}.key --predicate '{"caption":"${CAPTION}"}'`);
 }
 
+const dispute = (path, key, finding) =>
+  council.submit(`attest ${path} --key ${key}.key --predicate '{"finding":"${finding}"}' -o '${finding}.jurat'`);
+
 const follow = (link) => page.goto(`${site}/verify.html?${new URLSearchParams(link)}`);
+
+const buildPage = (options = "") => council.page(`${PINNED} --lookup ${council.url} --files-from ${images} ${options}`);
+
+/** Returns the text that a reader can see without opening "Details", leaving out other people's words. */
+const ownWords = () =>
+  page.evaluate(() => {
+    const main = document.querySelector("main").cloneNode(true);
+    for (const other of main.querySelectorAll(".technical, bdi, .lines, code, time, #languages")) other.remove();
+    return main.textContent;
+  });
 
 async function expectOnFirstScreen(...selectors) {
   await page.locator(".picture img").evaluate((image) => image.decode());
@@ -59,20 +79,31 @@ before(async () => {
   await council.start();
   [site, images, elsewhere] = await Promise.all([serve(), serve(), serve()]);
   for (const key of ["desk", "namesake"]) council.makeKey(key, "paper.example/desk");
-  council.page(`--attestor 'The Paper, photo desk=desk.pub' --lookup ${council.url} --files-from ${images}`);
+  buildPage();
   browser = await launch();
   ({ page } = await open(browser, `${site}/verify.html`, { viewport: PHONE, deviceScaleFactor: 2 }));
 
   // Screenshots for people can show a real photo. The default is tall, which leaves the least room.
   photo = process.env.JURAT_PHOTO ? readFileSync(process.env.JURAT_PHOTO) : await page.screenshot({ type: "jpeg" });
-  for (const folder of ["real", "disputed", "withdrawn", "changed"]) publish(`${folder}/launch.jpg`);
+  for (const folder of ["real", "disputed", "withdrawn", "changed", "objected"]) publish(`${folder}/launch.jpg`);
   publish("namesake/launch.jpg", "namesake");
   writePhoto("changed/launch.jpg", "retouched");
   council.submit(`attest disputed/launch.jpg --key desk.key --predicate '{"finding":"Not from this week"}' -o finding`);
   council.submit("withdraw withdrawn/launch.jpg --reason 'We published it with the wrong date.' --key desk.key");
+
+  for (const key of ["checker", "heckler", "forger"]) council.makeKey(key, `${key}.example`);
+  council.submit("federation add-attestors checker.pub --as fed:archive --key council/archive --key checker.key");
+  // Anyone can register a federation under a member's name.
+  council.submit("federation register fed:archives --name archive --admin forger.pub --key forger.key");
+  council.submit("federation add-attestors heckler.pub --as fed:archives --key forger.key --key heckler.key");
+  dispute("objected/launch.jpg", "heckler", "Staged");
+  dispute("objected/launch.jpg", "checker", "Taken in 2015, not this week.");
 });
 
-afterEach(() => page.unrouteAll());
+afterEach(() => {
+  sitePolicy = undefined;
+  return page.unrouteAll();
+});
 after(async () => {
   await browser?.close();
   for (const server of servers) server.close().closeAllConnections();
@@ -88,15 +119,100 @@ for (const [folder, tone, ...words] of [
 ]) {
   test(`a link shows its verdict on a phone's first screen: ${folder}`, async () => {
     await follow({ file: `${folder}/launch.jpg` });
-    await expectVerdict(page, tone, ...words);
-    await expectOnFirstScreen("h2", "img", ...(tone === "bad" ? [] : ["time", ".statement"]));
+    assert.doesNotMatch(await expectVerdict(page, tone, ...words), /fed:|seat|digest|manifest/i);
+    await expectOnFirstScreen("h2", "img", ".meaning", ...(tone === "bad" ? [] : ["time", ".statement"]));
     assert.equal(await page.locator(".picture strong").count(), tone === "good" ? 0 : 1);
     assert.equal(served.filter(({ path }) => path === `/${folder}/launch.jpg`).length, 1);
     await picture(page, `link-${folder}`, false);
   });
 }
 
-test("the signer's newest standing caption is on the first screen", async () => {
+test("one tap says who keeps the log, and what the verdict means", async () => {
+  await follow({ file: "real/launch.jpg" });
+  await page.getByText("What does this mean?").click();
+  const words =
+    /signed exactly this file.*No verdict here proves.*kept by paper, archive, university and lab. At least 3/s;
+  assert.match(await page.locator(".meaning").innerText(), words);
+  await expectOnFirstScreen(".meaning");
+});
+
+test("a member's finding is on the first screen in every language, and the outcome stays", async () => {
+  for (const lang of LANGUAGES) {
+    await follow({ file: "objected/launch.jpg", lang });
+    await expectVerdict(page, "good");
+    assert.equal(await page.locator("[data-outcome]").getAttribute("data-outcome"), "trusted");
+    assert.match(await page.locator(".objection").innerText(), /^[^\n]*archive[^\n(]*\nTaken in 2015, not this week.$/);
+    await expectOnFirstScreen("h2", ".objection", ".meaning", "img", ".picture .disputed");
+    await picture(page, `link-objected-${lang}`, false);
+  }
+  // A text outside the tables would show among the Arabic ones.
+  assert.deepEqual((await ownWords()).replaceAll(".jurat", "").match(/[a-z]+/gi), null);
+});
+
+test("a member's finding is named if it is the only statement or among many files, until it is withdrawn", async () => {
+  const file = "unsigned.jpg";
+  writePhoto(file);
+  dispute(file, "checker", "Generated");
+  await follow({ file });
+  assert.doesNotMatch(await expectVerdict(page, "unsure", /Disputed by archive/, /Generated/), /unknown key/);
+
+  await page.getByLabel("Choose files").setInputFiles([file, "real/launch.jpg"].map(council.path));
+  await page.locator("#ask").click();
+  await expectVerdict(page, "unsure", /1 file is disputed by archive/);
+
+  council.submit("withdraw Generated.jurat --reason Mistaken --key checker.key");
+  await follow({ file });
+  assert.doesNotMatch(await expectVerdict(page, "unsure", /was withdrawn/), /Disputed by/);
+});
+
+test("strangers' findings don't push a member's out", async () => {
+  const file = "buried.jpg";
+  publish(file);
+  // The page shows only ten statements by strangers.
+  for (let at = 0; at < 10; at += 1) dispute(file, "heckler", `Heckle-${at}`);
+  dispute(file, "checker", "Cropped");
+  await follow({ file });
+  assert.doesNotMatch(await expectVerdict(page, "good", /Disputed by archive\s+Cropped/), /Heckle/);
+});
+
+test("a source that hides whose finding it is doesn't pass unnoticed", async () => {
+  const key = parseVkey(String(council.read("checker.pub"))).key;
+  await page.route(RegExp(subjectOf(topics.key(key))), (route) => route.fulfill({ status: 404 }));
+  await follow({ file: "objected/launch.jpg" });
+  await expectVerdict(page, "good", /did not prove that none of its organisations disputes/);
+});
+
+test("a caption keeps its direction marks, and an empty one gets no heading", async () => {
+  for (const [file, caption] of Object.entries({ "marked.jpg": "صاروخ\u200f Falcon 9\u200e!", "blank.jpg": " " })) {
+    writePhoto(file);
+    council.submit(`attest ${file} --key desk.key --predicate '{"caption":"${caption}"}'`);
+    await follow({ file });
+    const text = await expectVerdict(page, "good", RegExp(caption));
+    assert.equal(text.includes("The signer's words"), file === "marked.jpg");
+  }
+});
+
+test("a link that is encoded as the manual says works for any name", async () => {
+  const name = "a+b & c#1 100%?.jpg";
+  publish(name);
+  await page.goto(`${site}/verify.html?file=${encodeURIComponent(`/${encodeURIComponent(name)}`)}`);
+  assert.ok((await expectVerdict(page, "good")).includes(`${name} is unchanged`));
+});
+
+test("a site's policy that blocks the page, or its requests, gets the blame", async () => {
+  sitePolicy = "default-src 'self'";
+  await follow({ file: "real/launch.jpg" });
+  const text = await page.locator("body").innerText();
+  assert.match(text, /This site's security settings.*Los ajustes de seguridad/s);
+  assert.doesNotMatch(text, /browser/);
+
+  sitePolicy = "default-src 'self' 'unsafe-inline' blob:";
+  await follow({ file: "withdrawn/launch.jpg" });
+  await page.getByText("security settings keep the page from asking the log").waitFor();
+  await expectVerdict(page, "unchecked");
+});
+
+test("the signer's newest standing caption is on the first screen, and replaces the others", async () => {
   const file = "corrected.jpg";
   publish(file);
   for (const [day, key] of Object.entries({ Monday: "desk", Tuesday: "desk", Friday: "desk", Never: "namesake" })) {
@@ -104,8 +220,10 @@ test("the signer's newest standing caption is on the first screen", async () => 
   }
   council.submit("withdraw Friday.jurat --reason Mistaken --key desk.key");
   await follow({ file });
-  await expectVerdict(page, "good", RegExp(CAPTION));
-  assert.match(await page.locator(".verdict .statement").first().innerText(), /Added later.*Tuesday/s);
+  await expectVerdict(page, "good");
+  const verdict = page.locator(".verdict").first();
+  assert.match(await verdict.locator(".statement").first().innerText(), /Corrected.*Tuesday/s);
+  assert.deepEqual(await verdict.locator(".replaced dd").allInnerTexts(), ["Monday", CAPTION]);
   await expectOnFirstScreen("h2", "img", ".statement time", ".statement");
   await picture(page, "link-corrected", false);
 });
@@ -132,11 +250,12 @@ test("a link gives no green while the log is out of reach", async () => {
   const text = await expectVerdict(
     page,
     "unchecked",
-    /no usable answer/,
+    /The log can't be reached/,
     /Signed by The Paper, photo desk; not confirmed/,
   );
   assert.equal(text.match(/can't be reached/g).length, 1);
   assert.doesNotMatch(text, /check its URL|doesn't say|gave no proof/);
+  await expectDetails(page, /can't be reached/);
   await picture(page, "link-log-down");
   await page.unrouteAll();
   await page.getByRole("button", { name: "Ask again" }).click();
@@ -244,11 +363,29 @@ test("a link names the receipt of a folder, or one that is kept elsewhere", asyn
   for (const name of ["a", "b"]) writePhoto(`gallery/${name}.jpg`);
   council.submit("attest --manifest gallery --key desk.key");
   await follow({ file: "gallery/b.jpg", receipt: "gallery.jurat.json.jurat" });
-  await expectVerdict(page, "good", /Lists 2 files/);
+  await expectVerdict(page, "good", /list of 2 files/);
 
   publish("apart.jpg");
   renameSync(council.path("apart.jpg.jurat"), council.path("17"));
   council.page("--attestor desk.pub");
   await follow({ file: "apart.jpg", receipt: "17" });
   await expectVerdict(page, "good", /The log wasn't asked/);
+});
+
+test("links work while members are stopped or hang", async () => {
+  buildPage(
+    council.urls
+      .slice(1)
+      .map((url) => `--lookup ${url}`)
+      .join(" "),
+  );
+  const [stopped, hanging] = council.nodes;
+  stopped.kill("SIGKILL");
+  await once(stopped, "exit");
+  await follow({ file: "objected/launch.jpg" });
+  await expectVerdict(page, "good", /Disputed by archive/);
+
+  hanging.kill("SIGSTOP");
+  await follow({ file: "withdrawn/launch.jpg" });
+  await expectVerdict(page, "withdrawn", /with the wrong date/);
 });
