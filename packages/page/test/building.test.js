@@ -33,8 +33,13 @@ test("a wrong URL gets a warning, and the remembered node is offered", () => {
   assert.ok(wrong.stdout.includes(`add: --lookup ${ours.url}\n`), wrong.stdout);
 });
 
-test("the remembered node is neither asked nor offered for another network", () => {
+test("the remembered node gives a federation's keys, but is neither asked nor offered for another network", () => {
   jurat(`use ${ours.url}`);
+  // An empty log has no registry to read.
+  jurat("keygen --name desk -o desk.key");
+  ours.write("note", "text");
+  jurat("attest note --key desk.key");
+  assert.match(jurat("page --federation fed:lab").stdout, /pinned the attestors of fed:lab/);
   assert.doesNotMatch(jurat(`page --council ${theirs.url}`).stdout, /add: --lookup/);
   assert.match(jurat(`page --council ${theirs.url} --federation fed:any`, 2).stderr, /needs --registry/);
 });

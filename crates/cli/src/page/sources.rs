@@ -56,7 +56,8 @@ pub(super) fn check<'a>(
         match crate::runtime()?.block_on(probe(url, anchor)) {
             Ok(()) => answering = answering.or(Some(url.as_str())),
             Err(failure) => {
-                output.complain(&format!("check --lookup {url}, which the page keeps: {}", failure.message()))
+                output
+                    .complain(&format!("check --lookup {url}, which the page keeps: {}", failure.message()));
             }
         }
     }
