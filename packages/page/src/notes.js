@@ -10,7 +10,8 @@ import { council } from "./trust.js";
 
 /** @import { Claim } from "../../js/src/claim.js" */
 /** @import { Child } from "./dom.js" */
-/** @import { Tone } from "./headline.js" */
+/** @import { Result, Tone } from "./headline.js" */
+/** @import { Key } from "./language.js" */
 
 /** The picture has to stay on a phone's first screen. All findings are shown whole further down. */
 const QUOTED_OBJECTORS = 2;
@@ -52,8 +53,15 @@ export function objectionSummary(lists) {
   return count > 0 && alert(element("strong", {}, say("objection.files", { count, names })));
 }
 
-export const unprovenObjectionNote = () =>
-  element("div", { className: "reservation" }, paragraph(say("objection.unproven")));
+/** Says why a trusted file may have findings that the page doesn't show. @param {Result} result @returns {Key | null} */
+export function blindSpot({ ruling, mayLackObjections }) {
+  if (ruling?.outcome !== "trusted" || !ruling.isAsked) return null;
+  if (ruling.notAsked.includes("findings")) return "objection.notAsked";
+  return mayLackObjections ? "objection.unproven" : null;
+}
+
+/** @param {Child[]} children */
+export const reservationNote = (...children) => element("div", { className: "reservation" }, ...children);
 
 /** Says who keeps the log, and how many of them a forger would need. */
 export function keepers() {

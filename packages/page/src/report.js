@@ -21,7 +21,7 @@ import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, decisiveObjection, headlineFor, headlineOf, signed, TONES } from "./headline.js";
 import { listOf, say } from "./language.js";
-import { meaningNote, objectionNote, objectionSummary, objectors, unprovenObjectionNote } from "./notes.js";
+import { blindSpot, meaningNote, objectionNote, objectionSummary, objectors, reservationNote } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
@@ -102,9 +102,10 @@ function inFull(judged, reservation) {
   const isObjected = judged.objections.length > 0;
   const correction = ruling && !path.endsWith("/") ? correctionOf(ruling) : null;
 
+  const unseen = blindSpot(judged);
   const notes = [
     objectionNote(objections),
-    judged.mayLackObjections && ruling?.outcome === "trusted" && unprovenObjectionNote(),
+    unseen && reservationNote(paragraph(say(unseen))),
     reservation,
     meaningNote(decisive && decisive !== ruling?.decisive ? undefined : headline.tone, isObjected),
   ];
@@ -165,7 +166,7 @@ function coverage(
 
   const count = entries ?? 0;
   const shown = claims.filter(({ verdict }) => signed(verdict) && !verdict.manifest).length;
-  if (!complete) return notice(say("proof.partial", { count, shown }));
+  if (!complete && shown < count) return notice(say("proof.partial", { count, shown }));
 
   const scope = hint(sentences(say("proof.complete", { count, asOf: asOf(time) }), say("proof.scope")));
   return element(
@@ -214,7 +215,9 @@ function summary(judged, reservation) {
 }
 
 /** @param {Judged} judged */
-function warnings({ path, claims, objections, mayLackObjections, found }) {
+function warnings(judged) {
+  const { path, claims, objections, found } = judged;
+  const unseen = blindSpot(judged);
   const verdict = claims[0]?.verdict;
   const formerName = verdict && otherName(verdict, path);
   const isWithdrawn = claims.slice(1).some(({ verdict }) => verdict.pinned && verdict.failed === "withdrawn");
@@ -225,7 +228,8 @@ function warnings({ path, claims, objections, mayLackObjections, found }) {
     claims.length > 1 && say(isWithdrawn ? "warning.withdrawal" : "warning.receipts", { count: claims.length }),
     doubt && say(doubt),
     found && found.redacted.length > 0 && say("warning.gaps", { count: found.redacted.length }),
-    verdict && (mayLackObjections || found?.complete === false) && say("warning.more"),
+    verdict && found?.complete === false && say("warning.more"),
+    unseen && say(unseen),
   ].filter(Boolean);
 }
 

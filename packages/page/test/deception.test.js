@@ -1,9 +1,12 @@
 // Nodes that hold something back, files in disguise, and digests that must stay private.
 
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { digest } from "jurat";
-import { closePages, expectDetails, expectVerdict, goTo, launch, open, picture } from "./browser.js";
+import { subjectOf, topics } from "../../js/src/records.js";
+import { parseVkey } from "../../js/src/vkey.js";
+import { closePages, dropPaths, expectDetails, expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
@@ -118,11 +121,37 @@ test("a private file's digest is not sent when its receipt is missing or damaged
   assert.ok(!requests.join().includes(await digest("desk/memo")));
 });
 
-test("a planted private manifest stops the search for findings, and so gives no green", async () => {
-  council.write("real.jurat.json", council.read("desk/memo.jurat.json"));
+test("a planted private manifest doesn't stop the search for findings, and a file's own says that it did", async () => {
+  council.write("debunked.jurat.json", council.read("desk/memo.jurat.json"));
   const { page } = await open(browser, url);
-  await ask(page, "real", "real.jurat", "real.jurat.json");
-  await expectVerdict(page, "unchecked", /what else was said/);
+  await ask(page, "debunked", "debunked.jurat", "debunked.jurat.json");
+  await expectVerdict(page, "disputed", /fake/);
+  await ask(page, "desk/memo", "desk/memo.jurat.json", "desk/memo.jurat.json.jurat");
+  await expectVerdict(page, "good", /did not look for findings/);
+});
+
+test("a later colleague's manifest outdates a folder, and a node that hides whose it is gets no green", async () => {
+  const vkey = council.makeKey("colleague", "wire.example/colleague");
+  council.submit("federation add-attestors colleague.pub --as fed:wire --key admin.key --key colleague.key");
+  for (const key of ["desk", "colleague"]) {
+    council.write("release/app", key);
+    council.submit(`attest --manifest release --key ${key}.key`);
+  }
+  council.write("release/app", "desk");
+  const paths = readdirSync(council.folder).filter((name) => name.includes("release"));
+  const { page } = await open(browser, `${council.url}/verify.html`);
+  await page.route("**/verify.html", (route) => route.fulfill({ path: council.path("verify.html") }));
+  async function check() {
+    await page.reload();
+    await dropPaths(page, paths.map(council.path));
+    await page.getByRole("button", { name: "Ask the log" }).click();
+  }
+  await check();
+  await expectVerdict(page, "bad", /not the folder that was signed/);
+
+  await page.route(RegExp(subjectOf(topics.key(parseVkey(vkey).key))), (route) => route.fulfill({ status: 404 }));
+  await check();
+  await expectVerdict(page, "unchecked", /not confirmed/);
 });
 
 test("a node's page neither looks up nor attests a file that comes with its private manifest", async () => {

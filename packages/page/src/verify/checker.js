@@ -7,6 +7,7 @@ import { card, notice, stressed } from "../explain.js";
 import { Task } from "../files.js";
 import { unchecked } from "../headline.js";
 import { ReaderError, say } from "../language.js";
+import { reservationNote } from "../notes.js";
 import { logFailure, report } from "../report.js";
 import { logAddresses } from "../settings.js";
 import { council, extendHistory, hasOwnAnchor } from "../trust.js";
@@ -88,7 +89,7 @@ export class Checker {
 
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
     this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.reason));
-    const retry = failed && reservation(this.cause, this.askButton(say("button.askAgain")));
+    const retry = failed && reservationNote(this.cause, this.askButton(say("button.askAgain")));
     return [report(results, skipped, retry), this.offer?.(results, () => this.ask())];
   }
 
@@ -98,11 +99,11 @@ export class Checker {
     const words = paragraph(
       sentences(stressed("log.unasked"), say(hasReceipt ? "log.mayHaveNews" : "log.mayHaveReceipt")),
     );
-    if (logAddresses.length === 0) return reservation(words, hint(say("log.none")));
+    if (logAddresses.length === 0) return reservationNote(words, hint(say("log.none")));
 
     const [{ host }, ...spares] = logAddresses;
     const privacy = hint(say(spares.length > 0 ? "log.privacyOfSeveral" : "log.privacy", { host }));
-    return reservation(words, this.askButton(say("button.ask")), privacy);
+    return reservationNote(words, this.askButton(say("button.ask")), privacy);
   }
 
   /** @param {Node} text */
@@ -129,9 +130,6 @@ export class Checker {
     this.task.run(work, done, (error) => done([card(unchecked("page.failed"), explanationOf(error))]));
   }
 }
-
-/** @param {Child[]} children */
-const reservation = (...children) => element("div", { className: "reservation" }, ...children);
 
 /** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
 async function adoptAnchors(added) {

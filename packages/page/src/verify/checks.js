@@ -10,7 +10,7 @@ import { pins } from "../signer.js";
 import { underAnchor } from "../trust.js";
 import { match } from "./matching.js";
 import { inquireWithObjections } from "./objections.js";
-import { sortRevisions } from "./revisions.js";
+import { identifySigners, sortRevisions } from "./revisions.js";
 
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
@@ -96,6 +96,8 @@ async function checkMatch(match, context, lookup, options) {
     // Damage to evidence that was set aside says nothing about the file.
     if (!evidence.isSetAside || claim.signed || claim.logged || claim.isUnrelated) checked.push({ claim, evidence });
   }
+  const areSignersKnown =
+    !lookup || !contents || checked.length < 2 || (await identifySigners(checked, lookup, options));
   const { counted, outdated } = contents ? sortRevisions(checked) : { counted: checked };
   if (match.part && !counted.some(({ claim }) => claim.verdict.failed === "folder")) return null;
   if (counted.length > 0 && counted.every(differsOnlyInLinks)) return { path, instead: HAS_LINKS };
@@ -110,9 +112,14 @@ async function checkMatch(match, context, lookup, options) {
   }
 
   const claims = counted.map(({ claim }) => claim);
+  const found = await inquireWithObjections({ ...context, sha256, claims }, lookup, options);
+  if (!areSignersKnown && found.ruling.outcome === "trusted") {
+    // A manifest that was left out as a stranger's may be a colleague's newer one.
+    found.ruling = { ...found.ruling, outcome: "unchecked", doubt: "key-unproven" };
+  }
   return {
     path,
-    ...(await inquireWithObjections({ ...context, sha256, claims }, lookup, options)),
+    ...found,
     search,
     instead: context.isPrivate ? NOT_LOOKED_UP : undefined,
     note: outdated

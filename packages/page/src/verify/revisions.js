@@ -1,8 +1,41 @@
 // Which of a folder's manifests describe its present state. A folder that matches only an older one has changed.
 
+import { reportOf } from "../../../js/src/failure.js";
+import { fingerprintOf, Pins } from "../../../js/src/identity.js";
+import { provenStanding } from "../../../js/src/lookup.js";
+import { readReceipt } from "../../../js/src/receipt.js";
+import { parseAttestation } from "../../../js/src/statement.js";
+
+/** @import { Demands } from "jurat" */
+/** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Claim } from "../../../js/src/claim.js" */
 /** @import { Evidence } from "./matching.js" */
 /** @typedef {{ claim: Claim, evidence: Evidence }} Checked */
+
+/**
+ * Asks the log which of the manifests are by trusted keys, since a page doesn't list a federation's later colleagues.
+ * Returns false if that stays open for one of them.
+ * @param {Checked[]} checked
+ * @param {Lookup} lookup
+ * @param {Demands} options
+ */
+export async function identifySigners(checked, lookup, options) {
+  const pins = new Pins(options);
+  let areProven = true;
+  for (const { claim, evidence } of checked) {
+    if (!claim.logged || !claim.verdict.manifest) continue;
+    const { key } = parseAttestation(readReceipt(evidence.receipt).extra).attestor;
+    const signer = fingerprintOf(key);
+    if (pins.isOpen(signer, true)) {
+      const search = await lookup.open(claim.verdict.manifest.sha256).catch((error) => reportOf(error) && null);
+      const standing = search && (await provenStanding(search, key));
+      if (standing) pins.learn(standing);
+      else areProven = false;
+    }
+    claim.logged.pinned = pins.trusts(signer, claim.logged.index);
+  }
+  return areProven;
+}
 
 /**
  * Returns the claims that count, and the outdated manifest that the folder matches, if it matches no current one.
