@@ -2,6 +2,7 @@
 
 import { children, textOf } from "../../js/src/json.js";
 import { PLAIN_TYPE } from "../../js/src/nature.js";
+import { parseVkey } from "../../js/src/vkey.js";
 import { code, element, hint, isolated, lines, prose, sentences } from "./dom.js";
 import { baseName } from "./files.js";
 import { say } from "./language.js";
@@ -25,13 +26,7 @@ export function otherName(verdict, path) {
 }
 
 /** @param {Valid} verdict */
-export function statementOf({
-  attestor,
-  manifest,
-  plain: isPlain,
-  predicate_type: loggedType,
-  predicate_text: loggedText,
-}) {
+export function statementOf({ manifest, plain: isPlain, predicate_type: loggedType, predicate_text: loggedText }) {
   const type = manifest?.predicate_type ?? loggedType;
   const text = manifest ? textOf(manifest.predicate) || null : loggedText;
 
@@ -39,7 +34,7 @@ export function statementOf({
   const parts = children(text ?? "{}").map((part) => (part.startsWith('"') ? String(JSON.parse(part)) : part));
   const fields = parts
     .flatMap((name, at) => (at % 2 === 0 ? [{ name, value: parts[at + 1] }] : []))
-    .filter(({ name, value }) => name !== "attestor" || value !== attestor)
+    .filter(({ name, value }) => name !== "attestor" || !parseVkey(value))
     .filter(({ name, value }) => name !== "caption" || value.trim() !== "");
 
   const isOmitted = manifest !== undefined && text === null;
