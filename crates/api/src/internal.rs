@@ -1,5 +1,6 @@
 //! Types for the other crates of this workspace. Their JSON is stable, but their Rust names may change.
 
+mod collusion;
 mod records;
 mod redactions;
 mod sources;
@@ -8,6 +9,7 @@ mod status;
 mod submissions;
 mod summary;
 
+pub use collusion::WholeCollusionReport;
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};

@@ -1,6 +1,7 @@
 //! `jurat collusion`
 
 use clap::{Args, Subcommand};
+use jurat_api::internal::WholeCollusionReport;
 use jurat_client::registry_json::{
     AsOf, CollusionReport, PartnerReport, Query, ReciprocityReport, RiskAnswer,
 };
@@ -59,7 +60,7 @@ pub(super) struct RiskArguments {
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Report(arguments) => {
-            let report: AsOf<CollusionReport> = arguments.registry.open()?.ask(&Query::Collusion)?;
+            let report: AsOf<WholeCollusionReport> = arguments.registry.open()?.ask(&Query::Collusion)?;
             output.result(&report, || describe(&report));
         }
         Command::Show(arguments) => {
@@ -77,12 +78,15 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     Ok(())
 }
 
-fn describe(report: &AsOf<CollusionReport>) -> String {
-    let CollusionReport { federations, window_days, health, rings } = &report.answer;
+fn describe(report: &AsOf<WholeCollusionReport>) -> String {
+    let CollusionReport { federations, window_days, health, rings } = &report.answer.report;
     let mut text =
         format!("{health}: {federations} federations over {window_days} days, {} rings", rings.len());
-    for (one, other) in rings {
+    for pair @ (one, other) in rings {
         text += &format!("\n  {one} and {other} flag each other");
+        if report.answer.behind_strangers.contains(pair) {
+            text += " if the strangers in their deals are ignored; their proposals are not refused";
+        }
     }
     text + &format!("\nas of {} entries, {}", report.log_size, report.time)
 }

@@ -5,6 +5,8 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::internal::WholeCollusionReport;
+
 /// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CollusionReport {
@@ -83,18 +85,19 @@ impl From<Reciprocity> for PartnerReport {
     }
 }
 
-pub(super) fn report(registry: &Registry) -> CollusionReport {
+pub(super) fn report(registry: &Registry) -> WholeCollusionReport {
     let report = registry.collusion_report();
     let health = match report.health {
         Health::Healthy => "healthy",
         Health::Warning => "warning",
     };
-    CollusionReport {
+    let report = CollusionReport {
         federations: report.federations,
         window_days: window_days(registry),
         health: health.into(),
         rings: report.rings,
-    }
+    };
+    WholeCollusionReport::new(report, registry)
 }
 
 pub(super) fn reciprocity(
