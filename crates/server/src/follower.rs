@@ -126,7 +126,8 @@ pub async fn run_follower_with(
     let followed_log = WitnessedLog::Followed(origin.clone(), rules.first_keys().into(), reader.clone());
     let patience = crate::config::duration(config.http.receipt_timeout.max(1));
     let witnessed = Witnessed::open(&config, &origin, &reader, rules.cosigners())?;
-    let outside = OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None);
+    let outside =
+        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None, later.witness_interval());
     let publisher = place.map(|place| {
         Publisher::new(place, &config, reader.clone(), rules.cosigners().clone(), witnessed.clone())
     });

@@ -101,8 +101,9 @@ pub async fn run_with(
     let cosigners = Cosigners::Council(history.clone());
     let witnessed = Witnessed::open(&config, genesis.origin(), &reader, &cosigners)?;
     let plain_signer = Arc::new(PlainSigner::new(own.log.name().clone(), &seed));
+    let signer = Some(plain_signer.clone());
     let outside =
-        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), Some(plain_signer.clone()));
+        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), signer, later.witness_interval());
     let publisher =
         place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone()));
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);

@@ -3,6 +3,9 @@
 //! The operator configures the policy that readers use. The node offers one certified checkpoint at a time, the
 //! candidate, to all witnesses for which the policy has a URL. It serves the candidate as soon as that satisfies
 //! the policy, without waiting for spare witnesses. Each witness has at most one request in flight.
+//!
+//! Public witnesses ration their requests, so each request is followed by an interval of rest. The next candidate waits
+//! until the witnesses have rested, since they must all cosign the same one, and refuse one that is out of date.
 
 mod request;
 mod served;
@@ -17,7 +20,7 @@ use std::{
 use jurat_client::outgoing::Outgoing;
 use jurat_gossip::Backoff;
 use jurat_log::{
-    Note, NoteKey, NoteSignature, TreeSize,
+    Note, NoteKey, NoteSignature, Origin, TreeSize,
     internal::{NotCosigned, WitnessClient, is_inside},
 };
 use jurat_store::LogReader;
@@ -31,15 +34,20 @@ use tracing::warn;
 pub(crate) use request::PlainSigner;
 pub(crate) use served::Witnessed;
 
-use request::Requester;
+use request::{Cost, Requester};
 use served::Served;
 
 /// Interval between checks for a new checkpoint.
 const PAUSE: Duration = Duration::from_secs(1);
 /// Delay after a witness's first failure, in milliseconds.
 const FIRST_REST: u64 = 500;
-/// Longest delay after a witness's failures, in milliseconds.
-const LONGEST_REST: u64 = 30_000;
+/// Longest delay after an outside witness's failures, in milliseconds, unless it or the interval asks for more.
+const LONGEST_REST: u64 = 300_000;
+/// Longest delay after the failures of a member or a follower of this log.
+const LONGEST_INSIDE_REST: Duration = Duration::from_secs(30);
+/// Number of intervals for which a resting witness delays the next candidate. A usual offer takes up to two requests,
+/// since the witness first names the size at which another member left it.
+const AWAITED_INTERVALS: u32 = 2;
 
 /// An error that is logged, and whose step is then repeated.
 type Failure = Box<dyn Error + Send + Sync>;
@@ -49,6 +57,8 @@ pub(crate) struct OutsideWitnesses {
     served: Arc<Served>,
     reader: LogReader,
     requester: Arc<Requester>,
+    /// The rest that each request earns an outside witness.
+    interval: Duration,
     /// The witnesses, by URL.
     peers: BTreeMap<String, Peer>,
     requests: JoinSet<Reply>,
@@ -87,6 +97,7 @@ struct Reply {
     url: String,
     certified: Arc<str>,
     client: WitnessClient,
+    cost: Cost,
     lines: Result<Vec<NoteSignature>, Failure>,
 }
 
@@ -97,6 +108,7 @@ impl OutsideWitnesses {
         reader: LogReader,
         outgoing: Outgoing,
         signer: Option<Arc<PlainSigner>>,
+        interval: Duration,
     ) -> Option<Self> {
         let served = witnessed.0.clone()?;
         let requester = Arc::new(Requester::new(served.clone(), reader.clone(), outgoing, signer));
@@ -104,6 +116,7 @@ impl OutsideWitnesses {
             served,
             reader,
             requester,
+            interval,
             peers: BTreeMap::new(),
             requests: JoinSet::new(),
             candidate: None,
@@ -137,6 +150,9 @@ impl OutsideWitnesses {
     fn advance(&mut self) -> Result<(), Failure> {
         let is_promising = self.peers.values().any(|peer| peer.is_expected(Instant::now()));
         if self.candidate.as_ref().is_some_and(|candidate| !candidate.is_served) && is_promising {
+            return Ok(());
+        }
+        if self.peers.values().any(|peer| peer.delays_candidate(self.interval, Instant::now())) {
             return Ok(());
         }
 
@@ -178,7 +194,7 @@ impl OutsideWitnesses {
             let Some(mut client) = peer.client.take() else { continue };
             peer.asked = Instant::now();
             // Members cosign any certified checkpoint if the old size is 0.
-            if peer.keys.iter().any(|key| is_inside(key.name(), &self.served.origin)) {
+            if peer.is_inside(&self.served.origin) {
                 client = WitnessClient::default();
             }
 
@@ -188,8 +204,9 @@ impl OutsideWitnesses {
             let size = candidate.size;
             let certified = candidate.certified.clone();
             self.requests.spawn(async move {
-                let lines = requester.ask(&mut client, &url, &note, size).await;
-                Reply { url, certified, client, lines }
+                let mut cost = Cost::default();
+                let lines = requester.ask(&mut client, &url, &note, size, &mut cost).await;
+                Reply { url, certified, client, cost, lines }
             });
         }
     }
@@ -198,14 +215,18 @@ impl OutsideWitnesses {
         let Some(peer) = self.peers.get_mut(&reply.url) else { return };
         peer.client = Some(reply.client);
         peer.failure = reply.lines.as_ref().err().map(ToString::to_string);
+        let is_inside = peer.is_inside(&self.served.origin);
+        let earned = if is_inside { Duration::ZERO } else { self.interval * reply.cost.requests };
+        peer.rests_until = (peer.asked + earned).max(Instant::now() + reply.cost.retry_after);
 
         let lines = match reply.lines {
             Ok(lines) => lines,
             // Another member was quicker, which is no fault of the witness.
             Err(error) if matches!(error.downcast_ref(), Some(NotCosigned::Overtaken(_))) => Vec::new(),
             Err(_) => {
-                peer.rests_until =
-                    Instant::now() + Duration::from_millis(peer.backoff.failed(rand::random()));
+                let rest = Duration::from_millis(peer.backoff.failed(rand::random()));
+                let rest = if is_inside { rest.min(LONGEST_INSIDE_REST) } else { rest };
+                peer.rests_until = peer.rests_until.max(Instant::now() + rest);
                 return;
             }
         };
@@ -272,6 +293,16 @@ impl Peer {
         self.client.is_none() && self.backoff.failures() == 0 && now < self.asked + 2 * self.took
     }
 
+    /// Returns true if the witness works, and will soon have rested.
+    fn delays_candidate(&self, interval: Duration, now: Instant) -> bool {
+        self.backoff.failures() == 0 && now < self.rests_until.min(self.asked + interval * AWAITED_INTERVALS)
+    }
+
+    /// Returns true for a member or a follower of the log, which rations nothing.
+    fn is_inside(&self, origin: &Origin) -> bool {
+        self.keys.iter().any(|key| is_inside(key.name(), origin))
+    }
+
     fn is_due(&self, candidate: &Candidate) -> bool {
         let lines = candidate.note.signatures();
         let has_signed =
@@ -292,5 +323,18 @@ mod tests {
             let peer = Peer { client: None, took: Duration::from_millis(took), ..Peer::new() };
             assert_eq!(peer.is_expected(peer.asked + PAUSE), is_expected, "{took}");
         }
+    }
+
+    #[test]
+    fn a_resting_witness_delays_the_next_candidate_for_two_intervals_at_most() {
+        let interval = Duration::from_mins(5);
+        let mut peer = Peer::new();
+        peer.rests_until = peer.asked + 7 * interval;
+        let delays =
+            |peer: &Peer, intervals: u32| peer.delays_candidate(interval, peer.asked + intervals * interval);
+        assert!(delays(&peer, 1) && !delays(&peer, 2));
+
+        let _ = peer.backoff.failed(0.0);
+        assert!(!delays(&peer, 1));
     }
 }

@@ -6,6 +6,7 @@
 mod foreign;
 mod layouts;
 mod plain;
+mod rationed;
 
 use std::{
     fs,
@@ -354,6 +355,7 @@ fn the_shown_checkpoint_has_the_cosignatures_of_outside_witnesses() {
     let (council, other) = (Council::found(), Council::start());
     let file = witnessed_by(&council, &other, 1);
     let policy = Policy::parse(&fs::read(&file).unwrap()).unwrap();
+    rationed::set_interval(&council, 1);
     council.run_with(0, |command| {
         command.args(["--http-checkpoint-policy", path(&file)]);
     });

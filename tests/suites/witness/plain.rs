@@ -116,6 +116,7 @@ fn the_served_checkpoint_always_satisfies_its_policy() {
     let config = council.members()[0].dir.join("node.toml");
     let publish = format!("\n[publish]\nto = \"{}\"\ninterval = 1\n", path(&site));
     fs::write(&config, fs::read_to_string(&config).unwrap() + &publish).unwrap();
+    super::rationed::set_interval(&council, 1);
 
     let run = || {
         council.run_with(0, |command| {

@@ -1,6 +1,6 @@
 //! Keys of `node.toml` that [`Config`] has no fields for, since a new field would break the programs that build one.
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use jurat_client::internal::{check_private, check_private_url, keep_private};
 use jurat_member::Limits;
@@ -17,7 +17,11 @@ const KEYS: &[(&str, &str)] = &[
     ("mail", "guest"),
     ("mail", "without_log"),
     ("peer", "timeout"),
+    ("http", "witness_interval"),
 ];
+
+/// Default time between two requests to an outside witness, in seconds. Four members then stay below one a second.
+const WITNESS_INTERVAL: u64 = 5;
 
 /// The settings beside those of [`Config`].
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -34,6 +38,8 @@ pub struct LaterSettings {
     pub without_log: bool,
     /// Time within which the primary must order some waiting entry, in seconds.
     pub timeout: Option<u64>,
+    /// Average time between two requests to an outside witness, in seconds.
+    pub witness_interval: Option<u64>,
     /// True if the data directory was created with the node, so that an empty one is never a first start.
     pub needs_data: bool,
 }
@@ -43,6 +49,10 @@ impl LaterSettings {
     pub(crate) fn limits(&self) -> Limits {
         let usual = Limits::default();
         self.timeout.map_or(usual, |seconds| usual.with_timeout(seconds.saturating_mul(1_000)))
+    }
+
+    pub(crate) fn witness_interval(&self) -> Duration {
+        Duration::from_secs(self.witness_interval.unwrap_or(WITNESS_INTERVAL))
     }
 
     /// Refuses a solo log without its data: nobody could tell it that it has signed before.
@@ -82,6 +92,10 @@ pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigEr
     }
     if !matches!(later.timeout, None | Some(1..=30)) {
         let reason = "peer.timeout is a number of seconds from 1 to 30";
+        return Err(ConfigError::Kind { path: path.into(), reason });
+    }
+    if !matches!(later.witness_interval, None | Some(1..=86_400)) {
+        let reason = "http.witness_interval is a number of seconds from 1 to 86400";
         return Err(ConfigError::Kind { path: path.into(), reason });
     }
     if later.private_only {

@@ -2,16 +2,19 @@
 
 use std::{sync::Arc, time::Duration};
 
-use http_body_util::Full;
-use hyper::Request;
-use jurat_client::outgoing::Outgoing;
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::{Request, StatusCode, body::Bytes};
+use jurat_client::{
+    internal::{Line, retry_after},
+    outgoing::Outgoing,
+};
 use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
 use jurat_log::{
     AddCheckpoint, ConsistencyProof, Note, NoteSignature, TreeSize,
     internal::{Form, WitnessClient, join_plain, member_urls, plain_checkpoint_path, plain_text},
 };
 use jurat_store::LogReader;
-use tokio::task::JoinSet;
+use tokio::{task::JoinSet, time::timeout};
 
 use super::{Failure, Served};
 
@@ -48,6 +51,14 @@ enum Signer {
     At(String),
 }
 
+/// The burden that one offer has put on a witness.
+#[derive(Default)]
+pub(super) struct Cost {
+    pub(super) requests: u32,
+    /// The pause that the witness asked for.
+    pub(super) retry_after: Duration,
+}
+
 /// Sends the requests that a [`WitnessClient`] chooses.
 pub(super) struct Requester {
     served: Arc<Served>,
@@ -79,6 +90,7 @@ impl Requester {
         url: &str,
         note: &Note,
         size: TreeSize,
+        cost: &mut Cost,
     ) -> Result<Vec<NoteSignature>, Failure> {
         let signers = self.signers(note);
         client.begin(size, signers.len());
@@ -98,13 +110,33 @@ impl Requester {
                 old => self.reader.consistency_proof(old, size)?,
             };
             let body = AddCheckpoint::brief(old, proof, &offered)?.to_string();
-            let request = Request::post(format!("{}/add-checkpoint", url.trim_end_matches('/')));
-            let request = request.body(Full::new(body.into()))?;
-            let (status, body) = self.outgoing.exchange(request, WITNESS_TIMEOUT, MAX_ANSWER).await?;
+            let (status, body) = self.post(url, body, cost).await?;
+            if !status.is_success() && !cost.retry_after.is_zero() {
+                return Err(format!(
+                    "it answers {status}, and asks for a pause of {} s",
+                    cost.retry_after.as_secs()
+                )
+                .into());
+            }
             if let Some(lines) = client.answered(status.as_u16(), &body)? {
                 return self.verified(note, lines);
             }
         }
+    }
+
+    async fn post(&self, url: &str, body: String, cost: &mut Cost) -> Result<(StatusCode, Bytes), Failure> {
+        let request = Request::post(format!("{}/add-checkpoint", url.trim_end_matches('/')));
+        let request = request.body(Full::new(body.into()))?;
+        cost.requests += 1;
+
+        let patience = Line::to(url).extend(WITNESS_TIMEOUT, 0);
+        let exchange = async {
+            let answer = self.outgoing.send(request).await?;
+            cost.retry_after = retry_after(answer.headers());
+            let status = answer.status();
+            Ok((status, Limited::new(answer.into_body(), MAX_ANSWER).collect().await?.to_bytes()))
+        };
+        timeout(patience, exchange).await.map_err(|_| format!("no answer within {} s", patience.as_secs()))?
     }
 
     fn verified(&self, note: &Note, lines: Vec<NoteSignature>) -> Result<Vec<NoteSignature>, Failure> {
