@@ -424,6 +424,23 @@ fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
         assert_eq!(verify(), Some(0));
         jurat(["verify", path(file), "--policy", path(council.policy_path())]).success();
     }
+
+    // Only the older receipt needs a second one, which ML-DSA alone dates. Asking again keeps it.
+    let receipts = || {
+        let paths = fs::read_dir(council.dir()).unwrap().map(|entry| entry.unwrap().path());
+        let new = paths.filter(|file| {
+            file.extension().is_some_and(|end| end == "jurat") && ![&first.1, &second.1].contains(&file)
+        });
+        new.map(|file| (fs::read(&file).unwrap(), file)).collect::<Vec<_>>()
+    };
+    let found = receipts();
+    let [(_, dated)] = &found[..] else { panic!("{found:?}") };
+    assert!(ask(&first.1).success().stdout.contains(path(dated)));
+    assert_eq!(receipts(), found);
+    let future = council.dir().join("future.policy");
+    fs::write(&future, fs::read_to_string(&strict).unwrap().replace("quorum both", "quorum later")).unwrap();
+    let verified = jurat(["verify", path(&first.0), "--receipt", path(dated), "--policy", path(&future)]);
+    assert!(verified.success().stdout.contains("no later than"), "{verified:?}");
 }
 
 /// A dated cosignature says that its tree is the largest that the member has signed.

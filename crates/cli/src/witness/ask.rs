@@ -1,10 +1,12 @@
 //! `jurat witness ask`
 
+mod dated;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::{OsStr, OsString},
     ops::Range,
-    path::PathBuf,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -35,7 +37,9 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
 #[command(after_help = "Example: jurat witness ask report.pdf.jurat --log http://127.0.0.1:8100 \\\n    \
     --witness http://witness.example --policy with-witnesses.policy\n\
     Adds the witnesses' lines to the receipts. A policy that asks for such lines, of type 0x04 or of the\n\
-    quantum-resistant 0x06, is one that the council alone can't satisfy.")]
+    quantum-resistant 0x06, is one that the council alone can't satisfy.\n\
+    Members date only their latest checkpoint. If the policy needs their lines of type 0x06 on an older one, a second\n\
+    receipt beside the first proves the entry under a dated checkpoint. Keep both.")]
 pub(crate) struct Arguments {
     /// The receipts, all of one log
     #[arg(required = true, value_name = "RECEIPT")]
@@ -61,6 +65,9 @@ struct Asked {
     log_size: u64,
     /// Names of all keys that signed the checkpoint.
     signers: Vec<String>,
+    /// Only if the receipt's ML-DSA cosignatures have no date: a second receipt, whose checkpoint has one.
+    #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
+    dated_receipt: Option<PathBuf>,
 }
 
 impl Asked {
@@ -69,7 +76,9 @@ impl Asked {
         let mut seen = BTreeSet::new();
         let signers: Vec<&str> =
             self.signers.iter().map(String::as_str).filter(|name| seen.insert(*name)).collect();
-        format!("{}: signed by {}", names::shown(&self.file), signers.join(", "))
+        let dated =
+            self.dated_receipt.as_ref().map(|file| format!("; dated with ML-DSA in {}", names::shown(file)));
+        format!("{}: signed by {}{}", names::shown(&self.file), signers.join(", "), dated.unwrap_or_default())
     }
 }
 
@@ -94,29 +103,22 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .iter()
         .map(|url| Client::new(url, TIMEOUT).map(Client::alone))
         .collect::<Result<_, _>>()?;
+    let mut witnesses = Witnesses {
+        clients,
+        source: &arguments.log,
+        has_lost_one: false,
+        complaints: BTreeSet::new(),
+        output,
+    };
     let (mut lacking, mut may_pass) = (0, false);
-    let mut complaints = BTreeSet::new();
+    let mut undated = Vec::new();
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
         let policy = crate::signers::policy_for(&anchor, &note)?;
-        let requester = Requester::new(&arguments.log, &log, &policy)?;
-        let mut is_unreached = false;
-        for client in &clients {
-            match requester.ask(client, &note, size) {
-                Ok((Form::Whole, lines)) => add_lines(&mut note, lines, &policy, log.checkpoint.origin())?,
-                // A cosignature on the plain checkpoint can be carried only if its key is known.
-                Ok((Form::Plain(_), lines)) => policy.add_cosignatures(&mut note, lines),
-                Err(failure) => {
-                    is_unreached |= matches!(failure, Failure::Unreachable(_));
-                    if complaints.insert(failure.message().to_owned()) {
-                        output.complain(failure.message());
-                    }
-                }
-            }
-        }
+        witnesses.cosign(&mut note, &log, &policy)?;
         let checked = policy.check(&note);
-        may_pass |= is_unreached && checked.is_err();
+        may_pass |= witnesses.has_lost_one && checked.is_err();
         for Waiting { file, proof } in receipts {
             if let Err(error) = &checked {
                 lacking += 1;
@@ -129,9 +131,27 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 continue;
             }
             let signers = note.signatures().iter().map(|line| line.name().to_string());
-            let asked = Asked { file, log_size: size.value(), signers: signers.collect() };
-            output.result(&asked, || asked.describe());
+            let asked =
+                Asked { file, log_size: size.value(), signers: signers.collect(), dated_receipt: None };
+            if dated::is_dated(&note, &policy) {
+                output.result(&asked, || asked.describe());
+            } else {
+                undated.push(asked);
+            }
         }
+    }
+
+    let mut dating = dated::Dating::new(&anchor, &mut witnesses);
+    for mut asked in undated {
+        match dating.second_receipt(&asked.file) {
+            Ok(second) => asked.dated_receipt = Some(second),
+            Err(failure) => output.complain(&format!(
+                "warning: the ML-DSA cosignatures of {} prove no time: {}",
+                names::shown(&asked.file),
+                failure.message()
+            )),
+        }
+        output.result(&asked, || asked.describe());
     }
     let message = match lacking {
         1 => "1 receipt lacks signatures that the policy asks for".into(),
@@ -144,28 +164,68 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 }
 
+/// The witnesses that the user named.
+struct Witnesses<'a> {
+    /// Those that still answer. One that is down or overloaded is not asked for the next checkpoint.
+    clients: Vec<Client>,
+    source: &'a OsStr,
+    has_lost_one: bool,
+    complaints: BTreeSet<String>,
+    output: Output,
+}
+
+impl Witnesses<'_> {
+    /// Adds the lines of all witnesses that cosign a checkpoint of the log.
+    fn cosign(&mut self, note: &mut Note, log: &OpenedLog, policy: &Policy) -> Result<(), Failure> {
+        let size = parse(note)?.size();
+        let requester = Requester::new(self.source, log, policy)?;
+        for client in std::mem::take(&mut self.clients) {
+            match requester.ask(&client, note, size) {
+                Ok((Form::Whole, lines)) => add_lines(note, lines, policy, log.checkpoint.origin())?,
+                // A cosignature on the plain checkpoint can be carried only if its key is known.
+                Ok((Form::Plain(_), lines)) => policy.add_cosignatures(note, lines),
+                Err(failure) => {
+                    if self.complaints.insert(failure.message().to_owned()) {
+                        self.output.complain(failure.message());
+                    }
+                    if matches!(failure, Failure::Unreachable(_)) {
+                        self.has_lost_one = true;
+                        continue;
+                    }
+                }
+            }
+            self.clients.push(client);
+        }
+        Ok(())
+    }
+}
+
 /// Groups the receipts by their checkpoints, in the order of sizes.
 fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, String), Group>, Failure> {
     let mut groups: BTreeMap<(TreeSize, String), Group> = BTreeMap::new();
     for file in paths {
         let refused =
             |error: &dyn std::fmt::Display| Failure::False(format!("{}: {error}", names::shown(file)));
-        let bytes = files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?;
-        let bytes = files::restore_signed(bytes, files::is_receipt);
-        let receipt = Receipt::parse(&bytes).map_err(|error| refused(&error))?;
+        let receipt = read_receipt(file)?;
         let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| refused(&error))?;
         let checkpoint = parse(&note)?;
         if checkpoint.origin() != origin {
             return Err(refused(&format!("the receipt is of the log {}, not {origin}", checkpoint.origin())));
         }
         // The checkpoint is the end of the receipt, verbatim.
-        let text = String::from_utf8_lossy(&bytes);
+        let text = receipt.to_string();
         let proof = text.strip_suffix(receipt.checkpoint()).unwrap_or_default().to_owned();
         let key = (checkpoint.size(), note.to_string());
         let group = groups.entry(key).or_insert_with(|| Group { note, receipts: Vec::new() });
         group.receipts.push(Waiting { file: file.clone(), proof });
     }
     Ok(groups)
+}
+
+fn read_receipt(file: &Path) -> Result<Receipt, Failure> {
+    let bytes =
+        files::restore_signed(files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?, files::is_receipt);
+    Receipt::parse(&bytes).map_err(|error| Failure::False(format!("{}: {error}", names::shown(file))))
 }
 
 fn parse(note: &Note) -> Result<Checkpoint, Failure> {
