@@ -31,9 +31,13 @@ impl Nginx {
             .replace("http://127.0.0.1:8100", node);
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
         let temporary = temporary.map(|kind| format!("{kind}_temp_path {kind};")).concat();
-        let main = "daemon off; master_process off; pid nginx.pid; events {}";
-        fs::write(dir.join("nginx.conf"), format!("{main} http {{ access_log off; {temporary} {site} }}"))
-            .unwrap();
+        // Like Debian's main configuration, this one logs every request, and every refusal.
+        let main = "daemon off; master_process off; pid nginx.pid; error_log nginx.log info; events {}";
+        fs::write(
+            dir.join("nginx.conf"),
+            format!("{main} http {{ access_log access.log; {temporary} {site} }}"),
+        )
+        .unwrap();
         Self(
             Command::new("nginx")
                 .args(["-p", path(dir), "-e", "nginx.log", "-c", "nginx.conf"])
@@ -84,6 +88,59 @@ fn nginx_limits_every_submission_and_passes_events() {
         assert!((0..100).any(|_| front.post(route, "text/plain", b"").unwrap().status == 429), "{route}");
     }
     assert_eq!(front.get("/checkpoint").unwrap().status, 200);
+
+    for log in ["access.log", "nginx.log"] {
+        let text = fs::read_to_string(council.dir().join(log)).unwrap();
+        assert!(!text.contains("127.0.0.1"), "{log} has a client's address: {text}");
+    }
+}
+
+/// Returns the values of a key in a unit, as systemd expands them for the node `press`, with `/var/lib` in `root`.
+fn settings(unit: &str, key: &str, root: &Path) -> Vec<String> {
+    let values = unit.lines().filter_map(|line| line.strip_prefix(key)?.strip_prefix('='));
+    let expand = |value: &str| {
+        let value = value.replace("%i", "press").replace("%%", "%").replace("$$", "$");
+        value.replace("/var/lib", path(root)).replace("/usr/bin/jurat", path(binary()))
+    };
+    values.map(expand).collect()
+}
+
+#[test]
+fn the_units_run_and_back_up_a_node_with_a_sealed_key() {
+    const SERVICE: &str = include_str!("../../../packaging/jurat@.service");
+    const BACKUP: &str = include_str!("../../../packaging/jurat-backup@.service");
+    let root = tempfile::tempdir().unwrap();
+    let root = root.path();
+    // There is no systemd to run them. This does its part: the directories, the credential, and the commands.
+    let start = |unit: &str, key: &str, more: &str| {
+        for dir in settings(unit, "StateDirectory", root).iter().flat_map(|dirs| dirs.split(' ')) {
+            fs::create_dir_all(root.join(dir)).unwrap();
+        }
+        let credentials = tempfile::tempdir().unwrap();
+        for credential in settings(unit, "LoadCredentialEncrypted", root) {
+            let (id, stored) = credential.split_once(':').unwrap();
+            assert!(MANUAL.contains(&format!("--name={id} - /etc/credstore.encrypted/{stored}")));
+            fs::copy(root.join("phrase"), credentials.path().join(id)).unwrap();
+        }
+        for line in settings(unit, key, root) {
+            let mut command = Command::new("sh");
+            command.args(["-c", &format!("{line}{more}")]).env("CREDENTIALS_DIRECTORY", credentials.path());
+            finish(command).success();
+        }
+    };
+    fs::write(root.join("phrase"), "a passphrase\n").unwrap();
+    jurat_in(root, "init jurat/press --name press".split(' ')).success();
+    jurat_in(root, "passphrase jurat/press --new-passphrase-file phrase".split(' ')).success();
+    start(SERVICE, "ExecStart", " --check");
+
+    let backups = root.join("jurat-backups/press");
+    fs::create_dir_all(backups.join("2020-01-01T000000Z")).unwrap();
+    fs::File::open(backups.join("2020-01-01T000000Z")).unwrap().set_modified(UNIX_EPOCH).unwrap();
+    start(BACKUP, "ExecStart", "");
+    start(BACKUP, "ExecStartPost", "");
+    let kept: Vec<_> = fs::read_dir(&backups).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let [backup] = &kept[..] else { panic!("{kept:?}") };
+    jurat_in(root, ["doctor", "--strict", path(backup), "--passphrase-file", "phrase"]).success();
 }
 
 #[test]
