@@ -113,3 +113,11 @@ tests:
       - {series: 'jurat_disk_reserve_bytes{instance="a"}', values: 500x2160}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS[36h])', eval_time: 36h, exp_samples: []}
+
+  - name: a problem that lasts calls a person, and a restart does not
+    interval: 1m
+    input_series:
+      - {series: 'jurat_problems{instance="a"}', values: 1x2 0x10 1x30}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="JuratNeedsPerson",alertstate="firing"})', eval_time: 35m, exp_samples: [{labels: '{}', value: 1}]}

@@ -10,6 +10,14 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: The council has one fault less to spare until the node is back.
 
+      - alert: JuratNeedsPerson
+        expr: jurat_problems > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} problems that need a person"
+          description: "'jurat status' lists them, and says what to do."
+
       - alert: JuratNoQuorum
         expr: jurat_has_quorum == 0
         for: 1m

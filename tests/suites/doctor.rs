@@ -71,6 +71,26 @@ fn assert_wrong(doctor: &Finished, check: &str, said: &str) {
     assert!(verdict == "wrong" && found.contains(said), "{found}");
 }
 
+#[track_caller]
+fn assert_needs_person(dir: &Path, said: &str) {
+    let strict = jurat(["doctor", "--strict", path(dir)]);
+    assert!(strict.code == Some(1) && strict.stderr.contains(said), "{strict:?}");
+}
+
+#[test]
+fn a_follower_of_an_empty_log_is_well() {
+    let alone = Alone::init();
+    let _node = alone.run();
+    let (dir, ports) = (alone.parent.path().join("reader"), Ports::reserve());
+    let url = alone.made["http"].as_str().unwrap();
+    let port = ports.base().to_string();
+    jurat(["init", path(&dir), "--name", "lib", "--follow", url, "--council", url, "--base-port", &port])
+        .success();
+    let _follower = Node::start(&[], &dir, &alone.parent.path().join("reader.txt"), |_| {});
+    until_true("the source to be asked", || jurat(["status", path(&dir)]).stdout.contains("no entries yet"));
+    jurat(["doctor", "--strict", path(&dir)]).success();
+}
+
 #[test]
 fn a_node_alone_is_made_runs_and_is_well() {
     let alone = Alone::init();
@@ -85,6 +105,7 @@ fn a_node_alone_is_made_runs_and_is_well() {
     before.success();
     assert_eq!(finding(&before, "process").0, "warning");
     assert_eq!(finding(&before, "HTTP port").0, "ok");
+    assert_needs_person(&dir, "nobody answers");
 
     let _node = alone.run();
     let http = Http::new(alone.at("http"));
@@ -100,6 +121,7 @@ fn a_node_alone_is_made_runs_and_is_well() {
         assert_eq!(finding(&running, check).0, "ok", "{check}");
     }
     assert_eq!(http.get("/status").unwrap().json()["alarms"], Value::Array(Vec::new()));
+    assert_eq!(jurat(["doctor", "--strict", path(&dir)]).success().stderr, "");
 }
 
 #[test]
@@ -154,6 +176,20 @@ fn members_that_are_gone_are_named() {
         let is = found.code == Some(0) && verdict == "warning" && said.contains("node-4");
         if is { Ok(()) } else { Err(said) }
     });
+
+    // The status, the doctor, the node's log and the metric have the same list.
+    let missed = "3 of 4 members connected";
+    assert_needs_person(&dir, missed);
+    assert!(jurat(["status", path(&dir)]).stdout.contains(&format!("warning: {missed}")));
+    until_true("a line in the log", || {
+        council.log(0).lines().any(|line| line.contains("needs a person") && line.contains(missed))
+    });
+    until_true("the metric to count the list", || {
+        let problems = council.status(0).unwrap()["problems"].clone();
+        let open = problems.as_array().unwrap().iter().filter(|problem| problem["level"] != "note").count();
+        open >= 2 && council.metric(0, "jurat_problems") == open as u64
+    });
+
     council.kill(2);
     until("no quorum", || {
         let found = doctor(&dir);

@@ -14,6 +14,6 @@ pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
-pub use status::{NodeStatus, RecoveryStatus, RejoinShown};
+pub use status::{NodeStatus, RecoveryStatus, RejoinShown, Trouble, Urgency};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary, WaitingVote};

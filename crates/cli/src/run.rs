@@ -1,12 +1,13 @@
 //! `jurat run`
 
 use std::{
+    ffi::OsStr,
     io::{self, IsTerminal, Read},
     net::SocketAddr,
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
-use clap::Args;
+use clap::{Args, FromArgMatches as _};
 use jurat_client::url::check_peer;
 use jurat_member::PeerAddress;
 use jurat_server::{Config, LogConfig, LogFormat, Loss, NodeFiles};
@@ -147,7 +148,7 @@ fn peer_address(text: &str) -> Result<PeerAddress, String> {
 
 impl Arguments {
     /// Returns the configuration in the file, with the changes by flags and the environment.
-    pub(super) fn config(&self) -> Result<Config, Failure> {
+    fn config(&self) -> Result<Config, Failure> {
         let mut config = Config::read(&self.dir).map_err(Failure::unreachable)?;
         set(&mut config.http.listen, self.http_listen.as_ref());
         set(&mut config.http.max_connections, self.http_max_connections.as_ref());
@@ -197,6 +198,22 @@ impl Arguments {
         }
         Ok(config)
     }
+}
+
+/// Returns the configuration with which `jurat run` would start in this environment.
+pub(crate) fn config_in_environment(dir: &Path) -> Result<Config, Failure> {
+    let command = crate::without_empty_variables(Arguments::augment_args(clap::Command::new("run")));
+    let arguments = command
+        .try_get_matches_from([OsStr::new("run"), OsStr::new("--"), dir.as_os_str()])
+        .and_then(|matches| Arguments::from_arg_matches(&matches))
+        .map_err(|error| {
+            let reason = error.to_string();
+            Failure::False(format!(
+                "a variable keeps the node from starting: {}",
+                reason.lines().next().unwrap_or_default()
+            ))
+        })?;
+    arguments.config()
 }
 
 fn set<T: Clone>(field: &mut T, value: Option<&T>) {

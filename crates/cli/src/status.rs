@@ -6,12 +6,13 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::{NodeStatus, RecoveryStatus, RejoinShown};
+use jurat_api::internal::{NodeStatus, Trouble, Urgency};
 use jurat_server::{
-    Config, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus, Status,
+    Config, FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status,
+    internal::problems_of_status,
 };
 
-use super::{Failure, client::Client, output::Output};
+use super::{Failure, client::Client, names::printable, output::Output};
 
 /// Show the state of a node and its council
 #[derive(Debug, Args)]
@@ -36,12 +37,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     super::runtime()?.block_on(async {
         loop {
             let status = fetch_whole(&client).await?;
-            let upkeep = [recovery_notes(&status.recovery), crate::registry::upkeep(&client).await].concat();
-            let notes: String =
-                upkeep.iter().map(|(found, advice)| format!("\nnote: {found}; {advice}")).collect();
+            let problems: String = problems(&client, &status).await.iter().map(describe_problem).collect();
             let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
             let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
-            output.result(&status, || describe(&status) + &writers + &notes);
+            output.result(&status, || describe(&status) + &writers + &problems);
             output.written()?;
             if !arguments.watch {
                 return Ok(());
@@ -72,32 +71,26 @@ pub(super) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> 
         .map_err(|error| Failure::Unreachable(format!("the node's status makes no sense: {error}")))
 }
 
-/// Returns findings about recoveries, with their advice.
-pub(super) fn recovery_notes(recovery: &RecoveryStatus) -> Vec<(String, String)> {
-    let mut notes = Vec::new();
-    if let Some(part) = &recovery.copying {
-        notes.push((
-            format!("this node is still copying {part}"),
-            "let it finish before another member gives up its data",
-        ));
+/// Returns a node's list of problems. For an earlier program, it is derived from the node's other answers.
+pub(super) async fn problems(client: &Client, whole: &NodeStatus) -> Vec<Trouble> {
+    if let Some(problems) = &whole.problems {
+        return problems.clone();
     }
-    if !recovery.without_vote.is_empty() {
-        let advice = "each one's own status says what it waits for: docs/recovery.md";
-        notes.push((format!("members that can't vote yet: {}", recovery.without_vote.join(", ")), advice));
-    }
-    if !recovery.stand_ins.is_empty() {
-        let found = format!("stand-ins after a disaster: {}", recovery.stand_ins.join(", "));
-        notes.push((found, "this node accepts no others in this epoch"));
-    }
-    for RejoinShown { member, time, disaster, .. } in &recovery.rejoins {
-        let cause = if *disaster { "a disaster" } else { "losing its data" };
-        let advice = "if its operator doesn't know of that, its key is stolen: replace the member";
-        notes.push((format!("{member} rejoined at {time} after {cause}"), advice));
-    }
-    notes.into_iter().map(|(found, advice)| (found, advice.into())).collect()
+    let mut problems = problems_of_status(&whole.status, &whole.recovery);
+    problems.extend(crate::registry::upkeep(client).await);
+    problems
 }
 
-fn describe(NodeStatus { status, recovery }: &NodeStatus) -> String {
+fn describe_problem(Trouble { level, found, advice, .. }: &Trouble) -> String {
+    let mark = match level {
+        Urgency::Note => "note",
+        Urgency::Warning => "warning",
+        Urgency::Wrong => "ALARM",
+    };
+    format!("\n{mark}: {}; {}", printable(found), printable(advice))
+}
+
+fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
     if let Some(following) = &status.following {
         return describe_follower(status, following);
     }
@@ -121,10 +114,6 @@ fn describe(NodeStatus { status, recovery }: &NodeStatus) -> String {
         status.high_watermark,
         if status.primary.is_empty() { "unknown" } else { &status.primary }
     );
-    if status.left_out {
-        text += "  left out   the others continue in the previous view without this node's vote, until their next \
-                 view change\n";
-    }
     if let Some(reason) = &status.last_view_change {
         text += &format!("  view changes {} since the start, the last for {reason}\n", status.view_changes);
     }
@@ -157,16 +146,7 @@ fn describe(NodeStatus { status, recovery }: &NodeStatus) -> String {
             describe_member(learner)
         );
     }
-    if let Some(others) = status.other_networks() {
-        text += &format!("\n  NETWORK    {others}\n             {OTHER_NETWORK_ADVICE}");
-    }
-    if let Some(trouble) = &status.clock {
-        text += &format!("\n  clock      {trouble}");
-    }
     text += &status.publishing.as_ref().map_or_else(String::new, describe_publishing);
-    for alarm in &status.alarms {
-        text += &format!("\n  ALARM      {alarm}; 'jurat doctor' says where and what to do");
-    }
     if !status.waiting_for.is_empty() {
         text += &format!("\n  waiting for {}", status.waiting_for.join(", "));
     }
@@ -211,8 +191,7 @@ fn describe_member(member: &MemberStatus) -> String {
 
 fn describe_publishing(publishing: &PublishingStatus) -> String {
     let size = publishing.log_size.map_or("nothing yet".into(), |size| format!("{size} entries"));
-    let error = publishing.last_error.as_ref().map_or_else(String::new, |error| format!("; {error}"));
-    format!("\n  published  {size} at {}{error}", publishing.to)
+    format!("\n  published  {size} at {}", publishing.to)
 }
 
 fn describe_follower(status: &Status, following: &FollowingStatus) -> String {
@@ -234,9 +213,5 @@ fn describe_follower(status: &Status, following: &FollowingStatus) -> String {
         };
         text += &format!("\n  source     {}: {found}", source.source);
     }
-    text += &status.publishing.as_ref().map_or_else(String::new, describe_publishing);
-    for alarm in &status.alarms {
-        text += &format!("\n  ALARM      {alarm}; 'jurat doctor' says where and what to do");
-    }
-    text
+    text + &status.publishing.as_ref().map_or_else(String::new, describe_publishing)
 }

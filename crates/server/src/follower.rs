@@ -19,6 +19,7 @@ use std::{
     time::Instant,
 };
 
+use jurat_api::internal::{NodeStatus, RecoveryStatus};
 use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_engine::{FollowingStatus, Receipts, internal::DiskSpace};
 use jurat_http::internal::{Routes, serve_with};
@@ -42,6 +43,7 @@ use super::{
     mirror::Mirrors,
     on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
+    problems::{self, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
     version,
@@ -173,6 +175,9 @@ pub async fn run_follower_with(
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     tasks.spawn(copying);
+    let watched = following.clone();
+    let look = move || std::future::ready(watched.whole_status().problems);
+    let problems_task = tokio::spawn(problems::keep_logging(look, stopped.clone()));
     supply_routes(routes::router(following.clone()));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     following.patience.set(true);
@@ -183,7 +188,7 @@ pub async fn run_follower_with(
     };
     following.patience.set(false);
     let _ = stop_tasks.send(true);
-    let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task);
+    let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task, problems_task);
     while let Some(next) = tasks.join_next().await {
         ended.push(next);
     }
@@ -326,7 +331,16 @@ impl Following {
         alarms
     }
 
-    /// Returns the answer to `GET /status`. Fields that only members have are 0 or empty.
+    /// Returns the answer to `GET /status`.
+    pub(crate) fn whole_status(&self) -> NodeStatus {
+        let (status, recovery) = (self.status(), RecoveryStatus::default());
+        let mut found = problems_of_status(&status, &recovery);
+        found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
+        found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
+        NodeStatus { status, recovery, problems: Some(found) }
+    }
+
+    /// Returns the status without the list of problems. Fields that only members have are 0 or empty.
     pub(crate) fn status(&self) -> Status {
         let head = self.log.reader.head();
         let shown = self.shown();

@@ -18,6 +18,7 @@ mod old_data;
 mod on_disk;
 mod outside_witnesses;
 mod pages;
+mod problems;
 mod publisher;
 mod redactions;
 mod restored;
@@ -26,6 +27,7 @@ mod salvage;
 mod search;
 mod sockets;
 mod subjects;
+mod succession;
 mod witness;
 
 pub use addresses::addresses_of_members;
@@ -84,7 +86,9 @@ pub mod internal {
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+    pub use crate::problems::{Upkeep, problem_of_disk, problems_of_registry, problems_of_status};
     pub use crate::redactions::Withheld;
     pub use crate::restored::Restored;
     pub use crate::salvage::{LogCopy, Salvage};
+    pub use crate::succession::{Succession, predecessor_of};
 }

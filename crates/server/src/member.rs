@@ -20,6 +20,7 @@ use crate::{
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
+    problems::{MemberProblems, keep_logging},
     publisher::{Place, Publisher},
     run_mark,
     sockets::{listen, local_address, reach_proxy},
@@ -134,11 +135,12 @@ pub async fn run_with(
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
+        problems: MemberProblems::new(&config),
         http_stats: stats,
         requests,
     });
     bulletins.show_alarms_of(&shared);
-    let router = http::router(shared);
+    let router = http::router(shared.clone());
 
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
@@ -146,6 +148,11 @@ pub async fn run_with(
     crate::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
+    let look = move || {
+        let status = shared.clone().fresh_status();
+        async { status.await.problems }
+    };
+    let problems_task = tokio::spawn(keep_logging(look, stopped.clone()));
     supply_routes(router);
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     ready(listening);
@@ -153,7 +160,7 @@ pub async fn run_with(
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();
-    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task);
+    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, problems_task);
     for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }

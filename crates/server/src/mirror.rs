@@ -1,6 +1,7 @@
 //! Mirroring of other logs. Each has a thread, which is started and stopped as logs are added and removed.
 
 mod council;
+mod empty_log;
 mod peers;
 mod progress;
 mod redactions;
@@ -28,6 +29,7 @@ use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::error;
 
 pub(crate) use council::judge;
+pub(crate) use empty_log::EMPTY_LOG;
 pub use jurat_client::download::{Getter, Source, SourceError};
 pub use peers::{Peers, PeersError};
 pub use state::LogShown;

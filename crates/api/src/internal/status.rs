@@ -13,6 +13,49 @@ pub struct NodeStatus {
     /// The state of recoveries.
     #[serde(flatten)]
     pub recovery: RecoveryStatus,
+    /// Everything that the node's operator should know or do. Earlier programs don't report this list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problems: Option<Vec<Trouble>>,
+}
+
+/// One of a node's problems.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trouble {
+    /// The part that it concerns, as `jurat doctor` names it.
+    pub check: String,
+    /// `wrong` if the node doesn't do its work, `warning` if it does but needs a person, and otherwise `note`.
+    pub level: Urgency,
+    /// The problem, in words.
+    pub found: String,
+    /// The recommended action.
+    pub advice: String,
+}
+
+/// The urgency of a problem.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Urgency {
+    /// Nobody has to act.
+    Note,
+    /// The node works, but a person has to act.
+    Warning,
+    /// The node doesn't do its work, or must not be trusted.
+    Wrong,
+}
+
+impl Urgency {
+    /// Creates a problem of this urgency.
+    pub fn of(self, check: &str, found: impl Into<String>, advice: impl Into<String>) -> Trouble {
+        Trouble { check: check.into(), level: self, found: found.into(), advice: advice.into() }
+    }
+}
+
+impl Trouble {
+    /// Returns true if somebody has to act.
+    #[must_use]
+    pub fn needs_person(&self) -> bool {
+        self.level != Urgency::Note
+    }
 }
 
 /// The state of recoveries in a council.

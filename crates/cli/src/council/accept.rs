@@ -192,7 +192,8 @@ fn describe(accepted: &Accepted) -> String {
     format!(
         "{name} accepts the {}\n{aside}\
          read these words to each of the others on the phone; if theirs differ, don't start the node\n\
-         policy for verifiers: {}\nstart the node with:  jurat run {dir}",
+         policy for verifiers: {}\nstart the node with:  jurat run {dir}\n\
+         then give your federation a spare admin key, or it is lost with node.key: 'jurat doctor {dir}' says how",
         agreement.describe(),
         names::shown(policy)
     )

@@ -8,13 +8,14 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::outgoing::Outgoing;
-use jurat_client::time::rfc3339;
+use jurat_api::internal::Trouble;
+use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::{CouncilHistory, Limits};
 use jurat_server::{
-    Config, FollowingStatus, Loss, MemberStatus, OTHER_NETWORK_ADVICE, PublishingStatus, RunError,
-    SourceShown, Status, addresses_of_members, internal::DiskSpace, losses,
+    Config, Loss, MemberStatus, RunError, Status, addresses_of_members,
+    internal::{DiskSpace, Succession, problem_of_disk},
+    losses,
 };
 use jurat_store::DataDirError;
 
@@ -37,8 +38,8 @@ const CONNECT: Duration = Duration::from_secs(2);
 /// Runs all checks, in such an order that the first fault is most likely the cause of the others.
 pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
     let running = ask_node(config)?;
-    let status = running.as_ref().map(|(status, _)| status);
-    let mut findings = vec![configuration(config, passphrase)];
+    let status = running.as_ref().map(|running| &running.status);
+    let mut findings = vec![configuration(config, passphrase, status.is_some())];
     if let Err(error) = Outgoing::new(&config.outgoing, PATIENCE) {
         findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
     }
@@ -50,12 +51,10 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     findings.push(clock(config));
     findings.push(disk(config));
     findings.push(process(config, status));
-    match status {
-        Some(Status { following: Some(following), .. }) => findings.extend(sources(following)),
-        Some(status) => {
-            findings.extend(other_networks(status));
-            findings.push(council(status));
-            findings.extend(ask_member(config)?);
+    match &running {
+        Some(Running { status, problems, writers, .. }) => {
+            findings.extend(reports::of_status(status, problems));
+            findings.extend(writers.iter().map(|writers| Finding::ok("writers", writers)));
         }
         None => {
             findings.push(port("HTTP port", config.http.listen, "http.listen"));
@@ -65,12 +64,11 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
                 config.owner.listen.filter(|owner| config.follow.is_none() && owner.ip().is_loopback());
             findings.extend(owner.map(|owner| port("owner port", owner, "owner.listen")));
             findings.extend(reports::stop(config));
+            findings.extend(Succession::of(config).not_carried_over().map(Finding::from));
         }
     }
-    let history = running.as_ref().and_then(|(_, history)| history.as_ref()).or(history.as_deref());
+    let history = running.as_ref().and_then(|running| running.history.as_ref()).or(history.as_deref());
     findings.extend(members(config, history, status));
-    findings.extend(status.and_then(|status| status.publishing.as_ref()).map(publishing));
-    findings.extend(status.into_iter().flat_map(reports::of_status));
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
@@ -78,38 +76,34 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     Ok(findings)
 }
 
-/// Returns the node's own status and the history of its council, if it is running.
-fn ask_node(config: &Config) -> Result<Option<(Status, Option<CouncilHistory>)>, Failure> {
+/// The answers of a running node.
+struct Running {
+    status: Status,
+    problems: Vec<Trouble>,
+    history: Option<CouncilHistory>,
+    /// The terms for writers, in words.
+    writers: Option<String>,
+}
+
+fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
     crate::runtime()?.block_on(async {
-        let Ok(status) = status::fetch(&client).await else { return Ok(None) };
-        Ok(Some((status, fetch_history(&client).await.ok())))
+        let Ok(whole) = status::fetch_whole(&client).await else { return Ok(None) };
+        let problems = status::problems(&client, &whole).await;
+        let history = fetch_history(&client).await.ok();
+        let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
+        Ok(Some(Running { status: whole.status, problems, history, writers }))
     })
 }
 
-/// Asks a running member whether it is ready, and what its registry needs.
-fn ask_member(config: &Config) -> Result<Vec<Finding>, Failure> {
-    let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
-    crate::runtime()?.block_on(async {
-        let upkeep = crate::registry::upkeep(&client).await;
-        let upkeep = upkeep.into_iter().map(|(found, advice)| Finding::warning("registry", found, advice));
-        let writers = crate::writers::fetch(&client).await;
-        let writers = writers.map(|policy| Finding::ok("writers", crate::writers::describe(policy)));
-        let recovery =
-            status::fetch_whole(&client).await.map(|whole| status::recovery_notes(&whole.recovery));
-        let recovery =
-            recovery.into_iter().flatten().map(|(found, advice)| Finding::warning("recovery", found, advice));
-        Ok(reports::readiness(&client)
-            .await
-            .into_iter()
-            .chain(recovery)
-            .chain(upkeep)
-            .chain(writers)
-            .collect())
-    })
-}
-
-fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {
+fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Finding {
+    // Cron shouldn't need the passphrase to watch a node that has opened its key.
+    if runs && passphrase.is_none() && key_file::is_sealed(&config.key) {
+        return Finding::ok(
+            "configuration",
+            format!("{} has a sealed key, which was not opened", config.name),
+        );
+    }
     let found = if config.follow.is_some() {
         let seed = config.read_seed(passphrase).map_err(|error| error.to_string());
         let log = seed.and_then(|seed| {
@@ -180,39 +174,6 @@ fn data(
     (findings, history)
 }
 
-/// Checks the sources of a follower's log, as the node reports them.
-fn sources(following: &FollowingStatus) -> Vec<Finding> {
-    let all = following.sources.iter();
-    let is_alone = all.clone().all(|source| source.last_error.is_some());
-    let finding = |source: &SourceShown| {
-        let name = &source.source;
-        match &source.last_error {
-            None => match source.log_size {
-                Some(size) => Finding::ok("source", format!("{name} has {size} entries")),
-                None => {
-                    Finding::warning("source", format!("{name} was not asked yet"), "ask again in a while")
-                }
-            },
-            Some(_) if source.forked => Finding::wrong(
-                "source",
-                format!("{name} shows another history of the log, and is not asked any more"),
-                "'jurat evidence show' says who signed it; send that to all who rely on the log",
-            ),
-            Some(error) if is_alone => Finding::wrong(
-                "source",
-                format!("{name}: {error}"),
-                "no source answers, so the copy does not grow and nothing is passed on: is the network there?",
-            ),
-            Some(error) => Finding::warning(
-                "source",
-                format!("{name}: {error}, {} times in a row", source.failures),
-                "the others serve meanwhile; ask its operator",
-            ),
-        }
-    };
-    all.map(finding).collect()
-}
-
 /// Compares the clock with the last batch, which was ordered at a time that the council agreed on.
 fn clock(config: &Config) -> Finding {
     let now = jurat_server::unix_millis();
@@ -253,18 +214,13 @@ fn disk(config: &Config) -> Finding {
         Err(error) => return Finding::wrong("disk", format!("{shown}: {error}"), "look at the disk"),
     };
     let found = format!("{} MiB free for {shown}", room >> 20);
-    match DiskSpace::of(there) {
-        Some(disk) if disk.is_full() => {
-            Finding::wrong("disk", found, "make room: until then the node only serves reads")
-        }
-        Some(disk) if disk.free < disk.reserve / 2 * 3 => {
-            let [reserve, floor] = [disk.reserve, disk.floor].map(|bytes| bytes >> 20);
-            let advice = format!(
-                "make room soon: below {reserve} MiB a member turns strangers away, and below {floor} MiB everyone"
-            );
-            Finding::warning("disk", found, advice)
-        }
-        _ => Finding::ok("disk", found),
+    let disk = DiskSpace::of(there);
+    if disk.is_some_and(DiskSpace::is_full) {
+        return Finding::wrong("disk", found, "make room: until then the node only serves reads");
+    }
+    match disk.and_then(problem_of_disk) {
+        Some(problem) => Trouble { found, ..problem }.into(),
+        None => Finding::ok("disk", found),
     }
 }
 
@@ -283,59 +239,6 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
             format!("nobody answers at http://{}", config.http.listen),
             "if its data is in order, start it with 'jurat run'; if it runs, its log says why it does not answer",
         ),
-    }
-}
-
-/// Members whose links report a different genesis.
-fn other_networks(status: &Status) -> Option<Finding> {
-    let found = status.other_networks()?;
-    Some(if status.has_quorum {
-        Finding::warning("network", found, OTHER_NETWORK_ADVICE)
-    } else {
-        Finding::wrong("network", found, OTHER_NETWORK_ADVICE)
-    })
-}
-
-fn council(status: &Status) -> Finding {
-    let connected = status.members.iter().filter(|member| member.connected).count();
-    // A member that rejoins has a newcomer's role. Only the alarm about its journal tells them apart.
-    if status.role == "newcomer" && status.alarms.iter().any(|alarm| alarm.contains("journal")) {
-        return Finding::warning(
-            "council",
-            "this member has no vote until it has rejoined",
-            "its alarm says what it waits for: docs/recovery.md",
-        );
-    }
-    if status.role == "newcomer" {
-        return Finding::warning(
-            "council",
-            format!("not a member yet; linked to {connected} members"),
-            "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
-        );
-    }
-    if status.role == "former member" {
-        return Finding::warning(
-            "council",
-            "this node was removed from the council",
-            "it only serves what it has, and can be stopped",
-        );
-    }
-    let found =
-        format!("{connected} of {} members connected, {} needed", status.members.len(), status.quorum);
-    if !status.has_quorum {
-        let advice =
-            format!("nothing is ordered before more of them are back: {}", status.waiting_for.join(", "));
-        return Finding::wrong("council", found, advice);
-    }
-    match status
-        .members
-        .iter()
-        .filter(|member| !member.connected)
-        .map(|member| &*member.name)
-        .collect::<Vec<_>>()
-    {
-        absent if absent.is_empty() => Finding::ok("council", found),
-        absent => Finding::warning("council", found, format!("ask the operators of {}", absent.join(", "))),
     }
 }
 
@@ -402,19 +305,6 @@ fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&St
     }
     let known = history.filter(|_| config.follow.is_none());
     known.into_iter().flat_map(|history| addresses_of_members(config, history)).filter_map(finding).collect()
-}
-
-/// Reports the state of a node's publishing, from its status.
-fn publishing(publishing: &PublishingStatus) -> Finding {
-    let (to, size) = (&publishing.to, publishing.log_size.unwrap_or(0));
-    match &publishing.last_error {
-        None => Finding::ok("publishing", format!("{size} entries at {to}")),
-        Some(error) => Finding::warning(
-            "publishing",
-            format!("{to}: {error}, {} times in a row", publishing.failures),
-            "the node tries again by itself; readers there see the last checkpoint meanwhile",
-        ),
-    }
 }
 
 /// Checks that each mirrored log can be read.

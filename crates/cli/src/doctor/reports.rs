@@ -2,47 +2,39 @@
 
 use std::path::Path;
 
+use jurat_api::internal::Trouble;
 use jurat_server::{Config, Status, internal::last_stop};
 
 use super::Finding;
-use crate::{client::Client, owner};
+use crate::owner;
 
-/// Returns the alarms and troubles in a running node's status.
-pub(super) fn of_status(status: &Status) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = status.alarms.iter().map(|text| alarm(text)).collect();
-
-    if let Some(trouble) = &status.clock {
-        findings.push(Finding::warning("clock", trouble, "compare this machine's clock with NTP"));
-    }
-    if status.left_out {
-        let advice = "it votes again after the next view change: docs/troubleshooting.md";
-        findings.push(Finding::warning("council", "the others continue without this node's vote", advice));
-    }
-    for member in status.members.iter().filter(|member| member.other_network.is_none()) {
-        if let Some(reason) = &member.incompatible {
-            let found = format!("no link to {}: {reason}", member.name);
-            findings.push(Finding::warning("member", found, "see docs/upgrading.md"));
+/// Returns a running node's problems, after the parts of its status that have none.
+pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if let Some(following) = &status.following {
+        for source in &following.sources {
+            let name = &source.source;
+            if !problems.iter().any(|problem| problem.check == "source" && problem.found.starts_with(name)) {
+                let size = source.log_size.map_or("shown no".into(), |size| size.to_string());
+                findings.push(Finding::ok("source", format!("{name} has {size} entries")));
+            }
         }
+    } else if problems.iter().all(|problem| problem.check != "council") {
+        let size = status.members.len();
+        findings.push(Finding::ok(
+            "council",
+            format!("{size} of {size} members connected, {} needed", status.quorum),
+        ));
     }
+    if let Some(publishing) = status.publishing.as_ref().filter(|publishing| publishing.last_error.is_none())
+    {
+        let found = format!("{} entries at {}", publishing.log_size.unwrap_or(0), publishing.to);
+        findings.push(Finding::ok("publishing", found));
+    }
+
+    // The check of the disk has the exact figure, which the node doesn't publish.
+    findings.extend(problems.iter().filter(|problem| problem.check != "disk").cloned().map(Finding::from));
     findings
-}
-
-fn alarm(text: &str) -> Finding {
-    if text.contains("http.checkpoint_policy") {
-        let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
-        return Finding::wrong("witnesses", text, advice);
-    }
-    Finding::wrong("alarm", text, "the other findings and the node's log have the details")
-}
-
-/// Returns the reason for which a running node is not ready.
-pub(super) async fn readiness(client: &Client) -> Option<Finding> {
-    let answer = client.get("/readyz").await.ok().filter(|answer| !answer.status.is_success())?;
-    Some(Finding::warning(
-        "ready",
-        answer.problem().detail,
-        "clients may have to wait; if this lasts, read the node's log",
-    ))
 }
 
 /// Returns the state of a running node's mail, without the alarms that are among the `earlier` findings.

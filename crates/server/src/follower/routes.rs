@@ -10,6 +10,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::{get, post},
 };
+use jurat_api::internal::NodeStatus;
 use jurat_crypto::Digest;
 use jurat_engine::internal::DiskSpace;
 use jurat_http::{
@@ -121,7 +122,7 @@ async fn history(State(following): State<Arc<Following>>, reads: Reads) -> Respo
 }
 
 async fn status(State(following): State<Arc<Following>>) -> Response {
-    Json(following.status()).into_response()
+    Json(following.whole_status()).into_response()
 }
 
 /// `GET /readyz`: whether there is a verified checkpoint to read. The council's state does not matter here.
@@ -188,7 +189,8 @@ impl std::fmt::Debug for FollowerMetrics {
 
 impl Collector for FollowerMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let (following, status) = (&self.0, self.0.status());
+        let following = &self.0;
+        let NodeStatus { status, problems, .. } = following.whole_status();
         let lag = status.following.and_then(|following| following.lag);
         let own = [
             ("log_size", "Entries in the log", status.log_size),
@@ -196,6 +198,7 @@ impl Collector for FollowerMetrics {
             ("epoch", "Epoch of the council", status.epoch),
             ("follower_lag", "Entries that a source has, and this node not yet", lag.unwrap_or(0)),
             ("uptime_seconds", "Seconds since the start", status.uptime),
+            crate::problems::gauge(problems.as_deref()),
         ];
         metrics::plain_gauges(&mut encoder, own)?;
         writers::disk_metrics(&mut encoder, DiskSpace::of(&following.data), following.lacks_room())?;

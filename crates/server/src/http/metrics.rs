@@ -283,6 +283,7 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_protocol", help, protocol)?;
         let help = "Proposals that wait for this member's vote";
         plain_gauges(&mut encoder, [("waiting_votes", help, super::registry::count_waiting_votes(shared))])?;
+        plain_gauges(&mut encoder, [crate::problems::gauge(shared.status().problems.as_deref())])?;
         super::writers::metrics(&mut encoder, &shared.member)?;
         member_programs(&mut encoder, &status.members)
     }

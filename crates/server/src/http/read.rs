@@ -8,7 +8,6 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::NodeStatus;
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::Problem;
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
@@ -64,15 +63,7 @@ pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQ
 
 /// `GET /status`: the state of the node.
 pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
-    let detail = shared.member.detail();
-    let mut status = detail.status.clone();
-    // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry
-    // counted.
-    let head = shared.member.reader.head();
-    (status.log_size, status.root) = (head.size.value(), head.root.to_string());
-    status.alarms = alarms(&shared);
-    status.publishing = shared.publishing.as_ref().map(|publishing| publishing.report().status);
-    Json(NodeStatus { status, recovery: detail.recovery.clone() }).into_response()
+    Json(shared.fresh_status().await).into_response()
 }
 
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
@@ -121,34 +112,39 @@ pub(crate) async fn healthz() -> &'static str {
 
 /// `GET /readyz`: whether a submission would be ordered soon.
 pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
-    let detail = shared.member.detail();
-    let lag = detail.status.members.iter().find(|member| member.name == detail.status.name);
     let not_ready = |reason: String| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", reason).retry_after(1).into_response()
     };
-    if shared.member.entrance.is_paused() {
-        return not_ready(super::writers::DISK_ALARM.into());
-    }
-    if let Some(reason) = detail.lacking_quorum() {
+    if let Some(reason) = why_not_ready(&shared) {
         return not_ready(reason);
     }
-    if detail.status.changing_view && !detail.status.left_out {
-        return not_ready(format!("view {} has not begun", detail.status.view));
-    }
-    if detail.is_complaining {
-        return not_ready(format!("entries are overdue: {} has not ordered them", detail.status.primary));
-    }
-    if !detail.accepts_entries {
-        return not_ready("too many entries wait to be ordered".into());
-    }
-    if let Some(lag) = lag.and_then(|own| own.lag).filter(|lag| *lag > READY_LAG) {
-        return not_ready(format!("catching up, {lag} batches behind"));
-    }
-    match detail.clock {
+    match shared.member.detail().clock {
         None => "ready\n".into_response(),
         Some(trouble @ ClockTrouble::BehindLog(_)) => format!("ready\n{trouble}\n").into_response(),
         Some(trouble @ ClockTrouble::OffMembers { .. }) => not_ready(trouble.to_string()),
     }
+}
+
+/// Returns the reason for which a submission would not be ordered soon, the clock aside.
+pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
+    let detail = shared.member.detail();
+    if shared.member.entrance.is_paused() {
+        return Some(super::writers::DISK_ALARM.into());
+    }
+    if let Some(reason) = detail.lacking_quorum() {
+        return Some(reason);
+    }
+    if detail.status.changing_view && !detail.status.left_out {
+        return Some(format!("view {} has not begun", detail.status.view));
+    }
+    if detail.is_complaining {
+        return Some(format!("entries are overdue: {} has not ordered them", detail.status.primary));
+    }
+    if !detail.accepts_entries {
+        return Some("too many entries wait to be ordered".into());
+    }
+    let own = detail.status.members.iter().find(|member| member.name == detail.status.name)?;
+    own.lag.filter(|lag| *lag > READY_LAG).map(|lag| format!("catching up, {lag} batches behind"))
 }
 
 /// Maximum number of batches by which a ready node may be behind the others.

@@ -26,6 +26,7 @@ use super::{
     read::{BRIEF, JSON},
     state::Shared,
 };
+use crate::problems::Upkeep;
 
 /// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
 pub(crate) async fn answer(
@@ -78,17 +79,28 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
 }
 
 fn summary(shared: &Shared, registry: &Registry) -> MemberSummary {
+    let Upkeep { members_without_vote, votes_of_former_members, waiting_votes, .. } =
+        upkeep(shared, registry);
+    MemberSummary {
+        summary: Summary::of(registry),
+        members_without_vote,
+        votes_of_former_members,
+        waiting_votes,
+        writers: shared.member.entrance.look().0.payers().policy,
+        allowances: super::writers::allowances(&shared.member),
+    }
+}
+
+/// Returns the parts of the summary that call for action.
+pub(crate) fn upkeep(shared: &Shared, registry: &Registry) -> Upkeep {
     let (voteless, votes_of_former_members) = registry.membership_gaps();
     let history = shared.member.history.borrow().clone();
     let seats = history.seats().filter(|seat| voteless.contains(&seat.member.link.key().into()));
-    let writers = shared.member.entrance.look().0.payers().policy;
-    MemberSummary {
-        summary: Summary::of(registry),
+    Upkeep {
+        rules: registry.version().number(),
         members_without_vote: seats.map(|seat| seat.member.link.to_string()).collect(),
         votes_of_former_members,
         waiting_votes: waiting_votes(shared, registry),
-        writers,
-        allowances: super::writers::allowances(&shared.member),
     }
 }
 

@@ -13,6 +13,7 @@ use crate::{
     bulletins::Bulletins,
     mirror::Mirrors,
     outside_witnesses::{PlainSigner, Witnessed},
+    problems::MemberProblems,
     publisher::Progress,
     redactions::WithheldFile,
     witness::NodeWitness,
@@ -33,6 +34,7 @@ pub(crate) struct Shared {
     pub(crate) link_key: SigningKey,
     /// The last known number of proposals that wait for this member's vote.
     pub(crate) waiting_votes: AtomicU64,
+    pub(crate) problems: MemberProblems,
     pub(crate) http_stats: Arc<HttpStats>,
     pub(crate) requests: super::request_metrics::RequestMetrics,
 }

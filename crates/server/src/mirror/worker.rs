@@ -22,6 +22,7 @@ use tracing::{error, info, warn};
 use super::{
     Getter, Source, SourceError,
     council::FollowedCouncil,
+    empty_log::NamesEmptyLog,
     peers::{Peers, Written},
     progress::Progress,
     redactions::{Redactions, Suppliers},
@@ -104,8 +105,8 @@ impl Worker<'_> {
         let (times, count) = (self.times, sources.len());
         let council = self.council(&writer)?;
         let mut follower = match &council {
-            Some(council) => Follower::new(origin, council.clone(), times, count, head)?,
-            None => Follower::new(origin, policy, times, count, head)?,
+            Some(council) => Follower::new(origin, NamesEmptyLog(council.clone()), times, count, head)?,
+            None => Follower::new(origin, NamesEmptyLog(policy), times, count, head)?,
         }
         .taking_redacted();
         let mut redactions = Redactions::open(&mut writer, follower.head())?;

@@ -1,0 +1,127 @@
+//! The one list of a node's problems. `/status`, `jurat status`, `jurat doctor`, the node's log and the metric
+//! `jurat_problems` all show it, so that none of them looks fine while another doesn't.
+
+mod of_member;
+mod of_registry;
+mod of_status;
+
+use std::{collections::BTreeMap, time::Duration};
+
+use jurat_api::internal::{Trouble, Urgency};
+use jurat_engine::{SourceShown, internal::DiskSpace};
+use tokio::{sync::watch, time::sleep};
+use tracing::{info, warn};
+
+pub(crate) use self::of_member::MemberProblems;
+pub use self::{
+    of_registry::{Upkeep, problems_of_registry},
+    of_status::problems_of_status,
+};
+use crate::mirror::{EMPTY_LOG, Mirrors};
+
+/// Time between two looks for the node's log.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Returns the problem of a disk that is near its reserve. A full one raises an alarm.
+#[must_use]
+pub fn problem_of_disk(disk: DiskSpace) -> Option<Trouble> {
+    if disk.is_full() || disk.free >= disk.reserve / 2 * 3 {
+        return None;
+    }
+    let [reserve, floor] = [disk.reserve, disk.floor].map(|bytes| bytes >> 20);
+    let advice = format!(
+        "make room soon: below {reserve} MiB a member turns strangers away, and below {floor} MiB everyone"
+    );
+    Some(Urgency::Warning.of("disk", "the disk is filling up", advice))
+}
+
+/// Returns the last error of a source. An empty log is none, unless entries were copied from it.
+fn error_of(source: &SourceShown, copied: u64) -> Option<&String> {
+    source.last_error.as_ref().filter(|error| copied > 0 || *error != EMPTY_LOG)
+}
+
+/// Returns the mirrored logs that no source supplies. The node's own log has a problem for each source instead.
+pub(crate) fn of_mirrors(mirrors: &Mirrors, own: &str) -> Vec<Trouble> {
+    let mut problems = Vec::new();
+    for log in mirrors.shown().logs.into_iter().filter(|log| log.origin != own) {
+        let errors = log.sources.iter().map(|source| error_of(source, log.log_size.unwrap_or(0)));
+        let all_errors: Vec<_> = errors.collect::<Option<_>>().unwrap_or_default();
+        if let Some(error) = log.error.as_ref().or(all_errors.first().copied()) {
+            let found = format!("the copy of {} doesn't grow: {error}", log.origin);
+            problems.push(Urgency::Warning.of("mirror", found, "'jurat peer list' shows its sources"));
+        }
+    }
+    problems
+}
+
+/// Returns the gauge of the problems that need a person.
+pub(crate) fn gauge(problems: Option<&[Trouble]>) -> (&'static str, &'static str, u64) {
+    let count = problems.unwrap_or_default().iter().filter(|problem| problem.needs_person()).count();
+    ("problems", "Problems that need a person", count as u64)
+}
+
+/// Logs each problem that needs a person, and its end, until `stop` changes.
+pub(crate) async fn keep_logging<F: Future<Output = Option<Vec<Trouble>>>>(
+    look: impl Fn() -> F,
+    mut stop: watch::Receiver<bool>,
+) {
+    let mut known = Known::default();
+    loop {
+        tokio::select! {
+            () = sleep(INTERVAL) => {}
+            _ = stop.changed() => return,
+        }
+        let (begun, ended) = known.update(look().await.unwrap_or_default());
+        for Trouble { check, found, advice, .. } in begun {
+            warn!(check, found, advice, "a problem needs a person");
+        }
+        for Trouble { check, found, .. } in ended {
+            info!(check, found, "a problem is over");
+        }
+    }
+}
+
+/// The problems of the last look, each with true if it was logged.
+#[derive(Default)]
+struct Known(BTreeMap<String, (Trouble, bool)>);
+
+impl Known {
+    /// Returns the problems that have begun and ended. One begins at its second look, so that a restart causes none.
+    fn update(&mut self, problems: Vec<Trouble>) -> (Vec<Trouble>, Vec<Trouble>) {
+        // A count or a duration in its words doesn't make it a new problem.
+        let identity =
+            |problem: &Trouble| problem.found.replace(|c: char| c.is_ascii_digit(), "") + &problem.advice;
+        let present = problems.into_iter().filter(Trouble::needs_person);
+        let present: BTreeMap<_, _> = present.map(|problem| (identity(&problem), problem)).collect();
+
+        let mut earlier = std::mem::take(&mut self.0);
+        let mut begun = Vec::new();
+        for (identity, problem) in present {
+            let was_logged = earlier.remove(&identity).map(|(_, was_logged)| was_logged);
+            if was_logged == Some(false) {
+                begun.push(problem.clone());
+            }
+            self.0.insert(identity, (problem, was_logged.is_some()));
+        }
+        let ended = earlier.into_values().filter_map(|(problem, was_logged)| was_logged.then_some(problem));
+        (begun, ended.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lasting_problem_is_logged_once_and_a_brief_one_never() {
+        let behind = |seconds: u32| Urgency::Wrong.of("alarm", format!("behind for {seconds} s"), "look");
+        let brief = Urgency::Warning.of("council", "no link", "wait");
+        let note = Urgency::Note.of("registry", "newer rules", "adopt them");
+        let mut known = Known::default();
+
+        assert_eq!(known.update(vec![behind(5), brief, note.clone()]), (vec![], vec![]));
+        assert_eq!(known.update(vec![behind(10), note.clone()]), (vec![behind(10)], vec![]));
+        assert_eq!(known.update(vec![behind(15), note]), (vec![], vec![]));
+        assert_eq!(known.update(vec![]), (vec![], vec![behind(15)]));
+    }
+}

@@ -1,0 +1,95 @@
+//! The problems of a running member.
+
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use jurat_api::internal::{NodeStatus, Trouble, Urgency};
+use tokio::{task::spawn_blocking, time::timeout};
+
+use super::{
+    of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry, problems_of_status,
+};
+use crate::{
+    Config,
+    http::{Shared, read, upkeep},
+    succession::Succession,
+};
+
+/// Time for which a status waits for the registry, which a slow query may hold.
+const REGISTRY_WAIT: Duration = Duration::from_millis(500);
+
+/// The state that a member keeps for its list of problems.
+pub(crate) struct MemberProblems {
+    succession: Succession,
+    /// The problems that the registry showed when it was last read.
+    of_registry: Mutex<Vec<Trouble>>,
+    /// Lets only one thread wait for the registry.
+    turn: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl MemberProblems {
+    pub(crate) fn new(config: &Config) -> Self {
+        Self { succession: Succession::of(config), of_registry: Mutex::default(), turn: Arc::default() }
+    }
+}
+
+impl Shared {
+    /// Returns the status, with the registry's present problems unless the registry is busy.
+    pub(crate) async fn fresh_status(self: Arc<Self>) -> NodeStatus {
+        let refresh = async {
+            let turn = self.problems.turn.clone().lock_owned().await;
+            let shared = self.clone();
+            spawn_blocking(move || {
+                shared.read_registry();
+                drop(turn);
+            })
+            .await
+        };
+        let _ = timeout(REGISTRY_WAIT, refresh).await;
+        self.status()
+    }
+
+    fn read_registry(&self) {
+        // A member that is still copying the log would report the problems of an old registry.
+        let detail = self.member.detail();
+        let is_current = matches!(detail.status.role.as_str(), "member" | "solo")
+            && detail.recovery.copying.as_deref() != Some("entries");
+
+        let mut found = Vec::new();
+        if is_current {
+            let history = self.member.history.borrow().clone();
+            let seen = self.member.registry.read();
+            found = problems_of_registry(&upkeep(self, &seen.registry));
+            if let Some(own) = history.seat_with_link(&self.link_key.verifying_key()) {
+                found.extend(of_federation(&seen.registry, &history, own, &self.problems.succession));
+            }
+        }
+        *self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner) = found;
+    }
+
+    /// Returns the status, with the last known problems of the registry.
+    pub(crate) fn status(&self) -> NodeStatus {
+        let detail = self.member.detail();
+        let mut status = detail.status.clone();
+        // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry counted.
+        let head = self.member.reader.head();
+        (status.log_size, status.root) = (head.size.value(), head.root.to_string());
+        status.alarms = read::alarms(self);
+        status.publishing = self.publishing.as_ref().map(|publishing| publishing.report().status);
+
+        let mut problems = problems_of_status(&status, &detail.recovery);
+        // A missing quorum and a full disk are in the list already.
+        if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
+            let advice = "clients may have to wait; if this lasts, read the node's log";
+            problems
+                .extend(read::why_not_ready(self).map(|reason| Urgency::Warning.of("ready", reason, advice)));
+        }
+        problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
+        problems.extend(of_mirrors(&self.mirrors, &status.origin));
+        problems.extend(self.problems.succession.not_carried_over());
+        problems.extend_from_slice(&self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner));
+        NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) }
+    }
+}

@@ -1,0 +1,122 @@
+//! The work that the registry asks of a member's operator.
+
+use jurat_api::{
+    internal::{
+        Trouble,
+        Urgency::{Note, Warning},
+        WaitingVote,
+    },
+    registry_json::FederationShown,
+};
+use jurat_member::{CouncilHistory, Seat};
+use jurat_trust::{KeyBytes, Registry, RulesVersion, Status};
+use serde::Deserialize;
+
+use crate::succession::{Succession, predecessor_of};
+
+/// Number of digits by which commands name a proposal.
+const SHORT_ID: usize = 12;
+
+/// The fields of a member's summary that call for action. Earlier programs report only the first.
+#[derive(Debug, Deserialize)]
+pub struct Upkeep {
+    /// The version of the rules in force.
+    pub rules: u8,
+    /// Link keys of the members that have no vote, as vkeys.
+    #[serde(default)]
+    pub members_without_vote: Vec<String>,
+    #[serde(default)]
+    pub(crate) votes_of_former_members: usize,
+    #[serde(default)]
+    pub(crate) waiting_votes: Vec<WaitingVote>,
+}
+
+/// Returns the waiting votes, and the work that the council's rules need.
+#[must_use]
+pub fn problems_of_registry(upkeep: &Upkeep) -> Vec<Trouble> {
+    let latest = RulesVersion::LATEST;
+    let adopt =
+        |rules| format!("upgrade all members, then run 'jurat proposal create --adopt-rules {rules}'");
+
+    let mut problems: Vec<_> = upkeep.waiting_votes.iter().map(waiting).collect();
+    if !upkeep.members_without_vote.is_empty() {
+        problems.push(Warning.of(
+            "registry",
+            format!("members without a vote in the registry: {}", upkeep.members_without_vote.join(", ")),
+            "each makes this link key an admin key of its federation: docs/registry.md, \"Who votes\"",
+        ));
+    }
+    if upkeep.votes_of_former_members > 0 {
+        let found =
+            format!("former members still hold {} of the registry's votes", upkeep.votes_of_former_members);
+        problems.push(Warning.of("registry", found, adopt(RulesVersion::FOURTH)));
+    } else if upkeep.rules < latest.number() {
+        let found =
+            format!("the registry uses version {} of its rules, and {latest} is available", upkeep.rules);
+        problems.push(Note.of("registry", found, adopt(latest)));
+    }
+    problems
+}
+
+fn waiting(WaitingVote { proposal, proposer, action, expires_at }: &WaitingVote) -> Trouble {
+    let id = proposal.get(..SHORT_ID).unwrap_or(proposal);
+    Warning.of(
+        "registry",
+        format!("{proposer} proposes {action}, and this member can vote until {expires_at}"),
+        format!("read 'jurat proposal show {id}', then approve or reject it"),
+    )
+}
+
+/// Returns the problems of a present member's admin keys.
+pub(super) fn of_federation(
+    registry: &Registry,
+    history: &CouncilHistory,
+    own: &Seat,
+    succession: &Succession,
+) -> Vec<Trouble> {
+    let link = |seat: &Seat| KeyBytes::from(seat.member.link.key());
+    let federation_of = |seat: &Seat| {
+        let federation = registry.federation(registry.seat_holder(&link(seat))?)?;
+        (federation.status != Status::Dissolved).then(|| FederationShown::from(federation))
+    };
+    let Some(federation) = federation_of(own) else {
+        let is_ours = |former: &&Seat| former.member.name == own.member.name || succession.has_begun();
+        let inherited = predecessor_of(history, own).filter(is_ours).and_then(federation_of);
+        return vec![inherited.map_or_else(no_federation, |inherited| Succession::unmoved(&inherited.id))];
+    };
+
+    let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
+    let former = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin);
+    let mut problems: Vec<_> = former.map(|seat| Succession::unretired(&federation.id, seat)).collect();
+
+    // A solo log ends with its key, whatever becomes of its federation.
+    let spares = federation.admin_keys.len().saturating_sub(problems.len() + 1);
+    if is_admin(&own) && spares < usize::from(federation.threshold) && history.council().size() > 1 {
+        problems.push(no_spare(&federation));
+    }
+    problems
+}
+
+fn no_federation() -> Trouble {
+    Note.of(
+        "federation",
+        "this member has no federation, so it can vote, but neither propose nor vouch for its staff",
+        "register one with a spare admin key: docs/registry.md, \"Who votes\"",
+    )
+}
+
+fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown) -> Trouble {
+    let (level, fate) = if *recoverable {
+        (Note, "only a vote of the council gives it new keys")
+    } else {
+        (Warning, "the federation and its staff's keys are lost too")
+    };
+    level.of(
+        "federation",
+        format!("{id} has no spare admin key: if node.key is lost, {fate}"),
+        format!(
+            "make a key with 'jurat keygen', run 'jurat federation add-keys spare.pub --threshold {threshold} --key DIR \
+             --key spare.key', and keep it on another machine"
+        ),
+    )
+}

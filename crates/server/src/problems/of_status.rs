@@ -1,0 +1,150 @@
+//! The problems that follow from a node's status. Commands derive them too, for a node that reports no list.
+
+use jurat_api::{
+    internal::{
+        RecoveryStatus, RejoinShown, Trouble,
+        Urgency::{Note, Warning, Wrong},
+    },
+    time::parse_rfc3339,
+};
+use jurat_engine::{FollowingStatus, OTHER_NETWORK_ADVICE, SourceShown, Status, unix_millis};
+use jurat_trust::MILLIS_PER_DAY;
+
+use super::error_of;
+
+/// Time for which another member's rejoin needs a person, in milliseconds. It outlasts a weekend.
+const REJOIN_IS_NEWS: u64 = 3 * MILLIS_PER_DAY;
+
+/// Returns the problems in a status, the likely causes first.
+#[must_use]
+pub fn problems_of_status(status: &Status, recovery: &RecoveryStatus) -> Vec<Trouble> {
+    let mut problems = Vec::new();
+    if let Some(following) = &status.following {
+        problems.extend(sources(following, status.log_size));
+    } else {
+        let level = if status.has_quorum { Warning } else { Wrong };
+        problems
+            .extend(status.other_networks().map(|found| level.of("network", found, OTHER_NETWORK_ADVICE)));
+        problems.extend(council(status));
+    }
+
+    if status.left_out {
+        let advice = "it votes again after the next view change: docs/troubleshooting.md";
+        problems.push(Warning.of(
+            "council",
+            "left out: the others continue without this node's vote",
+            advice,
+        ));
+    }
+    for member in status.members.iter().filter(|member| member.other_network.is_none()) {
+        if let Some(reason) = &member.incompatible {
+            let found = format!("no link to {}: {reason}", member.name);
+            problems.push(Warning.of("member", found, "see docs/upgrading.md"));
+        }
+    }
+    if let Some(trouble) = &status.clock {
+        problems.push(Warning.of("clock", trouble, "compare this machine's clock with NTP"));
+    }
+    if let Some(publishing) = &status.publishing
+        && let Some(error) = &publishing.last_error
+    {
+        let found = format!("{}: {error}, {} times in a row", publishing.to, publishing.failures);
+        // An alarm follows if this lasts.
+        let advice = "the node tries again by itself; readers there see the last checkpoint meanwhile";
+        problems.push(Note.of("publishing", found, advice));
+    }
+    problems.extend(status.alarms.iter().map(|text| alarm(text)));
+    problems.extend(recoveries(recovery, &status.name));
+    problems
+}
+
+fn alarm(text: &str) -> Trouble {
+    if text.contains("http.checkpoint_policy") {
+        let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
+        return Wrong.of("witnesses", text, advice);
+    }
+    Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
+}
+
+fn council(status: &Status) -> Option<Trouble> {
+    let absent = status.members.iter().filter(|member| !member.connected);
+    let absent: Vec<&str> = absent.map(|member| member.name.as_str()).collect();
+    let connected = status.members.len() - absent.len();
+    let count =
+        format!("{connected} of {} members connected, {} needed", status.members.len(), status.quorum);
+
+    Some(match status.role.as_str() {
+        // A member that rejoins has a newcomer's role. Only the alarm about its journal tells them apart.
+        "newcomer" if status.alarms.iter().any(|alarm| alarm.contains("journal")) => Warning.of(
+            "council",
+            "this member has no vote until it has rejoined",
+            "its alarm says what it waits for: docs/recovery.md",
+        ),
+        "newcomer" => Warning.of(
+            "council",
+            format!("not a member yet; linked to {connected} members"),
+            "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
+        ),
+        "former member" => Warning.of(
+            "council",
+            "this node was removed from the council",
+            "it only serves what it has, and can be stopped",
+        ),
+        _ if !status.has_quorum => {
+            let missing = status.waiting_for.join(", ");
+            Wrong.of("council", count, format!("nothing is ordered before more of them are back: {missing}"))
+        }
+        _ if absent.is_empty() => return None,
+        _ => Warning.of("council", count, format!("ask the operators of {}", absent.join(", "))),
+    })
+}
+
+fn sources(following: &FollowingStatus, copied: u64) -> Vec<Trouble> {
+    let all_fail = following.sources.iter().all(|source| error_of(source, copied).is_some());
+    let problem = |source: &SourceShown| {
+        let name = &source.source;
+        let error = error_of(source, copied)?;
+        Some(if source.forked {
+            Wrong.of(
+                "source",
+                format!("{name} shows another history of the log, and is not asked any more"),
+                "'jurat evidence show' says who signed it; send that to all who rely on the log",
+            )
+        } else if all_fail {
+            Wrong.of(
+                "source",
+                format!("{name}: {error}"),
+                "no source answers, so the copy does not grow and nothing is passed on: is the network there?",
+            )
+        } else {
+            let found = format!("{name}: {error}, {} times in a row", source.failures);
+            Warning.of("source", found, "the others serve meanwhile; ask its operator")
+        })
+    };
+    following.sources.iter().filter_map(problem).collect()
+}
+
+fn recoveries(recovery: &RecoveryStatus, own: &str) -> Vec<Trouble> {
+    let mut problems = Vec::new();
+    if let Some(part) = &recovery.copying {
+        let advice = "let it finish before another member gives up its data";
+        problems.push(Note.of("recovery", format!("this node is still copying {part}"), advice));
+    }
+    if !recovery.without_vote.is_empty() {
+        let found = format!("members that can't vote yet: {}", recovery.without_vote.join(", "));
+        let advice = "each one's own status says what it waits for: docs/recovery.md";
+        problems.push(Warning.of("recovery", found, advice));
+    }
+    if !recovery.stand_ins.is_empty() {
+        let found = format!("stand-ins after a disaster: {}", recovery.stand_ins.join(", "));
+        problems.push(Note.of("recovery", found, "this node accepts no others in this epoch"));
+    }
+    for RejoinShown { member, time, disaster, .. } in &recovery.rejoins {
+        let is_news = parse_rfc3339(time).is_none_or(|at| unix_millis().saturating_sub(at) < REJOIN_IS_NEWS);
+        let level = if is_news && member != own { Warning } else { Note };
+        let cause = if *disaster { "a disaster" } else { "losing its data" };
+        let advice = "if its operator doesn't know of that, its key is stolen: replace the member";
+        problems.push(level.of("recovery", format!("{member} rejoined at {time} after {cause}"), advice));
+    }
+    problems
+}

@@ -1,0 +1,83 @@
+//! The work that remains when an organisation replaces its own node, in the words that commands and the node share.
+//!
+//! The registry shows whether the federation has moved. Two files in the successor's directory record the rest.
+
+use std::path::PathBuf;
+
+use jurat_api::internal::{Trouble, Urgency::Warning};
+use jurat_member::{CouncilHistory, Seat};
+use jurat_trust::{FederationId, KeyBytes};
+
+use crate::Config;
+
+/// The marks in a successor's directory.
+#[derive(Debug)]
+pub struct Succession {
+    /// Exists if the node and the one that it replaces belong to one organisation.
+    pub predecessor: PathBuf,
+    /// Exists until the node has its predecessor's withheld list, witness records and settings.
+    pub pending: PathBuf,
+}
+
+impl Succession {
+    /// Returns the places of a node's marks. They lie beside the one file that no flag can move.
+    #[must_use]
+    pub fn of(config: &Config) -> Self {
+        let [predecessor, pending] =
+            ["predecessor", "not-carried-over"].map(|name| config.council.with_file_name(name));
+        Self { predecessor, pending }
+    }
+
+    /// Returns true if the node replaces one of its own organisation.
+    #[must_use]
+    pub fn has_begun(&self) -> bool {
+        self.predecessor.exists()
+    }
+
+    /// Returns the problem of a node that lacks its predecessor's files.
+    #[must_use]
+    pub fn not_carried_over(&self) -> Option<Trouble> {
+        self.pending.exists().then(|| {
+            Warning.of(
+                "succession",
+                "this node lacks the withheld list, the witness's records and the settings of the node that it replaces",
+                "repeat 'jurat council replace' with --from and the old directory or a backup. If both are lost, repeat \
+                 the withholdings, and remove the file not-carried-over",
+            )
+        })
+    }
+
+    /// Returns the problem of a federation that lacks the successor's link key.
+    #[must_use]
+    pub fn unmoved(federation: &FederationId) -> Trouble {
+        Warning.of(
+            "succession",
+            format!("{federation} lacks the new node's key, so it has no seat after the change, and its staff may be turned away"),
+            "repeat 'jurat council replace' with --key and a spare admin key, or with --from if there is no spare. If \
+             all its keys are lost: docs/operating.md, \"A new key for your own node\"",
+        )
+    }
+
+    /// Returns the problem of a former member's link key that is still an admin key.
+    #[must_use]
+    pub fn unretired(federation: &FederationId, former: &Seat) -> Trouble {
+        let key = KeyBytes::from(former.member.link.key());
+        Warning.of(
+            "succession",
+            format!(
+                "the key of the former node {} is still an admin key of {federation}",
+                former.member.name
+            ),
+            format!(
+                "run 'jurat federation retire-key {key} --key DIR', with further admin keys if it needs them"
+            ),
+        )
+    }
+}
+
+/// Returns the member whose place a member took, if it took one.
+#[must_use]
+pub fn predecessor_of<'h>(history: &'h CouncilHistory, seat: &Seat) -> Option<&'h Seat> {
+    let step = history.steps().get(usize::try_from(seat.joined.0.checked_sub(1)?).ok()?)?;
+    history.seat(step.change.change().leaves()?)
+}
