@@ -3,7 +3,13 @@
 //! A backup is a node's directory without `data`. An old journal would make the node contradict its votes, and old keys
 //! from `data/owner` would bring erased messages back.
 
+mod copying;
+mod examination;
+mod interruption;
+mod key_text;
 pub(crate) mod losses;
+mod settings;
+mod solo_log;
 
 use std::{
     fs, io,
@@ -11,33 +17,56 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::{key_file, time::rfc3339};
+use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
-    internal::{Restored, Withheld},
+    internal::{Restored, Succession},
 };
+use jurat_store::{DataDir, StdFs};
 use serde::Serialize;
-use toml::de::{DeTable, DeValue};
 
-use crate::{Failure, files, log_source::LogArguments, names, output::Output, remains::kept_history};
+use self::{
+    copying::{MAX_FILE_BYTES, copy, read_small},
+    interruption::Interruption,
+    solo_log::SoloLog,
+};
+pub(crate) use self::{
+    copying::{carry_over, sync_folders},
+    examination::{Examined, KeyState, examine},
+    key_text::KeyText,
+    settings::Settings,
+};
+use crate::{
+    Failure, files, names,
+    output::Output,
+    passphrase::{self, PassphraseArguments},
+    remains::kept_history,
+};
 
 /// The folder in a backup with the tiles of a solo log.
 pub(crate) const TILES: &str = "backup-log";
-/// The files of a mirror that its sources can't supply.
-const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "forks"];
-/// Maximum size of a configuration, in bytes.
-const MAX_CONFIG_BYTES: usize = 16 << 20;
+/// The beginning of the mark's line that names the node's directory.
+const MADE_FROM: &str = "It was made from ";
 
 /// Back up a node while it runs
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat backup council/node-1 node-1.backup\n\
     Copies the key, the settings, the council's history, the witness's records and the withheld list, and the\n\
-    entries of a solo log. To restore the node, copy the backup into its place and run 'jurat council rejoin'.")]
+    entries and dates of a solo log. It obeys the JURAT_ variables of 'jurat run', and checks the copy before naming\n\
+    it. 'jurat doctor' checks it again later. To restore the node, copy the backup into its place and run\n\
+    'jurat council rejoin'.")]
 pub(super) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
     /// The directory to make
     out: PathBuf,
+    /// Seal the copy of the key with the first line of this file, before it is written
+    #[arg(long, value_name = "FILE")]
+    new_passphrase_file: Option<PathBuf>,
+    /// A file whose first line opens a sealed key; or set JURAT_PASSPHRASE. Without either, only the key's length is
+    /// checked
+    #[arg(long, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
 }
 
 /// The backup, as `--json` prints it.
@@ -52,42 +81,30 @@ struct Saved {
     time: String,
     /// True if the key is sealed with a passphrase.
     sealed: bool,
+    /// False if the key is sealed and no passphrase was given, so that only its length was checked.
+    key_checked: bool,
     /// The number of copied entries of a solo log; null for other nodes.
     log_size: Option<u64>,
 }
 
-/// A file or folder that the configuration names: the path of its key there, its name in the backup, and its place.
-type Part<'c> = (&'static [&'static str], &'static str, Option<&'c PathBuf>);
-
-fn parts(config: &Config) -> [Part<'_>; 8] {
-    [
-        (&["key"], "node.key", Some(&config.key)),
-        (&["genesis"], "genesis.json", Some(&config.genesis)),
-        (&["council"], "council.json", Some(&config.council)),
-        (&["witness"], "witness", Some(&config.witness)),
-        (&["mirrors"], "mirrors", None),
-        (&["http", "checkpoint_policy"], "checkpoint.policy", config.http.checkpoint_policy.as_ref()),
-        (&["outgoing", "roots"], "roots.pem", config.outgoing.roots.as_ref()),
-        (
-            &["publish", "keys"],
-            "publish.keys",
-            config.publish.as_ref().and_then(|publish| publish.keys.as_ref()),
-        ),
-    ]
-}
-
-pub(super) fn run(Arguments { dir, out }: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { dir, out, .. } = arguments;
+    let settings = Settings::read(dir)?;
+    let config = crate::run::config_in_environment(dir)?;
     Restored::check(&config).map_err(Failure::unreachable)?;
-    if !files::holds_key(&config.key) {
-        let key = names::shown(&config.key);
-        return Err(Failure::Unreachable(format!(
-            "can't read a key in {key}: node.toml must name the node's key"
-        )));
-    }
     check_place(&config, out)?;
 
+    let mut key = KeyText::read(&config.key)?;
+    let mut passphrase = PassphraseArguments::of(arguments.passphrase_file.clone()).given_for(&config.key)?;
+    if let Some(file) = &arguments.new_passphrase_file {
+        let secret = key.open(passphrase.as_deref().map(Vec::as_slice))?;
+        let new = passphrase::read_new(Some(file))?;
+        key = KeyText::encode(&config.key, &secret, Some(&new))?;
+        passphrase = Some(new);
+    }
+
     // The backup gets its name once it is whole, and only its owner can enter it.
+    let interruption = Interruption::catch()?;
     let unwritable = |error: io::Error| files::unwritable(out, &error);
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
@@ -96,19 +113,79 @@ pub(super) fn run(Arguments { dir, out }: &Arguments, output: Output) -> Result<
 
     let time = rfc3339(jurat_server::unix_millis());
     let mark = format!(
-        "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n"
+        "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
+        made_from(dir)
     );
     files::write_whole(&staging.path().join(Restored::MARK), mark.as_bytes())?;
-    copy_settings(dir, &config, staging.path())?;
-    let log_size = copy_solo_log(&config, staging.path(), output)?;
+    let copied = copy_settings(settings, &config, staging.path())?;
+    if config.follow.is_none() {
+        let history = kept_history(&copied)?;
+        if history.council().size() == 1 {
+            let network = history.genesis().network();
+            let log = SoloLog { dir, config: &config, network, interruption: &interruption };
+            log.copy(&staging.path().join(TILES), output)?;
+        }
+    }
+    // The key comes last, so that a killed command hardly ever leaves it behind.
+    files::write_new_private(&copied.key, key.as_bytes())?;
+
+    let examined = examine(staging.path(), passphrase.as_deref().map(Vec::as_slice), Some(&interruption))
+        .and_then(|examined| check_owner(&config, &examined).map(|()| examined));
+    interruption.check()?;
+    let examined = examined.map_err(|failure| unusable(failure, staging.path()))?;
     sync_folders(staging.path())?;
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
 
-    let sealed = key_file::is_sealed(&config.key);
-    let saved = Saved { dir: out.clone(), name: config.name.to_string(), time, sealed, log_size };
+    output.complain_of(
+        examined.doubts().into_iter().map(|(_, doubt)| format!("warning about the backup: {doubt}")),
+    );
+    let saved = Saved {
+        dir: out.clone(),
+        name: examined.name,
+        time,
+        sealed: examined.key != KeyState::Plain,
+        key_checked: examined.key != KeyState::Unopened,
+        log_size: examined.log.map(|log| log.size),
+    };
     output.result(&saved, || describe(&saved));
     Ok(())
+}
+
+/// Returns true if a backup lies where its node was, as it does during a restoration.
+pub(crate) fn is_in_place_of_node(dir: &Path, restored: &Restored) -> bool {
+    let mark = read_small(&restored.mark, MAX_FILE_BYTES).ok().flatten().unwrap_or_default();
+    String::from_utf8_lossy(&mark).lines().any(|line| line == made_from(dir))
+}
+
+fn made_from(dir: &Path) -> String {
+    format!("{MADE_FROM}{}", dir.canonicalize().as_deref().unwrap_or(dir).display())
+}
+
+/// Checks that the key is the one with which the node has run. A running node has its key in memory, and wouldn't notice.
+fn check_owner(config: &Config, examined: &Examined) -> Result<(), Failure> {
+    match (DataDir::owner(&StdFs, &config.data), &examined.link) {
+        (Some(owner), Some(link)) if owner.key() != link => Err(Failure::Unreachable(format!(
+            "node.key is not the key to which {} belongs",
+            names::shown(&config.data)
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Explains a copy that has failed its check, without the name of its hidden folder.
+fn unusable(failure: Failure, staging: &Path) -> Failure {
+    let folder = names::shown(&staging.join(""));
+    Failure::unreachable(
+        failure
+            .map(|reason| {
+                format!(
+                    "no backup was made, since it couldn't restore the node: {}",
+                    reason.replace(&folder, "")
+                )
+            })
+            .message(),
+    )
 }
 
 fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
@@ -131,97 +208,19 @@ fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn copy_settings(dir: &Path, config: &Config, to: &Path) -> Result<(), Failure> {
-    for (_, name, place) in parts(config) {
-        place.map_or(Ok(()), |place| copy(place, &to.join(name)))?;
-    }
-    copy(&config.council.with_file_name("policy"), &to.join("policy"))?;
-    copy(&Withheld::path(config), &to.join("withheld"))?;
+/// Copies all small files but the key. Returns the configuration of the copy.
+fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<Config, Failure> {
+    settings.localise(config)?;
+    files::write_whole(&to.join("node.toml"), settings.0.as_bytes())?;
+    let copied = Config::read(to).map_err(Failure::unreachable)?;
 
-    for log in names_in(&config.mirrors)? {
-        for name in MIRROR_SETTINGS {
-            copy(&config.mirrors.join(&log).join(name), &to.join("mirrors").join(&log).join(name))?;
-        }
-    }
-
-    let text = files::read_text(&dir.join("node.toml"), MAX_CONFIG_BYTES, "configuration")?;
-    let text = with_local_paths(&String::from_utf8_lossy(&text), &parts(config))?;
-    files::write_whole(&to.join("node.toml"), text.as_bytes())
-}
-
-/// Points a configuration at the files in the backup. Everything else stays as its owner wrote it.
-fn with_local_paths(text: &str, parts: &[Part<'_>]) -> Result<String, Failure> {
-    let mut text = text.to_owned();
-    for (keys, name, _) in parts {
-        let span = {
-            let file = DeValue::Table(DeTable::parse(&text).map_err(Failure::unreachable)?.into_inner());
-            let found = keys.iter().try_fold((&file, 0..0), |(table, _), key| {
-                table.get(*key).map(|value| (value.get_ref(), value.span()))
-            });
-            found.map(|(_, span)| span)
-        };
-        if let Some(span) = span {
-            text.replace_range(span, &format!("\"{name}\""));
-        }
-    }
-    Ok(text)
-}
-
-/// Copies the entries of a solo log, which no other member has. Returns their number.
-fn copy_solo_log(config: &Config, to: &Path, output: Output) -> Result<Option<u64>, Failure> {
-    if config.follow.is_some() || kept_history(config)?.council().size() > 1 {
-        return Ok(None);
-    }
-    if !config.data.join("format").exists() {
-        let data = names::shown(&config.data);
-        return Err(Failure::Unreachable(format!(
-            "there is no log in {data}: node.toml must name the node's data"
-        )));
-    }
-    if !config.data.join("log/checkpoint").exists() {
-        return Ok(Some(0));
-    }
-
-    let log = LogArguments::latest_of(config.data.join("log")).open(None)?;
-    crate::log::copy_log(&log, &to.join(TILES), output)?;
-    Ok(Some(log.size().value()))
-}
-
-/// Copies a file or a folder, if it exists. The node replaces each of its files at once, so every copy is whole.
-fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
-    if from.is_dir() {
-        return names_in(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name)));
-    }
-    let content = match fs::read(from) {
-        Err(error) if is_absent(&error) => return Ok(()),
-        content => zeroize::Zeroizing::new(content.map_err(|error| unreadable(from, &error))?),
-    };
-    fs::create_dir_all(files::directory_of(to)).map_err(|error| files::unwritable(to, &error))?;
-    files::write_new_private(to, &content).map(drop)
-}
-
-fn names_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
-    match fs::read_dir(folder)
-        .and_then(|entries| entries.map(|entry| Ok(entry?.file_name().into())).collect())
-    {
-        Err(error) if is_absent(&error) => Ok(Vec::new()),
-        names => names.map_err(|error| unreadable(folder, &error)),
-    }
-}
-
-/// Makes all names below a folder survive a power cut.
-fn sync_folders(folder: &Path) -> Result<(), Failure> {
-    let below: Vec<_> = names_in(folder)?.iter().map(|name| folder.join(name)).collect();
-    below.iter().filter(|path| path.is_dir()).try_for_each(|path| sync_folders(path))?;
-    below.first().map_or(Ok(()), |first| files::sync_directory_of(first))
-}
-
-fn is_absent(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
-}
-
-fn unreadable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't read {}: {error}", names::shown(path)))
+    copy(&config.genesis, &copied.genesis)?;
+    copy(&config.council, &copied.council)?;
+    let [marks, copied_marks] = [config, &copied].map(Succession::of);
+    copy(&marks.predecessor, &copied_marks.predecessor)?;
+    copy(&marks.pending, &copied_marks.pending)?;
+    carry_over(config, &copied)?;
+    Ok(copied)
 }
 
 fn describe(saved: &Saved) -> String {
@@ -229,10 +228,14 @@ fn describe(saved: &Saved) -> String {
         .log_size
         .map(|size| format!(", with the {size} entries that were stored by then"))
         .unwrap_or_default();
-    let key = if saved.sealed {
-        "its key is sealed: keep the passphrase in another place"
-    } else {
-        "its key is not sealed, so whoever has the backup can act as the node; 'jurat passphrase' seals a key"
+    let key = match (saved.sealed, saved.key_checked) {
+        (true, true) => "its key is sealed: keep the passphrase in another place",
+        (true, false) => {
+            "its key is sealed, and was not opened: 'jurat doctor' checks it with the passphrase"
+        }
+        _ => {
+            "its key is not sealed, so whoever has the backup can act as the node; --new-passphrase-file seals it"
+        }
     };
     format!("{}: backup of {} as of {}{entries}\n{key}", names::shown(&saved.dir), saved.name, saved.time)
 }

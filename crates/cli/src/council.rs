@@ -12,6 +12,7 @@ mod new;
 mod node_files;
 mod policy;
 mod prepare;
+mod presence;
 mod reachable;
 mod rejoin;
 mod replace;

@@ -1,5 +1,5 @@
-//! Passphrases from a file, the environment or the terminal, but never from an argument, which others could
-//! see.
+//! Passphrases from a file, the environment, a systemd credential or the terminal, but never from an argument, which
+//! others could see.
 
 use std::{
     ffi::OsString,
@@ -8,7 +8,7 @@ use std::{
 };
 
 use clap::Args;
-use console::Term;
+use console::{Key, Term};
 use jurat_client::key_file;
 use zeroize::Zeroizing;
 
@@ -16,6 +16,9 @@ use super::{Failure, files, output::Output, secrets::PASSPHRASE_VARIABLE};
 
 /// Maximum size of a passphrase file, in bytes.
 const MAX_BYTES: usize = 64 << 10;
+
+/// Name of the credential in which systemd passes a service the passphrase of its key.
+const CREDENTIAL: &str = "jurat.passphrase";
 
 /// Arguments for passing a passphrase to a command.
 #[derive(Debug, Default, Args)]
@@ -27,6 +30,10 @@ pub(super) struct PassphraseArguments {
 }
 
 impl PassphraseArguments {
+    pub(super) const fn of(passphrase_file: Option<PathBuf>) -> Self {
+        Self { passphrase_file }
+    }
+
     /// Returns the given passphrase, if there is one.
     pub(super) fn read(&self) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         self.source()?.map(|bytes| first_line(&bytes)).transpose()
@@ -47,10 +54,21 @@ impl PassphraseArguments {
     /// Returns the passphrase for a key file: the given one or, if the file needs one, one typed on the
     /// terminal.
     pub(super) fn read_for(&self, key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
-        let Some(source) = self.source()? else {
-            let is_needed = can_ask() && key_file::is_sealed(key);
-            return is_needed.then(|| ask(&format!("Passphrase for {}: ", key.display()))).transpose();
+        match self.given_for(key)? {
+            None if can_ask() && key_file::is_sealed(key) => {
+                ask(&format!("Passphrase for {}: ", key.display())).map(Some)
+            }
+            given => Ok(given),
+        }
+    }
+
+    /// Like [`read_for`](Self::read_for), but never asks.
+    pub(super) fn given_for(&self, key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+        let source = match self.source()? {
+            None => Self::of(credential()).source()?,
+            given => given,
         };
+        let Some(source) = source else { return Ok(None) };
         let given = first_line(&source);
 
         // Earlier releases sealed keys with the undecoded line, including its byte-order mark.
@@ -65,6 +83,12 @@ impl PassphraseArguments {
         }
         given.map(Some)
     }
+}
+
+/// Returns the file of the service's credential, if it has one.
+fn credential() -> Option<PathBuf> {
+    let file = Path::new(&std::env::var_os("CREDENTIALS_DIRECTORY")?).join(CREDENTIAL);
+    file.is_file().then_some(file)
 }
 
 /// Returns the passphrase in the environment, for commands that create a node and have no flag for one.
@@ -88,17 +112,54 @@ fn first_line(bytes: &[u8]) -> Result<Zeroizing<Vec<u8>>, Failure> {
     }
 }
 
-/// Returns true if there is a person at a terminal.
+/// Returns true if there is a person at a terminal. `xargs` takes standard input away, and `2>&1 |` standard error.
 fn can_ask() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
+    (io::stdin().is_terminal() || io::stderr().is_terminal()) && terminal().is_some()
+}
+
+fn terminal() -> Option<Term> {
+    if io::stdin().is_terminal() && io::stderr().is_terminal() {
+        return Some(Term::stderr());
+    }
+    #[cfg(unix)]
+    {
+        let file = std::fs::File::options().read(true).write(true).open("/dev/tty").ok()?;
+        Some(Term::read_write_pair(file.try_clone().ok()?, file))
+    }
+    #[cfg(not(unix))]
+    None
+}
+
+/// Reads a line without showing it. Ctrl-C arrives as a key, since a signal would leave the terminal without its echo.
+fn read_hidden(terminal: &Term, question: &str) -> io::Result<Zeroizing<String>> {
+    const END_OF_INPUT: char = '\x04';
+    const ERASE_LINE: char = '\x15';
+
+    terminal.write_str(question)?;
+    // A string that grows would leave copies behind.
+    let mut typed = Zeroizing::new(String::with_capacity(1024));
+    loop {
+        match terminal.read_key_raw()? {
+            Key::Enter => return terminal.write_line("").map(|()| typed),
+            Key::CtrlC | Key::Char(END_OF_INPUT) => {
+                terminal.write_line("")?;
+                return Err(io::ErrorKind::Interrupted.into());
+            }
+            Key::Backspace => _ = typed.pop(),
+            Key::Char(ERASE_LINE) => typed.clear(),
+            Key::Char(character) => typed.push(character),
+            Key::Tab => typed.push('\t'),
+            _ => {}
+        }
+    }
 }
 
 fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
-    let terminal = Term::stderr();
-    let typed = terminal.write_str(question).and_then(|()| terminal.read_secure_line());
-    let typed = Zeroizing::new(typed.map_err(|error| {
+    let terminal =
+        terminal().filter(Term::is_term).ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected));
+    let typed = terminal.and_then(|terminal| read_hidden(&terminal, question)).map_err(|error| {
         Failure::Unreachable(format!("can't read the passphrase from the terminal: {error}"))
-    })?);
+    })?;
     if typed.is_empty() {
         return Err(Failure::Usage("the passphrase is empty".into()));
     }
@@ -108,6 +169,11 @@ fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
 /// Returns the passphrase that replaces a key's present one: that in a file, or one typed on the terminal.
 pub(super) fn read_new(file: Option<&Path>) -> Result<Zeroizing<Vec<u8>>, Failure> {
     match file {
+        // Sealing a key with its own text destroys the only copy of the passphrase.
+        Some(path) if files::holds_key(path) => Err(Failure::Usage(format!(
+            "{} is a key, not a file with a passphrase; nothing was written",
+            path.display()
+        ))),
         Some(path) => first_line(&Zeroizing::new(files::read_content(path, MAX_BYTES, "passphrase file")?)),
         None if can_ask() => ask_for_new(),
         None => Err(Failure::Usage(

@@ -8,7 +8,7 @@ use jurat_log::{Checkpoint, Note, TreeSize};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config, RunError,
-    internal::{LogCopy, Salvage},
+    internal::{BatchFile, LogCopy, Salvage},
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
@@ -26,6 +26,8 @@ pub(crate) struct Remains {
     pub(crate) checkpoints: Vec<Checkpoint>,
     notes: Vec<Note>,
     copies: Vec<OpenedLog>,
+    /// The batches of those copies that are backups, each with its checkpoint.
+    batches: Vec<(Checkpoint, BatchFile)>,
 }
 
 impl Remains {
@@ -52,6 +54,12 @@ impl Remains {
             "this council has not certified the checkpoint; if members have changed, name a newer history";
         self.checkpoints.push(checkpoint.ok_or_else(|| Failure::False(uncertified.into()))?);
         self.notes.push(note);
+        let batches = BatchFile::beside(place);
+        if let Some(copy) = &copy
+            && batches.0.is_file()
+        {
+            self.batches.push((copy.checkpoint.clone(), batches));
+        }
         self.copies.extend(copy);
         Ok(())
     }
@@ -79,8 +87,10 @@ impl Remains {
         }
 
         self.copies.sort_by_key(|copy| Reverse(copy.checkpoint.size()));
-        for copy in &self.copies {
-            match salvage.import(history, &Importable(copy), &self.notes) {
+        self.batches.sort_by_cached_key(|(_, batches)| Reverse(batches.reach()));
+        for copy in self.copies.iter().map(Importable) {
+            let batches = self.batches.iter().find(|(end, _)| copy.extends(end.size(), end.root()));
+            match salvage.import(history, &copy, &self.notes, batches.map(|(_, batches)| batches)) {
                 Err(RunError::Stopped(reason)) => output.complain(&format!("warning: {reason}")),
                 imported => imported?,
             }

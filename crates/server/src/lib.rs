@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod addresses;
+mod batches;
 mod bulletins;
 mod config;
 mod council_files;
@@ -80,6 +81,7 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
+    pub use crate::batches::{BatchFile, StoredBatch, stored_batches};
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;

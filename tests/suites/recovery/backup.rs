@@ -2,11 +2,12 @@
 
 use std::{
     fs,
-    os::unix::fs::{MetadataExt as _, chown, symlink},
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, symlink},
     path::Path,
+    process::Command,
 };
 
-use jurat_tests::{Council, Place, until_true};
+use jurat_tests::{Council, Node, Place, Ports, command, finish, until_true};
 
 use super::{assert_refused, attest, copy, run, start, until_epoch};
 
@@ -94,9 +95,7 @@ fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
     fs::write(dir.join("node.toml"), config.replace("\"node.key\"", "'../../elsewhere.key'")).unwrap();
     start(&solo, 0);
     attest(&solo, 0, "first");
-    until_true("the entry to be stored", || {
-        fs::read_to_string(dir.join("data/log/checkpoint")).is_ok_and(|note| note.lines().nth(1) == Some("1"))
-    });
+    until_stored(&solo, "1");
     assert_eq!(run(&solo, "backup council/node-1 saved --json").success().json()["log_size"], 1);
     assert_eq!(fs::read_to_string(solo.dir().join("saved/node.toml")).unwrap(), config);
 
@@ -118,6 +117,117 @@ fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
     run(&solo, "run restored --check").success();
 }
 
+/// Waits until a solo log's tiles have so many entries.
+fn until_stored(solo: &Council, size: &str) {
+    let checkpoint = solo.members()[0].dir.join("data/log/checkpoint");
+    until_true("the entries to be stored", || {
+        fs::read_to_string(&checkpoint).is_ok_and(|note| note.lines().nth(1) == Some(size))
+    });
+}
+
+#[test]
+fn a_restored_solo_log_keeps_its_dates_and_takes_a_successor() {
+    let solo = Council::found_at(vec![Place::default()]);
+    start(&solo, 0);
+    for file in ["first", "second", "third"] {
+        attest(&solo, 0, file);
+    }
+    let entry = run(&solo, &format!("log entry 0 --log {} --json", solo.url(0))).success().json();
+    let route = format!("/api/v1/receipts/{}", entry["leaf_hash"].as_str().unwrap());
+    let receipt = solo.http(0).get(&route).unwrap().json();
+    assert_eq!(receipt["log_size"], 1);
+    until_stored(&solo, "3");
+    assert_eq!(run(&solo, "backup council/node-1 saved").success().stderr, "");
+
+    copy(&solo.dir().join("saved"), &solo.dir().join("trial"));
+    assert_refused(&solo, "council rejoin trial", "node-1 is running");
+    solo.stop(0);
+    run(&solo, "backup council/node-1 stopped").success();
+    let batches = |backup: &str| fs::read(solo.dir().join(backup).join("backup-log/batches")).unwrap();
+    assert_eq!(batches("stopped"), batches("saved"));
+
+    restore(&solo);
+    assert!(run(&solo, "doctor council/node-1").stdout.contains("doesn't start yet"));
+    assert!(
+        !run(&solo, "council rejoin council/node-1 --accept-risk").success().stderr.contains("the dates")
+    );
+    start(&solo, 0);
+    assert_eq!(solo.http(0).get(&route).unwrap().json(), receipt);
+
+    // A newcomer copies the log only together with its decisions.
+    let ports = Ports::reserve();
+    let places = format!("--http 127.0.0.1:{} --peer 127.0.0.1:{}", ports.base(), ports.base() + 1);
+    run(&solo, &format!("council replace new --member node-1 --name new -c council/node-1 {places}"))
+        .success();
+    let _new = Node::start(&[], &solo.dir().join("new"), &solo.dir().join("new.log"), |_| {});
+    until_true("the newcomer to run", || run(&solo, "status new").code == Some(0));
+    run(&solo, "council sign new/new.change council/node-1").success();
+    run(&solo, &format!("council submit new/new.change --node {}", solo.url(0))).success();
+    until_true("the newcomer to keep the log", || run(&solo, "status new").stdout.contains("(solo)"));
+}
+
+#[test]
+fn a_backup_is_checked_before_it_is_named_and_afterwards() {
+    let solo = Council::found_at(vec![Place::default()]);
+    let place = |name: &str| solo.dir().join(name);
+    let (dir, key) = (&solo.members()[0].dir, place("council/node-1/node.key"));
+    start(&solo, 0);
+    attest(&solo, 0, "first");
+    until_stored(&solo, "1");
+    let assert_no_backup = |reason: &str| {
+        assert_refused(&solo, "backup council/node-1 bad", reason);
+        assert!(!names(solo.dir()).iter().any(|name| name == "bad" || name.starts_with(".jurat-")));
+    };
+
+    // The running node has its key in memory, so nothing else shows the damage.
+    let sound = fs::read(&key).unwrap();
+    run(&solo, "init other --name node-1").success();
+    fs::write(&key, &sound[..40]).unwrap();
+    assert_no_backup("couldn't restore");
+    fs::copy(place("other/node.key"), &key).unwrap();
+    assert_no_backup("is not the key of node-1");
+    fs::write(&key, &sound).unwrap();
+    fs::File::create(dir.join("withheld")).unwrap().set_len(1 << 32).unwrap();
+    assert_no_backup("not an ordinary file");
+    fs::remove_file(dir.join("withheld")).unwrap();
+    let mut mkfifo = Command::new("mkfifo");
+    mkfifo.arg(dir.join("council.json"));
+    finish(mkfifo).success();
+    assert_no_backup("not an ordinary file");
+    fs::remove_file(dir.join("council.json")).unwrap();
+
+    fs::write(place("phrase"), "a passphrase").unwrap();
+    run(&solo, "backup council/node-1 sealed --new-passphrase-file phrase").success();
+    let sealed = fs::read_to_string(place("sealed/node.key")).unwrap();
+    assert!(sealed.starts_with("JURAT+SEALED+"));
+    // A disk without permissions shows every file like this.
+    fs::set_permissions(place("sealed/node.key"), fs::Permissions::from_mode(0o777)).unwrap();
+    let examined = run(&solo, "doctor --strict sealed --passphrase-file phrase");
+    assert!(examined.success().stdout.contains("this is a backup"), "{examined:?}");
+    assert_refused(&solo, "doctor --strict sealed", "was not opened");
+
+    fs::write(place("sealed/backup-log/batches"), "damaged\n").unwrap();
+    assert!(run(&solo, "doctor sealed").stdout.contains("only 0 of 1 entries"));
+    fs::write(place("sealed/node.key"), &sealed[..sealed.len() - 9]).unwrap();
+    assert_eq!(run(&solo, "doctor sealed").code, Some(1));
+    fs::write(place("sealed/node.key"), &sealed).unwrap();
+    fs::write(place("sealed/backup-log/tile/entries/000.p/1"), "damaged").unwrap();
+    assert_eq!(run(&solo, "doctor sealed").code, Some(1));
+
+    // The data moves to a volume, and the old folder stays.
+    solo.stop(0);
+    copy(&dir.join("data"), &place("volume"));
+    solo.run_with(0, |command| _ = command.env("JURAT_DATA", place("volume")));
+    solo.until_answers(0);
+    assert_no_backup("set JURAT_DATA");
+    let mut backup = command();
+    backup
+        .current_dir(solo.dir())
+        .args(["backup", "council/node-1", "moved"])
+        .env("JURAT_DATA", place("volume"));
+    assert_eq!(finish(backup).success().stderr, "");
+}
+
 #[test]
 fn a_key_is_sealed_and_its_passphrase_changed() {
     let solo = Council::found_at(vec![Place::default()]);
@@ -134,6 +244,10 @@ fn a_key_is_sealed_and_its_passphrase_changed() {
     assert_refused(&solo, "passphrase link --passphrase-file two --new-passphrase-file two", "passphrase");
     run(&solo, "passphrase link --passphrase-file one --new-passphrase-file two").success();
     run(&solo, "run council/node-1 --check --passphrase-file two").success();
+
+    assert_refused(&solo, "passphrase link --passphrase-file two --new-passphrase-file link", "is a key");
+    run(&solo, "passphrase link --passphrase-file two --remove").success();
+    run(&solo, "run council/node-1 --check").success();
 }
 
 #[test]

@@ -94,9 +94,10 @@ fn the_old_process_stops_when_another_rejoins() {
     copy(&council.members()[0].dir, &twin);
     (0..4).for_each(|member| start(&council, member));
     attest(&council, 0, "first");
-    assert_refused(&council, "council rejoin council/node-1", "in use");
+    assert_refused(&council, "council rejoin council/node-1 --evict", "in use");
 
-    run(&council, "council rejoin twin").success();
+    assert_refused(&council, "council rejoin twin", "node-1 is running");
+    run(&council, "council rejoin twin --evict").success();
     let new = Node::start(&[], &twin, &council.dir().join("twin.log"), |command| {
         command.args(["--http-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0"]);
     });

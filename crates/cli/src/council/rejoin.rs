@@ -1,16 +1,19 @@
 //! `jurat council rejoin`
 
-use std::{ffi::OsString, path::PathBuf};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
-    internal::{Restored, Salvage},
+    internal::{BatchFile, Restored, Salvage},
 };
 use serde::Serialize;
 
-use super::leave;
+use super::{leave, presence};
 use crate::{
     Failure,
     backup::{self, losses},
@@ -53,6 +56,9 @@ pub(crate) struct Arguments {
     /// Consent to recovery from a disaster, which is recorded in the log; without this, its risk is printed
     #[arg(long)]
     accept_risk: bool,
+    /// Go on although the member is running elsewhere; that node then loses its seat
+    #[arg(long)]
+    evict: bool,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -92,16 +98,23 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
 
     let lost = lost_members(arguments, &files, &history)?;
+    if !arguments.evict {
+        check_stopped(arguments, &config, &history, output)?;
+    }
+    warn_of_other_data(&arguments.dir, &config, output);
     let mut remains = Remains::open(&arguments.reach, &history)?;
     let tiles = Some(arguments.dir.join(backup::TILES)).filter(|tiles| restored.is_some() && tiles.exists());
     if let Some(tiles) = &tiles {
         output
             .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
-        output.complain(
-            "lost: the dates that only `data` had. Existing receipts keep theirs; new ones prove later times",
-        );
         // The log must reach the backup's checkpoint, even if its tiles are damaged.
         remains.add(&tiles.join("checkpoint"), &history)?;
+        let size = remains.checkpoints.last().map_or(0, |checkpoint| checkpoint.size().value());
+        if BatchFile::beside(tiles).reach() < size {
+            output.complain(
+                "lost: the dates that only `data` had. Existing receipts keep theirs; new ones prove later times",
+            );
+        }
         remains.add_own(tiles, &history, output);
     }
     if lost.is_empty() {
@@ -125,6 +138,36 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     output.result(&prepared, || describe(&prepared));
     Ok(())
+}
+
+/// Refuses to take the seat of a running node. A solo log has no seat to lose, and needs `--accept-risk` in any case.
+fn check_stopped(
+    arguments: &Arguments,
+    config: &Config,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<(), Failure> {
+    let source = arguments.council.as_ref().and_then(|source| source.to_str());
+    let Some(url) = presence::seen_by(config, history, source)? else { return Ok(()) };
+    let running = format!("{} is running, as {url} reports", config.name);
+    let advice = "To test a backup, run 'jurat doctor' on it";
+    if history.council().size() == 1 {
+        output.complain(&format!("warning: {running}: starting this copy too would fork the log. {advice}"));
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "{running}, and this copy would take its seat: stop that node first, or give --evict. {advice}"
+    )))
+}
+
+/// Warns if the node would start with other data than that which this command prepares.
+fn warn_of_other_data(dir: &Path, config: &Config, output: Output) {
+    if crate::run::config_in_environment(dir).is_ok_and(|running| running.data != config.data) {
+        output.complain(&format!(
+            "warning: this prepares {}, as node.toml says, and not JURAT_DATA: start the node without that variable",
+            names::shown(&config.data)
+        ));
+    }
 }
 
 /// Lets a restored follower start. It has no vote, and copies the log by itself.

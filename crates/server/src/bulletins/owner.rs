@@ -12,7 +12,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     pin::pin,
-    sync::Arc,
+    sync::{Arc, Weak},
     time::Duration,
 };
 
@@ -23,7 +23,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     sync::{Semaphore, watch},
-    task::JoinSet,
+    task::{JoinSet, spawn_blocking},
     time::{sleep, timeout},
 };
 use tracing::{debug, warn};
@@ -33,7 +33,7 @@ use super::{
     owner_streams::Inflow,
     reader_requests::{ReaderAnswer, ReaderRequest},
 };
-use crate::http::private_metrics;
+use crate::{batches::stored_batches, http::private_metrics};
 #[cfg(not(unix))]
 pub(crate) use unsupported::{
     UnixListener, UnixStream, listen, make_private as make_private_dir, make_private as make_private_file,
@@ -364,6 +364,17 @@ async fn answer_command(
     bulletins: Arc<Bulletins>,
     request: ReaderRequest,
 ) -> io::Result<()> {
+    // A backup must work while the mail is stuck.
+    if let ReaderRequest::Batches(from) = request
+        && let Some(services) = bulletins.services.get().and_then(Weak::upgrade)
+    {
+        let read = spawn_blocking(move || stored_batches(&services.member.reader, from));
+        let answer = match keep_alive(stream, STILL_BUSY, read).await?? {
+            Ok(batches) => ReaderAnswer::Batches(batches),
+            Err(error) => ReaderAnswer::Refused(error.to_string()),
+        };
+        return timeout(PATIENCE, write(stream, &answer)).await?;
+    }
     let ReaderRequest::Stream(request) = request else {
         let answer = keep_alive(stream, STILL_BUSY, bulletins.reader_asks(request)).await?;
         let answer = answer.unwrap_or_else(|| ReaderAnswer::Refused(STOPPING.into()));

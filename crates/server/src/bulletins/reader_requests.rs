@@ -11,6 +11,7 @@ use super::{
     gate_requests::{READ_BYTES, text},
     health::{Health, SentReport},
 };
+use crate::batches::StoredBatch;
 
 /// A request of a command. Gates and letters are named as in an [`OwnerRequest`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,6 +37,8 @@ pub enum ReaderRequest {
     Sent,
     /// Mark losses as seen, by their whole ids.
     SeenLosses(Vec<String>),
+    /// List some batches of the log from a sequence on, for a backup.
+    Batches(u64),
 }
 
 /// Some notes of a gate.
@@ -65,6 +68,8 @@ pub enum ReaderAnswer {
     Health(Health),
     /// The messages that this node sent, oldest first.
     Sent(Vec<SentReport>),
+    /// Batches of the log.
+    Batches(Vec<StoredBatch>),
     /// The request succeeded.
     Done,
     /// The request was refused, for this reason.
@@ -130,6 +135,7 @@ impl ExchangeThread {
         let shown = |letter: &LetterHead| (self.head(exchange, letter), self.file_of(exchange, letter));
         Ok(match request {
             ReaderRequest::Stream(_) => return Err("content can follow only on the socket".into()),
+            ReaderRequest::Batches(_) => return Err("only a member lists batches".into()),
             ReaderRequest::Outlook(gate) => {
                 let departed =
                     gate.as_deref().map(find).transpose()?.map(|gate| exchange.gates().departed(&gate));

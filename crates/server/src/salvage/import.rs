@@ -1,10 +1,11 @@
 //! Extending a solo log by the entries of a copy, which has tiles but no index.
 //!
-//! Tiles don't show where most batches ended. An entry is therefore dated with the next time that is known, from a
-//! checkpoint or an ordered time: never earlier than it was logged.
+//! A backup has the batches too. Tiles alone don't show where most batches ended, so an entry beyond those is dated with
+//! the next time that is known, from a checkpoint or an ordered time: never earlier than it was logged.
 
 use std::{collections::BTreeMap, fmt::Display};
 
+use data_encoding::BASE64;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Entry, Note, TILE_WIDTH, TreeSize, UnixMillis, is_attestation};
 use jurat_member::{CouncilHistory, Position, StateToStore};
@@ -13,7 +14,7 @@ use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
 use super::Salvage;
-use crate::{RunError, council_proofs::fold};
+use crate::{RunError, batches::BatchFile, council_proofs::fold};
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;
@@ -76,11 +77,13 @@ struct Import<'h> {
 
 impl Salvage {
     /// Appends the entries that a copy has beyond this log. `notes` are certified checkpoints, among them the copy's.
+    /// `batches` must belong to the copy, or to a beginning of it.
     pub fn import(
         &self,
         history: &CouncilHistory,
         copy: &dyn LogCopy,
         notes: &[Note],
+        batches: Option<&BatchFile>,
     ) -> Result<(), RunError> {
         let (mut store, state) = self.open_log()?;
         store.obey_erasures()?;
@@ -122,30 +125,49 @@ impl Salvage {
             size: head.size.value(),
             sequence: head.sequence.unwrap_or(0),
         };
+        batches.map_or(Ok(()), |batches| import.append_stored(copy, batches))?;
         import.append_all(copy, bounds)?;
         import.conclude(last, certified)
     }
 }
 
 impl Import<'_> {
-    fn append_all(&mut self, copy: &dyn LogCopy, bounds: Bounds) -> Result<(), RunError> {
+    /// Appends batches exactly as they were executed, as far as they continue the log.
+    fn append_stored(&mut self, copy: &dyn LogCopy, batches: &BatchFile) -> Result<(), RunError> {
         let mut entries = entries_from(copy, self.size);
-        for (last, (size, time)) in bounds.0 {
-            while self.sequence < last {
-                let is_due = self.sequence % FLUSH_SEQUENCES == FLUSH_SEQUENCES - 1;
-                if is_due || self.store.reader().unflushed_bytes() >= FLUSH_BYTES {
-                    self.flush()?;
-                }
+        let executed = self.sequence;
+        for batch in batches.read().skip_while(|batch| batch.sequence <= executed) {
+            if batch.first != self.size || batch.end > copy.checkpoint().size().value() {
+                break;
+            }
+            self.flush_if_due()?;
 
-                let later = (last - self.sequence - 1).saturating_mul(BATCH_ENTRIES);
-                let batch = (self.size..size.saturating_sub(later)).zip(&mut entries).map(|(_, entry)| entry);
-                self.append(batch.collect::<Result<_, _>>()?, time)?;
+            let own = (batch.first..batch.end).zip(&mut entries).map(|(_, entry)| entry);
+            let record = BASE64.decode(batch.record.as_bytes()).map_err(refused)?;
+            self.append(own.collect::<Result<_, _>>()?, UnixMillis(batch.time), record)?;
+            if let Some(note) = &batch.checkpoint {
+                let reader = self.store.reader();
+                reader.put_checkpoint(reader.head().size, note)?;
             }
         }
         Ok(())
     }
 
-    fn append(&mut self, entries: Vec<Vec<u8>>, time: UnixMillis) -> Result<(), RunError> {
+    fn append_all(&mut self, copy: &dyn LogCopy, bounds: Bounds) -> Result<(), RunError> {
+        let mut entries = entries_from(copy, self.size);
+        for (last, (size, time)) in bounds.0 {
+            while self.sequence < last {
+                self.flush_if_due()?;
+
+                let later = (last - self.sequence - 1).saturating_mul(BATCH_ENTRIES);
+                let batch = (self.size..size.saturating_sub(later)).zip(&mut entries).map(|(_, entry)| entry);
+                self.append(batch.collect::<Result<_, _>>()?, time, Vec::new())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, entries: Vec<Vec<u8>>, time: UnixMillis, record: Vec<u8>) -> Result<(), RunError> {
         self.sequence += 1;
         for entry in entries.iter().filter(|entry| registry_input(entry).is_some()) {
             fold(&mut self.registry, self.history, &mut Sequence(self.sequence), entry)
@@ -155,7 +177,8 @@ impl Import<'_> {
         self.registry.advance(OrderedTime(time.0)).map_err(refused)?;
 
         let entries = entries.into_iter().map(LogEntry::stored).collect::<Result<_, _>>()?;
-        let head = self.store.append(Batch { sequence: self.sequence, time, record: [].into(), entries })?;
+        let head =
+            self.store.append(Batch { sequence: self.sequence, time, record: record.into(), entries })?;
         self.size = head.size.value();
         Ok(())
     }
@@ -180,6 +203,11 @@ impl Import<'_> {
             time,
             registry: self.registry.settle(),
         }
+    }
+
+    fn flush_if_due(&mut self) -> Result<(), RunError> {
+        let is_due = self.sequence % FLUSH_SEQUENCES == FLUSH_SEQUENCES - 1;
+        if is_due || self.store.reader().unflushed_bytes() >= FLUSH_BYTES { self.flush() } else { Ok(()) }
     }
 
     fn flush(&mut self) -> Result<(), RunError> {

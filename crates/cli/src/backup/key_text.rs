@@ -1,0 +1,98 @@
+//! The text of a key file, whatever the file's permissions. Backups often lie on disks that have none.
+
+use std::path::{Path, PathBuf};
+
+use data_encoding::BASE64;
+use jurat_client::key_file;
+use jurat_crypto::{KeyName, PassphraseCost, SecretKey, Seed};
+use jurat_log::restore_text;
+use zeroize::Zeroizing;
+
+use super::copying::read_small;
+use crate::{Failure, names};
+
+/// Maximum size of a key file, in bytes.
+const MAX_BYTES: usize = 4096;
+
+/// The content of a key file.
+pub(crate) struct KeyText {
+    path: PathBuf,
+    text: Zeroizing<String>,
+}
+
+impl KeyText {
+    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+        let missing = || {
+            Failure::Unreachable(format!("can't read a key in {}: there is no such file", names::shown(path)))
+        };
+        let bytes = read_small(path, MAX_BYTES)?.ok_or_else(missing)?;
+        let text = String::from_utf8_lossy(&restore_text(&bytes)).into_owned();
+        Ok(Self { path: path.into(), text: Zeroizing::new(text) })
+    }
+
+    /// Creates the content for a file. A sealed key is opened once, since it may replace the only copy.
+    pub(crate) fn encode(
+        path: &Path,
+        secret: &SecretKey,
+        passphrase: Option<&[u8]>,
+    ) -> Result<Self, Failure> {
+        let Some(passphrase) = passphrase else {
+            return Ok(Self { path: path.into(), text: secret.to_text() });
+        };
+        let mut salt = [0; 16];
+        let mut nonce = [0; 12];
+        key_file::fill(&mut salt).and_then(|()| key_file::fill(&mut nonce)).map_err(Failure::unreachable)?;
+
+        let text =
+            secret.seal(passphrase, PassphraseCost::default(), salt, nonce).map_err(Failure::unreachable)?;
+        let sealed = Self { path: path.into(), text: Zeroizing::new(text) };
+        sealed.open(Some(passphrase))?;
+        Ok(sealed)
+    }
+
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+
+    pub(crate) fn is_sealed(&self) -> bool {
+        SecretKey::is_sealed(&self.text)
+    }
+
+    pub(crate) fn open(&self, passphrase: Option<&[u8]>) -> Result<SecretKey, Failure> {
+        SecretKey::parse(&self.text, passphrase).map_err(|error| self.refused(&error))
+    }
+
+    /// Returns a node's seed. Without its passphrase, a sealed one is only checked for its length.
+    pub(super) fn seed(&self, passphrase: Option<&[u8]>) -> Result<Option<Seed>, Failure> {
+        if self.is_sealed() && passphrase.is_none() {
+            let is_whole = self.has_length_of_sealed_seed() == Some(true);
+            return if is_whole {
+                Ok(None)
+            } else {
+                Err(self.refused(&"this is not a node's whole sealed key"))
+            };
+        }
+        match self.open(passphrase)? {
+            SecretKey::Seed { seed, .. } => Ok(Some(seed)),
+            SecretKey::Key { .. } => Err(self.refused(&"this is a single key, not a node's seed")),
+        }
+    }
+
+    /// Compares the text with another sealed seed of the same name, which has the same length.
+    fn has_length_of_sealed_seed(&self) -> Option<bool> {
+        fn parts(text: &str) -> Option<(&str, usize)> {
+            let line = text.lines().map(str::trim).find(|line| SecretKey::is_sealed(line))?;
+            let (name, sealed) = line.splitn(3, '+').nth(2)?.split_once('+')?;
+            Some((name, BASE64.decode(sealed.as_bytes()).ok()?.len()))
+        }
+        let own = parts(&self.text)?;
+        let other = SecretKey::Seed { name: KeyName::new(own.0).ok()?, seed: Seed::from_bytes([0; 32]) };
+        let other =
+            other.seal(b"length", PassphraseCost { memory_kib: 8, passes: 1 }, [0; 16], [0; 12]).ok()?;
+        Some(parts(&other)? == own)
+    }
+
+    fn refused(&self, reason: &dyn std::fmt::Display) -> Failure {
+        Failure::Unreachable(format!("{}: {reason}", names::shown(&self.path)))
+    }
+}

@@ -1,0 +1,47 @@
+//! The findings about a backup.
+
+use std::path::Path;
+
+use jurat_api::internal::Urgency;
+use jurat_server::internal::Restored;
+use zeroize::Zeroizing;
+
+use super::Finding;
+use crate::backup::{self, Examined, KeyState};
+
+/// Checks that a backup can restore its node, without asking any node.
+pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec<u8>>>) -> Vec<Finding> {
+    let time = &mark.time;
+    let examined = match backup::examine(dir, passphrase.map(|passphrase| passphrase.as_slice()), None) {
+        Ok(examined) => examined,
+        Err(failure) => {
+            let found = format!("this backup of {time} can't restore its node: {}", failure.message());
+            return vec![Finding::wrong("backup", found, "make a new one with 'jurat backup'")];
+        }
+    };
+    let Examined { name, key, log, .. } = &examined;
+
+    let mut findings = vec![if backup::is_in_place_of_node(dir, mark) {
+        let found = format!("{name} is restored from a backup of {time}, and doesn't start yet");
+        Finding::wrong("backup", found, "run 'jurat council rejoin': docs/recovery.md")
+    } else {
+        Finding::ok("backup", format!("this is a backup of {name} as of {time}, and its files are sound"))
+    }];
+    findings.push(match key {
+        KeyState::Plain => Urgency::Note
+            .of(
+                "key",
+                "it is not sealed, so whoever has the backup can act as the node",
+                "'jurat passphrase' seals it",
+            )
+            .into(),
+        KeyState::Opened => Finding::ok("key", "it is sealed, and this passphrase opens it"),
+        KeyState::Unopened => {
+            Finding::warning("key", "it is sealed, and was not opened", "give --passphrase-file to check it")
+        }
+    });
+    findings.extend(log.map(|log| Finding::ok("log", format!("all {} entries are sound", log.size))));
+    let doubts = examined.doubts().into_iter();
+    findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
+    findings
+}

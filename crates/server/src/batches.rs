@@ -1,0 +1,156 @@
+//! The parts of a solo log that its tiles lack: each batch's time, decision and checkpoint.
+//!
+//! A member of a council copies these from the others. A solo log has no others, so its backup keeps them in a file:
+//! without the checkpoints its entries would lose their dates, and without the decisions no other node could join it.
+
+use std::{
+    fs::File,
+    io::{self, BufRead as _, BufReader, Read as _, Write},
+    path::{Path, PathBuf},
+};
+
+use data_encoding::BASE64;
+use jurat_crypto::Digest;
+use jurat_log::LeafIndex;
+use jurat_store::{LogError, LogReader};
+use serde::{Deserialize, Serialize};
+
+/// Maximum number of batches that are read at a time.
+const PAGE_BATCHES: usize = 1024;
+/// Size of the decisions at which a page ends, in bytes.
+const PAGE_BYTES: usize = 1 << 20;
+/// Maximum size of a line in the file, in bytes.
+const MAX_LINE_BYTES: u64 = 64 << 20;
+
+/// An executed batch without its entries.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredBatch {
+    /// The batch's sequence, from 1.
+    pub sequence: u64,
+    /// The size of the log before the batch.
+    pub(crate) first: u64,
+    /// The size of the log after the batch.
+    pub end: u64,
+    /// The time at which it was ordered, in milliseconds; 0 if it added no entries.
+    pub(crate) time: u64,
+    /// The store's record of the decision, in base64.
+    pub(crate) record: String,
+    /// The certified checkpoint of the log after the batch.
+    pub(crate) checkpoint: Option<String>,
+}
+
+impl StoredBatch {
+    /// Writes the batch as a line: the digest of its JSON, a space, and the JSON.
+    pub fn write_line(&self, to: &mut impl Write) -> io::Result<()> {
+        let json = serde_json::to_string(self)?;
+        writeln!(to, "{} {json}", Digest::of(json.as_bytes()))
+    }
+
+    fn from_line(line: &str) -> Option<Self> {
+        let (digest, json) = line.strip_suffix('\n')?.split_once(' ')?;
+        if digest.parse() != Ok(Digest::of(json.as_bytes())) {
+            return None;
+        }
+        serde_json::from_str(json).ok().filter(|batch: &Self| batch.first <= batch.end)
+    }
+}
+
+/// Returns some batches from a sequence on, or none if the log ends before it.
+pub fn stored_batches(log: &LogReader, from: u64) -> Result<Vec<StoredBatch>, LogError> {
+    let mut page = Vec::new();
+    let mut bytes = 0;
+    for sequence in (from..u64::MAX).take(PAGE_BATCHES) {
+        let Some(stored) = log.sequence_record(sequence)? else { break };
+        let first = stored.first.value();
+        let end = first + stored.count;
+        let record = BASE64.encode(&stored.record);
+        let mut batch = StoredBatch { sequence, first, end, time: 0, record, checkpoint: None };
+
+        if end > first
+            && let Ok(last) = LeafIndex::new(end - 1)
+        {
+            batch.time = log.batch_of(last)?.time.0;
+            let own = log.checkpoint_covering(last)?.filter(|(size, _)| size.value() == end);
+            batch.checkpoint = own.map(|(_, note)| note.to_string());
+        }
+        bytes += batch.record.len();
+        page.push(batch);
+        if bytes >= PAGE_BYTES {
+            break;
+        }
+    }
+    Ok(page)
+}
+
+/// The file of batches beside the tiles of a backup.
+#[derive(Debug, Clone)]
+pub struct BatchFile(pub PathBuf);
+
+impl BatchFile {
+    /// Returns the file's place in a directory of tiles.
+    #[must_use]
+    pub fn beside(tiles: &Path) -> Self {
+        Self(tiles.join("batches"))
+    }
+
+    /// Returns the batches up to the first one that is missing or damaged.
+    pub(crate) fn read(&self) -> impl Iterator<Item = StoredBatch> + use<> {
+        // Opening a pipe would wait for its writer.
+        let mut file = self.0.is_file().then(|| File::open(&self.0).ok()).flatten().map(BufReader::new);
+        let mut expected = (1, 0);
+        let next = move || {
+            let mut line = String::new();
+            file.as_mut()?.take(MAX_LINE_BYTES).read_line(&mut line).ok()?;
+            let batch =
+                StoredBatch::from_line(&line).filter(|batch| (batch.sequence, batch.first) == expected)?;
+            expected = (batch.sequence + 1, batch.end);
+            Some(batch)
+        };
+        std::iter::from_fn(next).fuse()
+    }
+
+    /// Returns the number of entries whose batches the file has undamaged.
+    #[must_use]
+    pub fn reach(&self) -> u64 {
+        self.read().last().map_or(0, |batch| batch.end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_damage_yields_a_wrong_batch() {
+        let batch = |sequence, first, end| StoredBatch {
+            sequence,
+            first,
+            end,
+            time: 7,
+            record: "AA==".into(),
+            checkpoint: Some("a note\n".into()),
+        };
+        let batches = [batch(1, 0, 2), batch(2, 2, 2), batch(3, 2, 5)];
+        let mut sound = Vec::new();
+        for batch in &batches {
+            batch.write_line(&mut sound).unwrap();
+        }
+        let dir = tempfile::tempdir().unwrap();
+        let file = BatchFile::beside(dir.path());
+        let read = |bytes: &[u8]| {
+            std::fs::write(&file.0, bytes).unwrap();
+            file.read().collect::<Vec<_>>()
+        };
+        assert_eq!(read(&sound), batches);
+
+        let lines: Vec<_> = sound.split_inclusive(|byte| *byte == b'\n').collect();
+        assert_eq!(read(&[lines[0], lines[2]].concat()), batches[..1]);
+        for at in 0..sound.len() {
+            let mut flipped = sound.clone();
+            flipped[at] ^= 1;
+            for found in [read(&flipped), read(&sound[..at])] {
+                assert!(found.len() < batches.len() && batches.starts_with(&found), "{at}");
+            }
+        }
+    }
+}
