@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod renewal;
+mod succession;
 
 use std::{fs, sync::Arc, time::Instant};
 

@@ -19,6 +19,7 @@ mod replace;
 mod show;
 mod sign;
 mod submit;
+mod succession;
 mod typed_places;
 mod wait;
 mod work;

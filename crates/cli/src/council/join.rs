@@ -7,18 +7,22 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::url::check_peer;
-use jurat_crypto::Seed;
-use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer};
-use jurat_server::Config;
+use jurat_client::{internal::is_url, url::check_peer};
+use jurat_crypto::{KeyUse, Seed};
+use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer, Seat};
+use jurat_server::{Config, internal::predecessor_of};
 use serde::Serialize;
 
 use super::{
     change_file, leave, new,
     node_files::{genesis_json, new_seed, node_toml, reuse_seed, write_key},
+    succession::{PredecessorArguments, Progress, Successor},
     typed_places::Places,
 };
-use crate::{Failure, files, history::read_history, names, output::Output, passphrase::PassphraseArguments};
+use crate::{
+    Failure, files, history::read_history, names, node_dir::local_url, operation::client_of, output::Output,
+    passphrase::PassphraseArguments,
+};
 
 /// Prepare a new node, and write its request to join a council
 #[derive(Debug, Args)]
@@ -76,6 +80,9 @@ struct Requested {
     peer: String,
     /// The URL at which it serves the log.
     http: String,
+    /// Only if you replace your own node: the work that is left to you, in words.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remaining: Vec<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -85,28 +92,59 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Creates the node's directory if there is none, and its request: to join, or to take a member's place.
 pub(super) fn request(
     arguments: &NewcomerArguments,
-    replaces: Option<&str>,
+    replaces: Option<(&str, &PredecessorArguments)>,
     output: Output,
 ) -> Result<(), Failure> {
     let usage = |error: &dyn std::fmt::Display| Failure::Usage(error.to_string());
     let name = MemberName::new(arguments.name.clone()).map_err(|error| usage(&error))?;
     let history = read_history(&arguments.council)?;
-    let leaves = replaces.map(|name| leave::member(name, &history)).transpose()?;
-    let addresses = addresses(arguments, &history)?;
+    let path = arguments.dir.join(format!("{name}.change"));
     let again = arguments.dir.join("node.toml").exists();
-    let (free_http, free_peer) = new::ports(1, None)?[0];
-    let peer = arguments.peer.clone().unwrap_or_else(|| free_peer.to_string());
-    let http = arguments.http.clone().unwrap_or_else(|| free_http.to_string());
-    if again && (arguments.peer.is_none() || arguments.http.is_none()) {
+    let known_seed = again.then(|| own_seed(arguments, &name, &history, output)).transpose()?;
+    if let Some((_, given)) = replaces
+        && let Some(seed) = &known_seed
+        && let Some(seat) = history.seat_with_link(&seed.signing_key(KeyUse::Link).verifying_key())
+        && let Some(former) = predecessor_of(&history, seat).filter(|_| seat.left.is_none())
+    {
+        given.check(former, &history)?;
+        let progress = take_over(arguments, given, seed, former, &history, output)?;
+        let requested = Requested {
+            dir: arguments.dir.clone(),
+            change: path,
+            name: name.to_string(),
+            replaces: Some(former.member.name.to_string()),
+            epoch: seat.joined.0.saturating_sub(1),
+            peer: seat.peer.as_ref().map(ToString::to_string).unwrap_or_default(),
+            http: seat.http.as_ref().map(ToString::to_string).unwrap_or_default(),
+            remaining: progress.lines(),
+        };
+        output.result(&requested, || format!("{name} has been a member since epoch {}", seat.joined));
+        return conclude(progress, given, output);
+    }
+
+    let leaves = replaces.map(|(name, _)| leave::member(name, &history)).transpose()?;
+    let succession = replaces.map(|(_, given)| given).zip(leaves.and_then(|id| history.seat(id)));
+    succession.map_or(Ok(()), |(given, former)| given.check(former, &history))?;
+    let addresses = addresses(arguments, &history)?;
+    // An operator who comes back with --from or --key means the request that is there.
+    let continues = again && succession.is_some_and(|(given, _)| given.is_given());
+    let earlier = continues.then(|| change_file::read_request(&path).ok()).flatten();
+    let earlier = earlier.as_ref().and_then(|change| change.change().joins());
+    let peer = arguments.peer.clone().or_else(|| earlier.map(|newcomer| newcomer.peer.to_string()));
+    let http = arguments.http.clone().or_else(|| earlier.map(|newcomer| newcomer.http.to_string()));
+    if again && (peer.is_none() || http.is_none()) {
         let dir = names::shown(&arguments.dir);
         return Err(Failure::Usage(format!(
             "{dir} is a node already: for a new request, give --peer and --http"
         )));
     }
+    let (free_http, free_peer) = new::ports(1, None)?[0];
+    let peer = peer.unwrap_or_else(|| free_peer.to_string());
+    let http = http.unwrap_or_else(|| free_http.to_string());
     let url = if http.contains("://") { http } else { format!("http://{http}") };
     let Places { peer, http: url, peer_listen, http_listen } = Places::new(&peer, &url, None, None)?;
 
-    let seed = if again { own_seed(arguments, &name, &history, output)? } else { new_seed()? };
+    let seed = known_seed.map_or_else(new_seed, Ok)?;
     let (network, epoch) = (history.genesis().network(), history.epoch());
     let newcomer = Newcomer::of_seed(name.clone(), peer.clone(), url.clone(), &seed, network, epoch);
     let change = match leaves {
@@ -135,17 +173,20 @@ pub(super) fn request(
         make(arguments, &name, &seed, &history, &config)?;
     }
     files::write_whole(&arguments.dir.join("council.json"), history.to_json().as_bytes())?;
-    let path = arguments.dir.join(format!("{name}.change"));
     change_file::write_request(&path, &history, &change, output)?;
     change_file::warn_of_older_readers(&change, &history, output);
+    let progress =
+        succession.map(|(given, former)| take_over(arguments, given, &seed, former, &history, output));
+    let progress = progress.transpose()?.unwrap_or_default();
     let requested = Requested {
         dir: arguments.dir.clone(),
         change: path.clone(),
         name: name.to_string(),
-        replaces: replaces.map(str::to_owned),
+        replaces: replaces.map(|(name, _)| name.to_owned()),
         epoch: epoch.0,
         peer: peer.to_string(),
         http: url.to_string(),
+        remaining: progress.lines(),
     };
     output.result(&requested, || {
         format!(
@@ -157,6 +198,43 @@ pub(super) fn request(
             path = names::shown(&path)
         )
     });
+    match succession {
+        Some((given, former)) if given.is_given() || former.member.name == name => {
+            conclude(progress, given, output)
+        }
+        _ => {
+            output.say("once it is a member, give it a federation with a spare admin key: docs/registry.md, \"Who votes\"");
+            Ok(())
+        }
+    }
+}
+
+fn take_over(
+    arguments: &NewcomerArguments,
+    given: &PredecessorArguments,
+    seed: &Seed,
+    former: &Seat,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<Progress, Failure> {
+    let url = match Config::read(Path::new(&arguments.council)) {
+        Ok(member) => Some(local_url(&member)),
+        Err(_) => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
+    };
+    let node = client_of(url.as_deref())?;
+    let NewcomerArguments { dir, passphrase, .. } = arguments;
+    Successor { dir, seed, former, history, node, given, passphrase, output }.take_over()
+}
+
+/// Prints the remaining work. Fails only if the user gave the means to move the federation, and it has not moved.
+fn conclude(progress: Progress, given: &PredecessorArguments, output: Output) -> Result<(), Failure> {
+    progress.print(output);
+    let Some(failure) = progress.failure else { return Ok(()) };
+    let failure = failure.map(|reason| format!("the federation's keys were not changed: {reason}"));
+    if given.is_given() {
+        return Err(failure);
+    }
+    output.complain(&format!("warning: {}", failure.message()));
     Ok(())
 }
 

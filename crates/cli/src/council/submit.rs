@@ -4,12 +4,12 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::SubmittedChange;
+use jurat_api::internal::{SubmittedChange, Trouble};
 use jurat_client::registry_json::{KeyQuery, KeyShown};
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_trust::RulesVersion;
 
-use super::{change_file, show, wait::Wait};
+use super::{change_file, show, succession, wait::Wait};
 use crate::{
     Failure,
     client::Client,
@@ -50,7 +50,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let client = Client::new(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
     let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
     let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
-    crate::runtime()?.block_on(async {
+    let runtime = crate::runtime()?;
+    let (change, history) = runtime.block_on(async {
         let mut history = fetch_history(&client).await?;
         let mut change = merged(&arguments.changes, &history)?;
         change = match (&proposals[..], change.change()) {
@@ -67,11 +68,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             review(&client, &change, &history, output).await?;
             history = execute(&client, &change, history, timeout, output).await?;
         }
-        show::print(&history, output);
+        Ok((change, history))
+    })?;
+
+    show::print(&history, output);
+    succession::continue_after(&change, &arguments.changes, &history, &client, output);
+    runtime.block_on(async {
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
-        Ok(())
-    })
+    });
+    Ok(())
 }
 
 /// Refuses a change that can't be made, and lets the user take back one that can.
@@ -155,7 +161,7 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
         output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
     }
     output.say("note: give readers the new history or policy, and make your own pages again");
-    for (found, advice) in registry::upkeep(client).await {
+    for Trouble { found, advice, .. } in registry::upkeep(client).await {
         output.say(&format!("note: {found}; {advice}"));
     }
 }
