@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks what a package brings besides the program: the unit for systemd and the container file.
+# Checks what a package brings besides the program: the units for systemd and the container file.
 # usage: packaging/check.sh PROGRAM; needs systemd-analyze and npx, and says so where one is missing
 set -eu
 
@@ -9,16 +9,19 @@ if command -v systemd-analyze >/dev/null; then
     units=$(mktemp --directory)
     trap 'rm -r "$units"' EXIT
     # The program is not installed here.
-    sed "s,/usr/bin/jurat,$program," jurat@.service >"$units/jurat@.service"
-    said=$(systemd-analyze verify --man=no "$units/jurat@press.service" 2>&1) || failed=yes
+    for unit in jurat*@.service jurat-backup@.timer; do
+        sed "s,/usr/bin/jurat,$program," "$unit" >"$units/$unit"
+    done
+    said=$(systemd-analyze verify --man=no "$units/jurat@press.service" "$units/jurat-backup@press.service" \
+        "$units/jurat-backup@press.timer" 2>&1) || failed=yes
     # systemd before 254 ignores these two, as the manual says.
     said=$(echo "$said" | grep -v "Unknown key 'Restart\(Steps\|MaxDelaySec\)'" || true)
     if [ -n "$said" ] || [ -n "${failed-}" ]; then
-        echo "jurat@.service: $said" >&2
+        echo "$said" >&2
         exit 1
     fi
 else
-    echo "skipped: no systemd-analyze here, so the unit is not checked"
+    echo "skipped: no systemd-analyze here, so the units are not checked"
     test -z "${JURAT_NO_SKIPPING-}"
 fi
 if command -v npx >/dev/null; then

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Packs a built program: a Debian package and an archive, with manual pages, completions and a unit for systemd.
+# Packs a built program: a Debian package and an archive, with manual pages, completions and units for systemd.
 # usage: packaging/pack.sh PROGRAM DIRECTORY
 set -eu
 
@@ -25,7 +25,7 @@ bash usr/share/bash-completion/completions/jurat
 fish usr/share/fish/vendor_completions.d/jurat.fish
 zsh usr/share/zsh/vendor-completions/_jurat
 SHELLS
-install -D -m 644 "$here/jurat@.service" "$tree/usr/lib/systemd/system/jurat@.service"
+install -D -m 644 -t "$tree/usr/lib/systemd/system" "$here"/jurat*@.service "$here/jurat-backup@.timer"
 cp -r "$here/monitoring" "$here/../docs" "$here/../README.md" "$tree/usr/share/doc/jurat"
 cat "$here/../LICENSE-MIT" "$here/../LICENSE-APACHE" >"$tree/usr/share/doc/jurat/copyright"
 chmod -R u=rwX,go=rX "$tree"

@@ -1,13 +1,14 @@
-//! The tools of operators: nginx with the manual's configuration, and dpkg.
+//! The tools of operators: nginx with the manual's configuration, the packaged units, and dpkg.
 
 use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},
     path::Path,
     process::{Child, Command},
+    time::UNIX_EPOCH,
 };
 
-use jurat_tests::{Attestor, Council, Http, Ports, finish, jurat_in, path, until_true};
+use jurat_tests::{Attestor, Council, Http, Ports, binary, finish, jurat_in, path, until_true};
 
 use super::skipped;
 
