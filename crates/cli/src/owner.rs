@@ -41,6 +41,16 @@ pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAn
     reader_answer_on(stream, &unreachable)
 }
 
+/// Like [`ask_reader`], for a node whose settings differ from those in its directory.
+pub(crate) fn ask_reader_with(
+    dir: &Path,
+    config: &Config,
+    request: &ReaderRequest,
+) -> Result<ReaderAnswer, Failure> {
+    let (stream, unreachable) = request_with(dir, config, request)?;
+    reader_answer_on(stream, &unreachable)
+}
+
 fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Failure> {
     answer_on(stream, unreachable).map_err(|failure| match failure {
         Failure::False(reason) if reason.starts_with("not a request") => {
@@ -177,7 +187,14 @@ fn request_of<R: Serialize>(
     dir: &Path,
     request: &R,
 ) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    request_with(dir, &Config::read(dir).map_err(Failure::unreachable)?, request)
+}
+
+fn request_with<R: Serialize>(
+    dir: &Path,
+    config: &Config,
+    request: &R,
+) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
     // A follower has no socket for its owner, unless it is a guest.
     if !jurat_server::internal::LaterSettings::read(dir).map_err(Failure::unreachable)?.guest {
         config.links().map_err(Failure::unreachable)?;

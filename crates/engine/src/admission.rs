@@ -55,6 +55,7 @@ impl Admission {
     /// Returns the refusal that an entry would meet if it were ordered at this moment.
     fn foresee(&self, entry: &CheckedEntry) -> Result<(), OrderRefusal> {
         let history = self.history.borrow().clone();
+        crate::former_links::check(entry, &history, &self.registry, &self.reader)?;
         let judge = |registry: &Registry| {
             for key in entry.signers().filter(|key| registry.may_be_unlisted(key)) {
                 if let Ok(Some(notice)) = self.reader.self_revocation(&key)

@@ -14,6 +14,7 @@ mod engine;
 mod entrance;
 mod evidence;
 mod flush_pace;
+mod former_links;
 mod handle;
 mod histograms;
 mod journal_writer;

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 pub(crate) mod adoption;
+mod collusion;
 mod defaults;
 mod enrolment;
 mod later_rules;

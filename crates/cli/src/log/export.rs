@@ -52,7 +52,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let log = arguments.log.open_signed(&arguments.signers)?;
     fs::create_dir(out)
         .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
-    let exported = copy(&log, out, output).inspect_err(|_| {
+    let exported = copy(&log, out, output, &|| Ok(())).inspect_err(|_| {
         // Remove the incomplete copy that this command made. The original error is reported even if that fails.
         let _ = fs::remove_dir_all(out);
     })?;
@@ -68,11 +68,17 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Writes a log into a directory of tiles, and checks every entry.
-pub(crate) fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure> {
+/// Writes a log into a directory of tiles, and checks every entry. An error of `go_on` ends the work early.
+pub(crate) fn copy(
+    log: &OpenedLog,
+    out: &Path,
+    output: Output,
+    go_on: &dyn Fn() -> Result<(), Failure>,
+) -> Result<Exported, Failure> {
     let bar = output.progress(log.bundles(), "copying");
     let mut edge = RightEdge::new();
     for index in 0..log.bundles() {
+        go_on()?;
         let entries = log.bundle(index)?;
         warn_of_withheld(log, &entries, output);
         let mut bundle = Vec::new();

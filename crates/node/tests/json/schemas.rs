@@ -44,7 +44,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("RejectionShown", "api::RejectionShown"),
     ("TestimonyShown", "api::TestimonyShown"),
     ("RequirementsShown", "api::AsOf<api::RequirementsWithVote>"),
-    ("CollusionReport", "api::AsOf<api::CollusionReport>"),
+    ("CollusionReport", "api::AsOf<api::WholeCollusionReport>"),
     ("ReciprocityReport", "api::AsOf<api::ReciprocityReport>"),
     ("PartnerReport", "api::PartnerReport"),
     ("RiskAnswer", "api::AsOf<api::RiskAnswer>"),
