@@ -1,5 +1,6 @@
 //! Types for the other crates of this workspace. Their JSON is stable, but their Rust names may change.
 
+mod collusion;
 mod records;
 mod redactions;
 mod sources;
@@ -8,10 +9,11 @@ mod status;
 mod submissions;
 mod summary;
 
+pub use collusion::WholeCollusionReport;
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
-pub use status::{NodeStatus, RecoveryStatus, RejoinShown};
+pub use status::{NodeStatus, RecoveryStatus, RejoinShown, Trouble, Urgency};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary, WaitingVote};
