@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     internal::{Line, Next, SendError, Servers, without_passwords},
-    outgoing::{Outgoing, OutgoingConfig},
+    outgoing::{Outgoing, OutgoingConfig, impostor::is_foreign_content},
 };
 
 pub use error::{ClientError, Problem};
@@ -29,8 +29,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of a node over HTTP. Clones share their connections.
 ///
-/// It follows redirects, repeats requests while the node is busy, and turns to another node if it knows one. It
-/// pays the hashcash that a node asks for a submission.
+/// It follows redirects, and repeats requests while the node is busy. If it knows several nodes, it turns to the next when
+/// one is down, is silent for two seconds, or answers like no node. It pays the hashcash that a node asks for a submission.
 #[derive(Debug, Clone)]
 pub struct Client {
     outgoing: Outgoing,
@@ -82,7 +82,9 @@ impl<'a> Question<'a> {
 
     /// Corrects the step that the status of an answer calls for.
     fn next(&self, answer: &Answer, by_status: Next) -> Next {
-        if answer.status.is_success() && !(self.is_complete)(&answer.body) {
+        if by_status == Next::Done && answer.is_foreign(self.path) {
+            Next::Down
+        } else if answer.status.is_success() && !(self.is_complete)(&answer.body) {
             Next::Elsewhere
         } else if answer.price().is_some() || self.path == "/readyz" {
             // A higher price, or "not ready", is the news that the caller asked for.
@@ -92,10 +94,15 @@ impl<'a> Question<'a> {
         }
     }
 
-    /// Keeps a message from being sent again if it may have arrived: the node would refuse it as a replay.
+    /// Returns false for a message, which a node would refuse as a replay. A log takes an entry only once, however often
+    /// and wherever it is submitted.
+    fn may_be_repeated(&self) -> bool {
+        self.body.is_none() || !self.path.starts_with("/api/v1/messages")
+    }
+
+    /// Keeps a message from being sent again if it may have arrived.
     fn after_failure(&self, next: Next) -> Next {
-        let is_message = self.body.is_some() && self.path.starts_with("/api/v1/messages");
-        if is_message && next == Next::Again { Next::Down } else { next }
+        if next == Next::Again && !self.may_be_repeated() { Next::Down } else { next }
     }
 }
 
@@ -129,6 +136,12 @@ impl Client {
         if self.outgoing.may_stand_in(self.nodes.preferred(), node) {
             let _ = self.nodes.add(node);
         }
+    }
+
+    /// Returns the nodes for another client: the one that answered last comes first, and passwords are included.
+    #[doc(hidden)]
+    pub fn nodes(&self) -> String {
+        self.nodes.list()
     }
 
     /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
@@ -186,9 +199,15 @@ impl Client {
         let read = |answer: Response<Incoming>, start| async move {
             let next = Next::after(&answer);
             if answer.status().is_success() {
+                let kind = answer.headers().get(header::CONTENT_TYPE);
+                if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/html")) {
+                    return Err(SendError::down("it answers with a web page"));
+                }
                 return Ok((Ok(answer.into_body()), next));
             }
-            Ok((Err(self.whole(answer, start, false).await?.problem()), next))
+            let refusal = self.whole(answer, start, false).await?;
+            let next = Question::get(path).next(&refusal, next);
+            Ok((Err(refusal.problem()), next))
         };
         let body = self.ask_nodes(&Question::get(path), read).await??;
         Ok(Lines::new(self.to_string(), body))
@@ -238,7 +257,8 @@ impl Client {
         };
         let awaited =
             if question.path.contains("wait=receipt") { "the council's receipt" } else { "an answer" };
-        self.nodes.ask_for(awaited, self.timeout, attempt).await
+        let probe = question.may_be_repeated().then_some(&self.outgoing);
+        self.nodes.ask_for(awaited, self.timeout, probe, attempt).await
     }
 
     async fn whole(
@@ -301,6 +321,15 @@ impl Answer {
         if self.status.is_success() { Ok(self.body) } else { Err(self.problem().into()) }
     }
 
+    /// Returns true if no node would give this answer. A node explains every refusal with a [`Problem`].
+    fn is_foreign(&self, path: &str) -> bool {
+        if self.status.is_success() {
+            is_foreign_content(path, &self.body)
+        } else {
+            serde_json::from_slice::<Problem>(&self.body).is_err()
+        }
+    }
+
     /// Returns the required price if the node refused a bulletin as too cheap.
     #[must_use]
     pub fn price(&self) -> Option<u32> {
@@ -353,6 +382,40 @@ mod tests {
         });
         let client = Client::new(&url, Duration::from_secs(4))?;
         Ok(client.post_patiently("/", "text/plain", Vec::new()).await?.body.len())
+    }
+
+    /// Starts a server that gives one answer to everything, and returns its URL.
+    async fn answering(status: &'static str, body: &'static str) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            while let Ok((mut stream, _)) = listener.accept().await {
+                let head =
+                    format!("HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: {}", body.len());
+                stream.read_u8().await.unwrap();
+                stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).await.unwrap();
+                let _ = stream.read_to_end(&mut Vec::new()).await;
+            }
+        });
+        url
+    }
+
+    #[tokio::test]
+    async fn a_server_that_answers_like_no_node_gives_way_and_a_nodes_refusal_stands() {
+        let node = answering("200 OK", r#"{"genesis":{}}"#).await;
+        for (path, status, body, gives_way) in [
+            ("/api/v1/registry", "200 OK", "\n<!DOCTYPE html><title>For sale</title>", true),
+            ("/api/v1/registry", "404 Not Found", "no such page", true),
+            ("/api/v1/council", "200 OK", r#"{"ok":true}"#, true),
+            ("/status", "200 OK", "OK", true),
+            ("/api/v1/registry", "404 Not Found", r#"{"title":"not found","detail":""}"#, false),
+        ] {
+            let first = answering(status, body).await;
+            let client = Client::new(&format!("{first},{node}"), Duration::from_mins(1)).unwrap();
+            let answer = client.get(path).await.unwrap();
+            assert_eq!(answer.body != body, gives_way, "{body}");
+            assert_eq!(client.to_string() == node, gives_way, "{body}");
+        }
     }
 
     #[tokio::test]

@@ -26,7 +26,7 @@ use tokio::{
 
 use crate::{
     internal::{Line, Next, Servers, base_url, is_url, without_passwords},
-    outgoing::{Outgoing, root_cause},
+    outgoing::{Outgoing, impostor::is_foreign_content, root_cause},
 };
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
@@ -149,9 +149,11 @@ impl Getter {
         let _room = self.room.acquire().await.map_err(|error| failure(&error))?;
         match source {
             Source::Http(prefix) => {
-                let attempt = |prefix: String| Box::pin(self.get_http(format!("{prefix}/{path}"), limit));
+                let attempt = |prefix: String| Box::pin(self.get_http(prefix, path, limit));
                 match &self.servers {
-                    Some(servers) => servers.ask(self.timeout, attempt).await,
+                    Some(servers) => {
+                        servers.ask_for("an answer", self.timeout, Some(&self.outgoing), attempt).await
+                    }
                     None => attempt(prefix.clone()).await.0,
                 }
             }
@@ -167,7 +169,13 @@ impl Getter {
         }
     }
 
-    async fn get_http(&self, url: String, limit: usize) -> (Result<Option<Vec<u8>>, GetFailure>, Next) {
+    async fn get_http(
+        &self,
+        prefix: String,
+        path: &str,
+        limit: usize,
+    ) -> (Result<Option<Vec<u8>>, GetFailure>, Next) {
+        let url = format!("{prefix}/{path}");
         let request = Request::get(&url).header(header::ACCEPT_ENCODING, "gzip, identity");
         let request = match request.body(Full::<Bytes>::default()) {
             Ok(request) => request,
@@ -181,6 +189,7 @@ impl Getter {
             Err(_) => return (Err(self.silent(&url)), Next::Down),
         };
         match (Next::after(&answer), self.content(&url, answer, limit).await) {
+            (Next::Done, Ok(Some(body))) if is_foreign_content(path, &body) => (Ok(Some(body)), Next::Down),
             // A server that lags behind lacks tiles that another one has.
             (Next::Done, content @ (Err(_) | Ok(None))) => (content, Next::Elsewhere),
             (next, content) => (content, next),

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_crypto::{KeyFileError, PassphraseCost, SecretKey};
+use jurat_crypto::{KeyFileError, PassphraseCost, SECRET_MARKS, SecretKey};
 use jurat_log::read_saved_text;
 use zeroize::Zeroizing;
 
@@ -59,7 +59,23 @@ impl From<KeyFileError> for KeyFileIoError {
 
 /// Reads a key file and, if it is sealed, unseals it with the passphrase.
 pub fn read(path: &Path, passphrase: Option<&[u8]>) -> Result<SecretKey, KeyFileIoError> {
-    read_private(path, MAX_BYTES + 1, |text| SecretKey::parse(text, passphrase))
+    match read_private(path, MAX_BYTES + 1, |text| SecretKey::parse(text, passphrase)) {
+        // Advice to hide the file would mislead someone who has named the wrong one.
+        Err(KeyFileIoError::Open { path, .. }) if is_other_file(&path) => {
+            Err(KeyFileIoError::Content { path, error: KeyFileError::Syntax })
+        }
+        read => read,
+    }
+}
+
+/// Returns true if a file can be read, and has none of Jurat's secrets.
+fn is_other_file(path: &Path) -> bool {
+    let mut content = Zeroizing::new(Vec::new());
+    let read = File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut content));
+    // Editors on Windows write two bytes for each character.
+    content.retain(|byte| *byte != 0);
+    let has = |mark: &&str| content.windows(mark.len()).any(|text| text == mark.as_bytes());
+    read.is_ok() && !SECRET_MARKS.iter().any(has)
 }
 
 /// Reads at most `max` bytes of a file with secrets. Refuses a file that others can read.

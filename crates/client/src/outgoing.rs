@@ -3,10 +3,12 @@
 
 mod connector;
 pub(crate) mod failover;
+pub(crate) mod impostor;
 pub(crate) mod password;
 pub(crate) mod proxy;
 pub(crate) mod redirect;
 pub(crate) mod reticulum;
+mod silence;
 pub(crate) mod surroundings;
 mod tls;
 

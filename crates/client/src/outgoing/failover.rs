@@ -14,9 +14,11 @@ use hyper::{HeaderMap, Response, Uri, header};
 use tokio::time::{Instant, sleep};
 
 use super::{
+    Outgoing,
     password::without_passwords,
     proxy::Routes,
     reticulum::base_url,
+    silence::{Probe, Silent, until_silent},
     surroundings::{Surroundings, explaining_delay},
 };
 use crate::url::check_onion;
@@ -42,7 +44,7 @@ pub enum Next {
     Again,
     /// The server has answered, but another one may do better.
     Elsewhere,
-    /// The server can't be reached.
+    /// The server can't be reached, or is not a node.
     Down,
 }
 
@@ -87,6 +89,8 @@ pub struct Servers {
     named: usize,
     /// Index of the server that answered last, and is asked first. Clones share it.
     preferred: Arc<AtomicUsize>,
+    /// The servers that are asked last.
+    silent: Silent,
 }
 
 impl Servers {
@@ -98,7 +102,8 @@ impl Servers {
         };
         let commas = list.match_indices(',').map(|(at, _)| at).filter(|at| starts_url(&list[at + 1..]));
 
-        let mut servers = Self { urls: Vec::new(), named: 0, preferred: Arc::default() };
+        let silent = Surroundings::silent_servers();
+        let mut servers = Self { urls: Vec::new(), named: 0, preferred: Arc::default(), silent };
         let mut start = 0;
         for end in commas.chain([list.len()]) {
             servers.add(&list[start..end]).map_err(|error| without_passwords(&error))?;
@@ -168,63 +173,127 @@ impl Servers {
         self.urls.len()
     }
 
+    /// Returns the URLs with their passwords, in the order in which they are asked and as [`parse`](Self::parse) reads them.
+    pub(crate) fn list(&self) -> String {
+        let urls: Vec<&str> = self.in_order().into_iter().map(|server| self.urls[server].as_str()).collect();
+        urls.join(",")
+    }
+
+    /// Returns the indexes of the servers: the preferred one first, and the silent ones last.
+    fn in_order(&self) -> Vec<usize> {
+        let mut order: Vec<usize> = (0..self.count()).collect();
+        order.rotate_left(self.preferred.load(Ordering::Relaxed));
+        order.sort_by_cached_key(|server| self.silent.contains(&self.urls[*server]));
+        order
+    }
+
     /// Makes attempts until one is [done](Next::Done). Each server gets one, and further ones if they can begin within
     /// `patience`. If all fail, the result is that of the last server that was reached, or else that of the first.
     pub async fn ask<T, F>(&self, patience: Duration, attempt: impl FnMut(String) -> F) -> T
     where
         F: Future<Output = (T, Next)>,
     {
-        self.ask_for("an answer", patience, attempt).await
+        self.ask_for("an answer", patience, None::<&Outgoing>, attempt).await
     }
 
-    /// Like [`ask`](Self::ask). A user who waits is told that it is for `awaited`.
+    /// Like [`ask`](Self::ask). With a `probe`, a silent server gives way to the next, so the request must be one that can
+    /// be repeated. A user who waits is told that it is for `awaited`.
     pub(crate) async fn ask_for<T, F>(
         &self,
         awaited: &str,
         patience: Duration,
+        probe: Option<&impl Probe>,
         attempt: impl FnMut(String) -> F,
     ) -> T
     where
         F: Future<Output = (T, Next)>,
     {
-        let awaited = || format!("{awaited} from {}", without_passwords(self.preferred()));
-        explaining_delay(Box::pin(self.take_turns(patience, attempt)), awaited).await
+        let awaited = || format!("{awaited} from {}", without_passwords(&self.urls[self.in_order()[0]]));
+        explaining_delay(Box::pin(self.take_turns(patience, probe, attempt)), awaited).await
     }
 
-    async fn take_turns<T, F>(&self, patience: Duration, mut attempt: impl FnMut(String) -> F) -> T
+    async fn take_turns<T, F>(
+        &self,
+        patience: Duration,
+        probe: Option<&impl Probe>,
+        mut attempt: impl FnMut(String) -> F,
+    ) -> T
     where
         F: Future<Output = (T, Next)>,
     {
         let start = Instant::now();
-        let first = self.preferred.load(Ordering::Relaxed);
-        let fresh = |offset| Turn { due: Duration::ZERO, offset, attempts: 1 };
-        let mut waiting: BTreeSet<Turn> = (1..self.count()).map(fresh).collect();
-        let mut turn = fresh(0);
+        let first_turn =
+            |(rank, server)| Turn { due: Duration::ZERO, was_silent: false, rank, server, attempts: 1 };
+        let mut waiting: BTreeSet<Turn> = self.in_order().into_iter().enumerate().map(first_turn).collect();
         let mut earlier = None;
+        let mut has_answer = false;
 
         loop {
-            let index = (first + turn.offset) % self.count();
-            let (result, next) = attempt(self.urls[index].clone()).await;
+            let Some(turn) = waiting.pop_first() else {
+                // A turn leaves either a result or a later turn, and turns are dropped only after a result.
+                return earlier.unwrap_or_else(|| unreachable!("there is at least one server"));
+            };
+            // A silent server is waited for only as the last resort.
+            if turn.was_silent && has_answer {
+                continue;
+            }
+            // Even a sleep of no length would wait for the timer's next tick.
+            if let Some(rest) = turn.due.checked_sub(start.elapsed()) {
+                sleep(rest).await;
+            }
+
+            let request = attempt(self.urls[turn.server].clone());
+            let probe = probe.filter(|_| !turn.was_silent);
+            let Some((result, next)) = self.unless_silent(turn.server, probe, request).await else {
+                self.silent.insert(&self.urls[turn.server]);
+                waiting.insert(Turn { due: start.elapsed(), was_silent: true, ..turn });
+                continue;
+            };
             if next == Next::Done {
-                self.preferred.store(index, Ordering::Relaxed);
-                if let Some(surroundings) = Surroundings::of_process().filter(|_| index >= self.named) {
-                    (surroundings.on_stand_in)(&without_passwords(&self.urls[index]));
-                }
+                self.prefer(turn.server);
                 return result;
             }
-            if next == Next::Elsewhere && index < self.named {
-                waiting.retain(|turn| (first + turn.offset) % self.count() < self.named);
+
+            has_answer |= matches!(next, Next::Busy(_) | Next::Elsewhere);
+            if next == Next::Elsewhere && turn.server < self.named {
+                waiting.retain(|turn| turn.server < self.named);
             }
+            let due = next.rest(turn.attempts).map(|rest| start.elapsed() + rest);
+            if let Some(due) = due.filter(|due| *due < patience) {
+                waiting.insert(Turn { due, was_silent: false, attempts: turn.attempts + 1, ..turn });
+            }
+            if next != Next::Down || earlier.is_none() {
+                earlier = Some(result);
+            }
+        }
+    }
 
-            let due =
-                next.rest(turn.attempts).map(|rest| start.elapsed() + rest).filter(|due| *due < patience);
-            waiting.extend(due.map(|due| Turn { due, attempts: turn.attempts + 1, ..turn }));
-            let result = earlier.take().filter(|_| next == Next::Down).unwrap_or(result);
-            let Some(following) = waiting.pop_first() else { return result };
+    /// Awaits a request to a server. Returns `None`, and drops the request, if the probe finds that server silent.
+    async fn unless_silent<T>(
+        &self,
+        server: usize,
+        probe: Option<&impl Probe>,
+        request: impl Future<Output = T>,
+    ) -> Option<T> {
+        let mut others = self.urls.clone();
+        let url = others.remove(server);
+        match probe {
+            Some(probe) if !others.is_empty() => tokio::select! {
+                biased;
+                result = request => Some(result),
+                () = until_silent(probe, &url, &others) => None,
+            },
+            _ => Some(request.await),
+        }
+    }
 
-            earlier = Some(result);
-            turn = following;
-            sleep(turn.due.saturating_sub(start.elapsed())).await;
+    fn prefer(&self, server: usize) {
+        self.preferred.store(server, Ordering::Relaxed);
+        self.silent.remove(&self.urls[server]);
+        if server >= self.named
+            && let Some(surroundings) = Surroundings::of_process()
+        {
+            (surroundings.on_stand_in)(&without_passwords(&self.urls[server]));
         }
     }
 }
@@ -234,8 +303,12 @@ impl Servers {
 struct Turn {
     /// Time since the first attempt.
     due: Duration,
-    /// Position of the server behind the preferred one.
-    offset: usize,
+    /// True if the server has given way to the others. It then gets the whole time limit.
+    was_silent: bool,
+    /// Position of the server in the order of this request.
+    rank: usize,
+    /// Index of the server's URL.
+    server: usize,
     /// Number of attempts at this server, including this one.
     attempts: u32,
 }
@@ -290,6 +363,60 @@ mod tests {
             servers.add_stand_ins(&nodes.map(String::from));
             assert_eq!(asked(&servers, a, Next::Done).await, expected);
         }
+    }
+
+    /// The seconds that `a` and `b` take to answer a probe.
+    #[derive(Clone)]
+    struct Delays([u64; 2]);
+
+    impl Probe for Delays {
+        async fn answers(self, server: String) -> bool {
+            sleep(Duration::from_secs(self.0[usize::from(server.ends_with('b'))])).await;
+            true
+        }
+    }
+
+    /// Like `asked`, for a request that `a` answers after 50 s. Also returns the seconds on the paused clock.
+    async fn asked_slowly(servers: &Servers, delays: Delays, b: Next) -> String {
+        let start = Instant::now();
+        let mut hosts = String::new();
+        let attempt = |url: String| {
+            let host = url.chars().last().unwrap();
+            hosts.push(host);
+            async move {
+                if host == 'b' {
+                    return (host, b);
+                }
+                sleep(Duration::from_secs(50)).await;
+                (host, Next::Done)
+            }
+        };
+        let result = servers.ask_for("", Duration::from_mins(1), Some(&delays), attempt).await;
+        format!("{hosts} {result} {}", start.elapsed().as_secs())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_server_that_is_silent_while_another_answers_gives_way() {
+        for (what, delays, b, expected) in [
+            ("a frozen node", [999, 0], Next::Done, "ab b 2"),
+            ("a busy council", [0, 0], Next::Done, "a a 50"),
+            ("a slow line", [12, 5], Next::Done, "a a 50"),
+            ("no line", [999, 999], Next::Done, "a a 50"),
+            ("a missing file", [999, 0], Next::Elsewhere, "ab b 2"),
+            ("the last resort", [999, 0], Next::Down, "aba a 52"),
+        ] {
+            let servers = Servers::parse("http://a,http://b").unwrap();
+            assert_eq!(asked_slowly(&servers, Delays(delays), b).await, expected, "{what}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_further_client_of_a_command_does_not_wait_for_a_silent_server() {
+        let first = Servers::parse("http://me:x@a,http://b").unwrap();
+        let further =
+            Servers { silent: first.silent.clone(), ..Servers::parse("http://a,http://b").unwrap() };
+        assert_eq!(asked_slowly(&first, Delays([999, 0]), Next::Done).await, "ab b 2");
+        assert_eq!(asked_slowly(&further, Delays([999, 0]), Next::Done).await, "b b 0");
     }
 
     #[test]

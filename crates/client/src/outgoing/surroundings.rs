@@ -5,10 +5,12 @@ use std::{pin::pin, sync::OnceLock, time::Duration};
 
 use tokio::time::timeout;
 
+use super::silence::Silent;
+
 /// Time after which a command says what it waits for.
 pub const LONG_WAIT: Duration = Duration::from_secs(3);
 
-static OF_PROCESS: OnceLock<Surroundings> = OnceLock::new();
+static OF_PROCESS: OnceLock<(Surroundings, Silent)> = OnceLock::new();
 
 /// Settings for all clients of a command.
 #[derive(Debug)]
@@ -24,11 +26,17 @@ pub struct Surroundings {
 impl Surroundings {
     /// Applies to all clients that are created later. Only the first call counts.
     pub fn use_for_process(self) {
-        OF_PROCESS.get_or_init(|| self);
+        OF_PROCESS.get_or_init(|| (self, Silent::default()));
     }
 
     pub(super) fn of_process() -> Option<&'static Self> {
-        OF_PROCESS.get()
+        OF_PROCESS.get().map(|(surroundings, _)| surroundings)
+    }
+
+    /// Returns the list of silent servers for a new client. All clients of a command share one, so that the command
+    /// waits for a frozen node only once.
+    pub(super) fn silent_servers() -> Silent {
+        OF_PROCESS.get().map(|(_, silent)| silent.clone()).unwrap_or_default()
     }
 }
 
