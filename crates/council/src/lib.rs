@@ -2,6 +2,7 @@
 
 mod accusation;
 mod change;
+mod epoch_policy;
 mod founder;
 mod genesis;
 mod history;
@@ -26,6 +27,7 @@ pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
 pub mod internal {
     pub use crate::{
         change::rejoin::{MAX_REJOINS, Rejoin, voting_key},
+        epoch_policy::policy_for_epoch,
         recorder::{Earlier, Recorder, standing_in, standing_subject},
         refusal::{judge_by_key, judge_subjects},
     };

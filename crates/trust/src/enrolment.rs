@@ -40,6 +40,17 @@ impl EnrolmentRequest {
         Self::new(name, key.verifying_key(), signature)
     }
 
+    /// Returns the bytes that a request signs, for a key that is kept elsewhere, such as in `ssh-agent`.
+    #[must_use]
+    pub fn message(
+        name: &KeyName,
+        key: &VerifyingKey,
+        network: NetworkId,
+        federation: &FederationId,
+    ) -> Vec<u8> {
+        ENROLMENT.message(network, &body(federation, name, key))
+    }
+
     /// Verifies that the request is for this network and this federation.
     pub fn verify(&self, network: NetworkId, federation: &FederationId) -> Result<(), VerifyError> {
         ENROLMENT.verify(&self.key, network, &body(federation, &self.name, &self.key), &self.signature)
