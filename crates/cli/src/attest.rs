@@ -1,56 +1,25 @@
 //! `jurat attest`
 
-mod agent;
 mod attestor;
-mod claim;
-mod envelopes;
-mod foreign;
 mod interruption;
-mod manifests;
-mod merge;
-mod pipeline;
-mod place;
-mod publication;
-mod receipts;
-mod rounds;
-mod selection;
+mod printing;
 
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-    sync::OnceLock,
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
 
-use clap::Args;
-use jurat_log::{Attestation, Checkpoint, EndorsementError, Note, TreeSize};
-use jurat_verify::Anchor;
-use serde::Serialize;
+use clap::{Args, builder::NonEmptyStringValueParser};
+pub(super) use jurat_attest::internal::add_signatures;
+use jurat_attest::{Anchor, Batch, Claim, Council, Event, Files, Signer};
 
 use super::{
-    Failure,
-    client::Client,
-    files::{self, directory_of},
-    history::fetch_history,
-    names,
-    output::Output,
-    passphrase::PassphraseArguments,
-    signers,
+    Failure, client::warn_of_other_log, files, output::Output, passphrase::PassphraseArguments,
+    public_key::PublicKey, signer, signers,
 };
-pub(super) use attestor::Attestor;
-use claim::Claim;
-use interruption::Interruption;
-use pipeline::{check_places, lines_of, submit_all};
-use place::{Place, Sent};
-pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
-pub(super) use receipts::SignatureChecker;
-use rounds::Rounds;
+pub(super) use attestor::{Attestor, attest_one};
+pub(super) use printing::Attested;
+use printing::Printer;
 
 /// The default predicate type: the attestor vouches for these files.
 pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
-/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
-/// receipt.
-const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Attest files: sign, have them ordered and logged, write the receipts
 ///
@@ -87,8 +56,8 @@ pub(super) struct Arguments {
     /// Attest every file in the directories except receipts, links, hidden files and secret keys
     #[arg(short, long)]
     recursive: bool,
-    /// The attestor's key file, or the public half of a key in ssh-agent; with --dsse the signer's vkey, if the
-    /// envelope names it in another way
+    /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
+    /// vkey, if the envelope names it in another way
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100. If it fails, the next --node is asked, and then the
@@ -110,6 +79,9 @@ pub(super) struct Arguments {
     /// Your words about the files, which readers see with the verdict; short for a predicate with only a caption
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
     caption: Option<String>,
+    /// Speak against the files: readers who trust you, and ask the log, see them as disputed, with these words
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["caption", "predicate", "dsse"], value_parser = NonEmptyStringValueParser::new())]
+    finding: Option<String>,
     /// Check the receipts against this policy before writing them
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
@@ -153,176 +125,130 @@ impl Arguments {
             .filter(|(is_idle, ..)| *is_idle)
             .map(|(_, flag, why)| format!("{flag} has no effect: {why}"))
     }
-}
 
-/// Failures so far. A file that fails does not stop the others.
-struct Failures {
-    output: Output,
-    of_several: bool,
-    first: OnceLock<Failure>,
-}
-
-impl Failures {
-    fn note(&self, failure: Failure) {
-        if self.of_several {
-            self.output.complain(failure.message());
-        }
-        self.first.get_or_init(|| failure);
+    fn signer(&self) -> Result<Signer, Failure> {
+        signer::open(self.key.as_deref().unwrap_or(Path::new("")), &self.passphrase)
     }
 
-    fn outcome(self) -> Result<(), Failure> {
-        match self.first.into_inner() {
-            None => Ok(()),
-            Some(failure) if !self.of_several => Err(failure),
-            Some(failure) => {
-                Err(failure.map(|_| "not every file has a receipt; those named above have none".into()))
-            }
+    fn files(&self) -> Files {
+        let mut files = Files::new(&self.files);
+        files.checksums.clone_from(&self.checksums);
+        files.recursive = self.recursive;
+        files.exclude.clone_from(&self.exclude);
+        files.out.clone_from(&self.out);
+        files.publishes_lone_file = true;
+        files
+    }
+
+    fn claim(&self, output: Output) -> Result<Claim, Failure> {
+        let mut claim = if let Some(caption) = &self.caption {
+            warn_of_file_name("--caption", caption, output);
+            Claim::caption(caption)
+        } else if let Some(finding) = &self.finding {
+            warn_of_file_name("--finding", finding, output);
+            Claim::finding(finding)
+        } else if let Some(predicate) = &self.predicate {
+            read_predicate(predicate)?
+        } else {
+            Claim::plain()
+        };
+
+        if self.no_names {
+            claim = claim.without_names();
+        }
+        if self.manifest {
+            claim = claim.in_manifest();
+        }
+        if self.private {
+            claim = claim.private();
+        }
+        Ok(claim.of_type(&self.predicate_type))
+    }
+
+    fn council(&self, anchor: Option<Anchor>) -> Result<Council, Failure> {
+        match (anchor, self.node.as_deref()) {
+            (Some(anchor), Some(node)) => Council::new(anchor, node),
+            (Some(anchor), None) => Council::listed_in(anchor)
+                .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'")),
+            (None, node) => Council::unpinned(node.unwrap_or_default()),
         }
     }
 }
 
-/// An attestation to be submitted, and the place of its receipt.
-struct Prepared {
-    file: PathBuf,
-    place: Place,
-    attestation: Attestation,
+/// Reads `--predicate`: JSON, or the name of a file with or without `@`.
+fn read_predicate(typed: &str) -> Result<Claim, Failure> {
+    let typed = typed.trim_start_matches('\u{feff}').trim();
+    match typed.strip_prefix('@') {
+        Some(path) => Claim::predicate_in(path),
+        None if !typed.starts_with('{') && Path::new(typed).exists() => Claim::predicate_in(typed),
+        None => Ok(Claim::predicate(typed)),
+    }
 }
 
-/// A receipt, as `--json` prints it.
-#[derive(Debug, Serialize)]
-pub(super) struct Attested {
-    /// The attested file, or its manifest; with `--dsse` the envelope's file, or the subject of one of several
-    /// envelopes.
-    #[serde(serialize_with = "names::serialize")]
-    pub(super) file: PathBuf,
-    /// Path of the receipt.
-    #[serde(serialize_with = "names::serialize")]
-    pub(super) receipt: PathBuf,
-    /// Only if the file has changed: new path of the receipt for its earlier content.
-    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "names::serialize_optional")]
-    earlier_receipt: Option<PathBuf>,
-    /// The entry's place in the log, from 0.
-    pub(super) index: u64,
-    /// The entry's leaf hash.
-    pub(super) leaf_hash: String,
-    /// The log size in the receipt's checkpoint.
-    pub(super) log_size: u64,
-    /// Time at which the council ordered the batch that the checkpoint names; null if it names none.
-    pub(super) batch_time: Option<String>,
-    /// The members that cosigned the checkpoint, according to the node. Without a history or policy, only `jurat verify`
-    /// checks them.
-    pub(super) cosigners: Vec<String>,
-    /// The attestation, if its receipt was there already.
-    #[serde(skip)]
-    repeated: Option<Box<Attestation>>,
+/// Warns of a text like `@FILE`, which only `--predicate` reads. Elsewhere it may be someone's handle, so it stays as it is.
+pub(super) fn warn_of_file_name(flag: &str, text: &str, output: Output) {
+    if let Some(path) = text.strip_prefix('@').filter(|path| Path::new(path).is_file()) {
+        output.complain(&format!(
+            "{flag} takes the words {text} as they are; for the content of that file, write {flag} \"$(cat {path})\""
+        ));
+    }
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
+    let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
-    let mut failures = Failures { output, of_several: false, first: OnceLock::new() };
-    let mut rounds = Rounds::of(arguments, &mut failures)?;
-    failures.of_several |= rounds.left() > 1;
-    if arguments.print_dsse {
-        while rounds.left() > 0 {
-            for prepared in rounds.prepare(&failures)? {
-                output.print(&prepared.attestation.to_envelope());
-            }
-        }
-        return failures.outcome();
-    }
-    let policy = anchor.as_ref().map(signers::present_policy).transpose()?;
-    let client = super::client::for_log(arguments.node.as_deref(), policy.as_ref(), TIMEOUT)?;
-    let (mut prepared, sent) =
-        (Vec::new(), if failures.of_several { Sent::OtherFiles } else { Sent::Nothing });
-    let (runtime, interruption) = (super::runtime()?, Interruption::default());
-    if rounds.left() > 1 {
-        interruption.watch(&runtime);
-    }
-    while prepared.is_empty() && rounds.left() > 0 {
-        prepared = rounds.prepare(&failures)?;
-        check_places(&mut prepared, sent, &failures, (&runtime, &interruption));
-    }
-    let shows_names = arguments.dsse.is_none() && !arguments.no_names && !arguments.writes_manifests();
-    if shows_names && !prepared.is_empty() && !have_receipts(&prepared) {
-        output.complain(
-            "what is attested is public for ever: the names and digests of the files, and who attests; \
-             --no-names leaves the file names out",
-        );
-    }
-    if let Some(anchor) = anchor.as_mut().filter(|_| !prepared.is_empty()) {
-        check_log(&client, anchor)?;
-    }
-    submit_all(&client, prepared, rounds, anchor.as_ref(), &failures, (&runtime, &interruption))?;
-    failures.outcome()
-}
 
-/// Checks that the node's log satisfies the anchor before anything becomes public: otherwise its receipts would
-/// be worth nothing here. A history learns the later epochs.
-pub(super) fn check_log(client: &Client, anchor: &mut Anchor) -> Result<(), Failure> {
-    let runtime = super::runtime()?;
-    if anchor.history().is_some()
-        && let Ok(offered) = runtime.block_on(fetch_history(client))
-    {
-        anchor
-            .extend(offered)
-            .map_err(|failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent")))?;
-    }
-
-    let mut answer = runtime.block_on(client.get("/checkpoint"))?;
-    if answer.status.as_u16() == 404 {
-        // The node may be waiting for its witnesses.
-        answer = runtime.block_on(client.get("/checkpoint?certified"))?;
-    }
-    // Nodes of earlier versions have no checkpoint while their log is empty.
-    if answer.status.as_u16() == 404 {
-        return Ok(());
-    }
-    let checkpoint = answer.success()?;
-    let wrong = |error: &dyn std::fmt::Display| {
-        Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
+    let printer = Printer::new(output);
+    let result = if arguments.print_dsse {
+        print_envelopes(arguments, &printer, output)
+    } else {
+        submit(arguments, &arguments.council(anchor)?, &printer, output)
     };
-    let note = Note::parse(&checkpoint).map_err(|error| wrong(&error))?;
-    let policy = &signers::policy_for(anchor, &note).map_err(|error| wrong(&error))?;
-    match policy.check(&note) {
-        // Nobody cosigns an empty log.
-        Err(EndorsementError::NoQuorum { .. })
-            if Checkpoint::parse(note.text())
-                .is_ok_and(|checkpoint| checkpoint.size() == TreeSize::EMPTY) =>
-        {
-            Ok(())
+    printer.finish();
+    result
+}
+
+fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> Result<(), Failure> {
+    let signer = arguments.signer()?;
+    let claim = arguments.claim(output)?;
+    Batch::sign_only(&signer, &arguments.files(), &claim, &|event| printer.print(event), |attestation| {
+        output.print(&attestation.to_envelope());
+    })
+}
+
+fn submit(
+    arguments: &Arguments,
+    council: &Council,
+    printer: &Printer,
+    output: Output,
+) -> Result<(), Failure> {
+    let on_event = |event| {
+        if matches!(event, Event::Sending(_)) {
+            warn_of_other_log(arguments.node.as_deref(), || council.history());
         }
-        Err(error @ (EndorsementError::NoQuorum { .. } | EndorsementError::NoLogSignature(_))) => {
-            let fits = runtime.block_on(crate::history::anchor::begins_next_epoch(client, policy, &note));
-            if fits {
-                Ok(())
-            } else {
-                Err(wrong(&format!("{error}; {}", crate::history::anchor::OTHER_EPOCH_ADVICE)))
-            }
-        }
-        verdict => verdict.map(|_| ()).map_err(|error| wrong(&error)),
+        printer.print(event);
+    };
+
+    let signer;
+    let batch = if let Some(path) = &arguments.dsse {
+        let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
+        Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
+    } else {
+        signer = arguments.signer()?;
+        Batch::of_files(&signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
+    };
+
+    let runtime = super::runtime()?;
+    if batch.count() > 1 {
+        interruption::watch(&runtime, &batch.pause());
     }
+    batch.submit(council)
 }
 
-/// Returns true if there are receipts in one of these directories: then somebody has attested there before, and
-/// knows the consequences.
-fn have_receipts(prepared: &[Prepared]) -> bool {
-    let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
-    directories.into_iter().any(|dir| place::has_receipts(dir).unwrap_or(false))
-}
-
-/// Attests one file and writes its receipt, for the demonstration.
-pub(super) async fn attest_one(
-    client: &Client,
-    attestor: &Attestor,
-    file: &Path,
-) -> Result<Attested, Failure> {
-    let claim = Claim { predicate_type: DEFAULT_PREDICATE_TYPE.into(), predicate: None, with_names: true };
-    let attestation = attestor.attest(file, &files::digest(file)?, &claim)?;
-    let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
-    let body = prepared.attestation.to_envelope().into_bytes();
-    let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;
-    let mut outcomes =
-        receipts::keep_all(receipts::draft_all(vec![prepared], &lines_of(&answer.success()?), None), None);
-    outcomes.pop().unwrap_or_else(|| Err(Failure::Unreachable("the node gave no answer".into())))
+/// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.
+pub(super) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    if let Some(aside) = jurat_attest::internal::write_receipt(path, receipt)? {
+        files::tell_aside(path, &aside, output);
+    }
+    Ok(())
 }

@@ -1,39 +1,48 @@
-//! Clients for commands, and the conversion of a node's refusals to failures of a command.
+//! Clients for commands. Those of one command share what they learn about silent nodes (see [`crate::network`]).
 
 use std::time::Duration;
 
-pub(super) use jurat_client::{Client, LoggedReceipt, Problem};
-
-use super::Failure;
+pub(super) use jurat_attest::internal::nodes_in;
 use jurat_client::internal::Servers;
-use jurat_log::Policy;
+pub(super) use jurat_client::{Client, LoggedReceipt};
+use jurat_member::CouncilHistory;
 
-/// Creates a client of the named nodes, which turns to the nodes in the policy if those fail or none is named.
-pub(super) fn for_log(
-    named: Option<&str>,
-    policy: Option<&Policy>,
-    timeout: Duration,
-) -> Result<Client, Failure> {
-    let mut spares = policy.into_iter().flat_map(nodes_in);
+use crate::{Failure, defaults::Defaults, history::read_history, network::tell_once};
 
-    let unknown = || {
-        Failure::Usage(
-            "the history or policy does not name the nodes of one log: give --node, or run 'jurat use URL'"
-                .into(),
-        )
-    };
-    let mut client = Client::new(named.or_else(|| spares.next()).ok_or_else(unknown)?, timeout)?;
-    for spare in spares {
-        client.add_spare(spare);
+/// Tells a user who is about to write to another log than the one that they pinned. `node` is the value of `--node`, and
+/// `history` asks that node.
+pub(super) fn warn_of_other_log(
+    node: Option<&str>,
+    history: impl FnOnce() -> Result<CouncilHistory, Failure>,
+) {
+    let Ok(defaults) = Defaults::read() else { return };
+    let Some(pinned) = &defaults.council else { return };
+    // The remembered node was compared with the pin before the command began.
+    if node.is_some() && node == defaults.node.as_deref() && defaults.node_of_environment.is_none() {
+        return;
     }
-    Ok(client)
-}
+    // The command itself reports a node that fails.
+    let Ok(pinned) = read_history(pinned) else { return };
+    let Ok(other) = history() else { return };
+    if pinned.genesis().network() == other.genesis().network() {
+        return;
+    }
 
-/// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.
-pub(super) fn nodes_in(policy: &Policy) -> impl Iterator<Item = &str> {
-    let has_one_log = policy.origins().all(|origin| Some(origin) == policy.origins().next());
-    let logs = policy.logs().iter().filter(move |_| has_one_log);
-    logs.filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok())
+    let reason = match node {
+        Some(node) if defaults.node_of_environment.as_deref() == Some(node) => {
+            format!("JURAT_NODE names {node}")
+        }
+        Some(node) => format!("the command line leads to {node}"),
+        None => "the given policy or history names its nodes".into(),
+    };
+    let name = |history: &CouncilHistory| {
+        format!("{} (network {:.8})", history.genesis().origin(), history.genesis().network().to_string())
+    };
+    tell_once(&format!(
+        "this goes to the log {}, not to your default {}, because {reason}",
+        name(&other),
+        name(&pinned)
+    ));
 }
 
 /// Creates a client of the node that is to read a message. No other node can stand in for it.

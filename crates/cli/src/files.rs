@@ -1,39 +1,49 @@
 //! The files that commands read and write. Every read has a limit.
 
-mod write;
-
 use std::{
     io::{self, Read},
     path::Path,
 };
 
-use jurat_log::{Policy, read_saved_text, restore_text};
+pub(crate) use jurat_attest::internal::files::*;
+use jurat_log::{Policy, read_saved_text};
 pub(crate) use jurat_verify::internal::files::*;
 
-pub(crate) use self::write::*;
-use crate::{Failure, secrets};
+use crate::{Failure, output::Output};
 
-/// Number of bytes of a file that are searched for a secret key.
-const MAX_SECRET_BYTES: usize = 4096;
-
-/// Returns true if a file may hold a secret key, and false if it can't be read.
-pub(crate) fn holds_secret(path: &Path) -> bool {
-    secrets::is_secret(&start_of(path))
+/// Creates a directory. An existing one must be empty.
+pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
+    let shown = dir.display();
+    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
+    // A new ext4 volume has this directory.
+    let is_of_volume =
+        |entry: io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() == "lost+found");
+    if dir.exists() && !std::fs::read_dir(dir).map_err(failed)?.all(is_of_volume) {
+        let message = format!("{shown} is there already and not empty: choose another directory");
+        return Err(Failure::Unreachable(message));
+    }
+    std::fs::create_dir_all(dir).map_err(failed)
 }
 
-/// Like [`holds_secret`], but a text that only mentions a kind of key doesn't count.
-pub(crate) fn holds_key(path: &Path) -> bool {
-    secrets::is_key(&start_of(path))
+/// Writes a result to a file that the user named. See [`check_place`].
+pub(crate) fn write_result(
+    path: &Path,
+    content: &[u8],
+    what: &str,
+    is_one: impl Fn(&[u8]) -> bool,
+) -> Result<(), Failure> {
+    check_place(path, what, is_one)?;
+    write_whole(path, content)
 }
 
-/// Returns true if a file holds one of Jurat's keys and nothing else.
-pub(crate) fn is_key(path: &Path) -> bool {
-    holds_secret(path) && !restore_text(&start_of(path)).trim_ascii_end().contains(&b'\n')
+/// Moves a file out of the way of a new one, and prints its new path.
+pub(crate) fn set_aside(path: &Path, output: Output) -> Result<(), Failure> {
+    tell_aside(path, &copy_aside(path)?, output);
+    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
 }
 
-fn start_of(path: &Path) -> Vec<u8> {
-    // Opening a pipe would wait for its writer.
-    if path.is_file() { read_start(path, MAX_SECRET_BYTES, "file").unwrap_or_default() } else { Vec::new() }
+pub(crate) fn tell_aside(path: &Path, aside: &Path, output: Output) {
+    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
 }
 
 /// Reads a policy that Jurat wrote. A file that the user names goes through [`crate::signers::read`].

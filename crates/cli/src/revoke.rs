@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
-use jurat_crypto::{SignatureType, VerifyingKey, Vkey};
+use jurat_crypto::VerifyingKey;
 use jurat_trust::{Operation, OrderedTime};
 
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
 /// Revoke your own key if it is lost or stolen, or prepare its revocation
 #[derive(Debug, Args)]
 #[command(
-    mut_arg("keys", |key| key.required(true).help("The key file that revokes itself")),
+    mut_arg("keys", |key| key.required(true).help("The key that revokes itself: its file, or its public half if it is in ssh-agent")),
     mut_arg("sign_only", |file| file.help("Submit nothing: write the revocation to a file, for when it is needed")),
     mut_arg("sequence", |sequence| sequence.hide(true).conflicts_with("keys")),
     after_help = "Example: jurat revoke --key ana.key --sign-only ana.revocation --node http://127.0.0.1:8100\n\
@@ -32,19 +32,18 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { stolen_since, ask } = arguments;
-    let (name, key) = ask.only_key()?;
+    let signer = ask.only_key()?;
     match (ask.require_fourth_rules("a key's revocation of itself"), ask.client()?) {
         (Err(Failure::False(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),
         (Err(failure), _) => return Err(failure),
         (Ok(()), Some(client)) if ask.sign_only.is_none() => {
-            check_consequences(&OpenRegistry::Node(client), &key.verifying_key(), output)?;
+            check_consequences(&OpenRegistry::Node(client), &signer.verifying_key(), output)?;
         }
         (Ok(()), _) => {}
     }
 
-    let attestor = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
-    let operation = Operation::self_revocation_of(&attestor, *stolen_since);
-    ask.sign_and_deliver(operation.map_err(Failure::unreachable)?, &key, output)
+    let operation = Operation::self_revocation_of(signer.vkey()?, *stolen_since);
+    ask.sign_and_deliver(operation.map_err(Failure::unreachable)?, &signer, output)
 }
 
 /// Names a successor that stays in use, and refuses to lock a federation's admins out by accident.

@@ -1,48 +1,26 @@
 //! Secrets in the wrong place, such as a key file named as a policy or a key typed as an address. They are
-//! refused with a message that names the mistake, and never printed.
+//! never printed.
 
-mod embedded;
+use std::{borrow::Cow, env, sync::LazyLock};
 
-use std::borrow::Cow;
-
+pub(super) use jurat_attest::internal::PASSPHRASE_VARIABLE;
+use jurat_attest::internal::pieces_of_secrets;
 use jurat_crypto::SECRET_MARKS;
 pub(super) use jurat_crypto::is_secret;
 pub(super) use jurat_verify::internal::without_values;
 
-use crate::Failure;
-
-/// The environment variable with the passphrase.
-pub(super) const PASSPHRASE_VARIABLE: &str = "JURAT_PASSPHRASE";
-
-/// Returns true if the start of a file has a secret key in it, and not just the words that announce one.
-pub(super) fn is_key(content: &[u8]) -> bool {
-    is_secret(content) && {
-        // Editors on Windows write two bytes for each character.
-        let text = String::from_utf8_lossy(content).replace('\0', "");
-        SECRET_MARKS.iter().chain(&["-----END "]).any(|mark| text.contains(mark))
-            || embedded::contains_secret(&text)
-    }
-}
-
-/// Refuses a text for the log, or for a manifest, if it has a secret in it.
-pub(super) fn refuse_in(what: &str, text: &str) -> Result<(), Failure> {
-    let has_passphrase = text.contains(PASSPHRASE_VARIABLE)
-        && std::env::var(PASSPHRASE_VARIABLE).is_ok_and(|passphrase| {
-            !passphrase.is_empty()
-                && text.contains(serde_json::Value::from(passphrase).to_string().trim_matches('"'))
-        });
-    if has_passphrase || embedded::contains_secret(text) {
-        let message = format!(
-            "{what} contains a secret key, token or passphrase, so it was not sent: take the secret out"
-        );
-        return Err(Failure::Usage(message));
-    }
-    Ok(())
-}
+/// The pieces of other programs' secrets in this process's arguments and variables. Hiding these, and not all
+/// that looks like a key, works however a message quotes them, and leaves a key in a received letter readable.
+static TYPED: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let arguments: Vec<_> = env::args_os().collect();
+    let variables = env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"JURAT_"));
+    let texts = variables.map(|(_, value)| value).chain([arguments.join(" ".as_ref())]);
+    texts.flat_map(|text| pieces_of_secrets(&text.to_string_lossy())).collect()
+});
 
 /// Returns a text without Jurat's secret keys, and without those of other programs that this command was given.
 pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
-    let typed = embedded::TYPED.iter().filter(|piece| text.contains(*piece));
+    let typed = TYPED.iter().filter(|piece| text.contains(*piece));
     typed.fold(without_own_keys(text), |text, piece| text.replace(piece, "(not shown)").into())
 }
 
@@ -79,22 +57,5 @@ mod tests {
         assert_eq!(without_secrets(named), named);
         let vkey = "ana+41db858e+AepKbGPinFIKvvVQexMuxfmVR3auvr57kkIe6mkURtIs";
         assert!(matches!(without_secrets(vkey), Cow::Borrowed(_)));
-    }
-
-    #[test]
-    fn a_file_with_a_secret_is_known_however_it_was_saved() {
-        let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
-        for secret in [
-            b"PRIVATE+KEY+a+b+c\n".to_vec(),
-            b"# mine\r\n\r\nJURAT+SEED+n+AAAA\r\n".to_vec(),
-            "\u{feff}JURAT+SEALED+n+AAAA".into(),
-            utf16("\u{feff}PRIVATE+KEY+a+b+c\n"),
-            b"-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl\n".to_vec(),
-        ] {
-            assert!(is_secret(&secret), "{}", String::from_utf8_lossy(&secret));
-        }
-        for other in ["", "log a+b+c\n", "a file about PRIVATE+KEY+ lines", "-----BEGIN PUBLIC KEY-----"] {
-            assert!(!is_secret(other.as_bytes()), "{other}");
-        }
     }
 }

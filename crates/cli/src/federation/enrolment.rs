@@ -18,11 +18,12 @@ use crate::{
     Failure,
     key_names::hex,
     names,
-    operation::{AskArguments, ask_with_requests, client_of, history_of, named_key},
+    operation::{AskArguments, ask_with_requests, client_of, history_of},
     operation_arguments::{By, federation_id, public_key},
     output::Output,
     passphrase::PassphraseArguments,
     registry::{OpenRegistry, ask_node, rules_at},
+    signer,
 };
 
 const NEEDS_LATER_RULES: &str = "a request to enrol needs version 5 of the registry's rules ('jurat proposal create \
@@ -39,7 +40,7 @@ pub(crate) struct RequestArguments {
     /// The federation
     #[arg(value_parser = federation_id)]
     federation: FederationId,
-    /// Your key file, or a guest's directory
+    /// Your key file, the public half of a key in ssh-agent, or a guest's directory
     #[arg(short = 'k', long, value_name = "FILE")]
     key: PathBuf,
     /// A node of the network, such as http://127.0.0.1:8100
@@ -71,16 +72,19 @@ struct Requested {
 
 pub(super) fn request(arguments: &RequestArguments, output: Output) -> Result<(), Failure> {
     let RequestArguments { federation, key: path, node, council, out, passphrase } = arguments;
-    let (name, key) = named_key(path, passphrase)?;
+    let signer = signer::open(path, passphrase)?;
+    let name = signer.vkey()?.name().clone();
+    let key = signer.verifying_key();
     let client = client_of(node.as_deref())?;
     let history = history_of(council.as_deref(), client.as_ref())?;
-    if history.seats().any(|seat| *seat.member.link.key() == key.verifying_key()) {
+    if history.seats().any(|seat| *seat.member.link.key() == key) {
         return Err(Failure::Usage(
             "a key has one role for ever, and this is a member's link key: make another with 'jurat keygen'"
                 .into(),
         ));
     }
     let network = history.genesis().network();
+    let signature = signer.sign_for(network, &EnrolmentRequest::message(&name, &key, network, federation))?;
     // A follower has no registry to ask.
     if let Some(client) = &client
         && let Some(rules) = crate::runtime()?.block_on(rules_at(client))
@@ -94,7 +98,7 @@ pub(super) fn request(arguments: &RequestArguments, output: Output) -> Result<()
 
     let by_default = || Path::new(path.file_name().unwrap_or("key".as_ref())).with_extension("enrol");
     let path = out.clone().unwrap_or_else(by_default);
-    let request = EnrolmentRequest::sign(name, &key, network, federation);
+    let request = EnrolmentRequest::new(name, key, signature);
     let file = RequestFile { network, federation: federation.clone(), request };
     file.write(&path)?;
     show_request(&path, &file, output);

@@ -4,18 +4,19 @@
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
+    sync::OnceLock,
     time::Duration,
 };
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_client::{
-    key_file,
-    registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
+use jurat_attest::{
+    Signer,
+    internal::{SignatureChecker, check_log, check_receipt_place},
 };
-use jurat_crypto::{Digest, KeyName, KeyUse, SecretKey, SigningKey};
+use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
+use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
-use jurat_server::Config;
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
     SequenceDomain, SignedOperation,
@@ -28,14 +29,15 @@ use super::{
 };
 use crate::{
     Failure,
-    attest::{SignatureChecker, check_log, check_receipt_place, write_receipt},
-    client::{Client, LoggedReceipt},
+    attest::write_receipt,
+    client::{Client, LoggedReceipt, warn_of_other_log},
     defaults::Defaults,
     history::{fetch_history, read_history},
     names,
     output::Output,
     passphrase::PassphraseArguments,
     registry::ask_node,
+    signer,
 };
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
@@ -45,7 +47,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 /// Arguments for signing an operation and submitting it.
 #[derive(Debug, Args)]
 pub(crate) struct AskArguments {
-    /// A key file that signs, as 'jurat keygen' makes it, or a node's directory for its link key, which
+    /// A key file that signs, the public half of a key in ssh-agent, or a node's directory for its link key, which
     /// implies --node and --as; repeatable
     #[arg(short = 'k', long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
@@ -69,6 +71,8 @@ pub(crate) struct AskArguments {
     policy: Option<PathBuf>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
+    #[arg(skip)]
+    client: OnceLock<Result<Option<Client>, Failure>>,
 }
 
 /// Identifies an operation.
@@ -136,8 +140,15 @@ struct Taken {
 }
 
 impl AskArguments {
+    /// Returns the command's one client, if a node is named.
     pub(crate) fn client(&self) -> Result<Option<Client>, Failure> {
-        client_of(self.node.as_deref())
+        let connect = || {
+            let Some(client) = client_of(self.node.as_deref())? else { return Ok(None) };
+            // A node of another network would give misleading answers long before anything is signed.
+            self.keys.iter().try_for_each(|key| signer::check_node(key, &client))?;
+            Ok(Some(client))
+        };
+        self.client.get_or_init(connect).clone()
     }
 
     /// Returns true if the arguments can serve for several operations in a row.
@@ -170,25 +181,26 @@ impl AskArguments {
     }
 
     /// Reads the key of a command that takes exactly one.
-    pub(crate) fn only_key(&self) -> Result<(KeyName, SigningKey), Failure> {
+    pub(crate) fn only_key(&self) -> Result<Signer, Failure> {
         let [path] = self.keys.as_slice() else {
             return Err(Failure::Usage("give exactly one --key".into()));
         };
-        named_key(path, &self.passphrase)
+        signer::open(path, &self.passphrase)
     }
 
     /// Signs a complete operation with one key, and submits it or writes it to its file.
     pub(crate) fn sign_and_deliver(
         &self,
         operation: Operation,
-        key: &SigningKey,
+        signer: &Signer,
         output: Output,
     ) -> Result<(), Failure> {
         let client = self.client()?;
         let network = self.history(client.as_ref())?.genesis().network();
-        let mut signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
-        signed.sign(key, network).map_err(Failure::unreachable)?;
-        self.deliver(&mut OperationFile { network, signed }, client, output)
+        let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        let mut file = OperationFile { network, signed };
+        file.sign(signer)?;
+        self.deliver(&mut file, client, output)
     }
 
     fn deliver(
@@ -203,7 +215,8 @@ impl AskArguments {
                 show_written(path, file, client.as_ref(), output)
             }
             (None, Some(client)) => {
-                submit(file, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
+                let node = self.node.as_deref().unwrap_or_default();
+                submit(file, node, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
             }
             (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
         }
@@ -305,11 +318,7 @@ pub(super) fn sign(
     keys: &[PathBuf],
     passphrase: &PassphraseArguments,
 ) -> Result<(), Failure> {
-    for path in keys {
-        let key = signing_key(path, passphrase)?;
-        file.signed.sign(&key, file.network).map_err(|error| Failure::Usage(error.to_string()))?;
-    }
-    Ok(())
+    keys.iter().try_for_each(|path| file.sign(&signer::open(path, passphrase)?))
 }
 
 /// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
@@ -325,10 +334,10 @@ fn sign_by_default(
     }
     let known = known_federation(file, client)?;
     for path in keys {
-        let key = signing_key(&path, passphrase)?;
-        let public = HEXLOWER.encode(key.verifying_key().as_bytes());
+        let signer = signer::open(&path, passphrase)?;
+        let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
         if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
-            file.signed.sign(&key, file.network).map_err(|error| Failure::Usage(error.to_string()))?;
+            file.sign(&signer)?;
         }
     }
     if file.signed.signatures().is_empty() {
@@ -340,26 +349,6 @@ fn sign_by_default(
         output.complain(&format!("no default key has signed, because {why}: name the keys with --key"));
     }
     Ok(())
-}
-
-/// Reads the key in a file. A node's seed or directory stands for its link key, which is its federation's admin
-/// key.
-pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
-    named_key(path, passphrase).map(|(_, key)| key)
-}
-
-pub(crate) fn named_key(
-    path: &Path,
-    passphrase: &PassphraseArguments,
-) -> Result<(KeyName, SigningKey), Failure> {
-    let path =
-        if path.is_dir() { Config::read(path).map_err(Failure::unreachable)?.key } else { path.to_owned() };
-    let passphrase = passphrase.read_for(&path)?;
-    let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
-    match key_file::read(&path, passphrase).map_err(Failure::unreachable)? {
-        SecretKey::Key { name, key, .. } => Ok((name, key)),
-        SecretKey::Seed { name, seed, .. } => Ok((name, seed.signing_key(KeyUse::Link))),
-    }
 }
 
 /// Returns the federation that the user acts for, if there is a node that knows it.
@@ -433,6 +422,7 @@ fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
 /// Submits an operation and waits for its receipt.
 pub(super) fn submit(
     file: &OperationFile,
+    node: &str,
     client: &Client,
     receipt: Option<&Path>,
     policy: Option<&Path>,
@@ -440,7 +430,11 @@ pub(super) fn submit(
 ) -> Result<(), Failure> {
     let mut anchor = policy.map(crate::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
-    anchor.as_mut().map(|anchor| check_log(client, anchor)).transpose()?;
+    let runtime = crate::runtime()?;
+    if let Some(anchor) = &mut anchor {
+        runtime.block_on(check_log(client, anchor))?;
+    }
+    warn_of_other_log(Some(node), || runtime.block_on(fetch_history(client)));
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
@@ -453,7 +447,7 @@ pub(super) fn submit(
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
-    let answer = crate::runtime()?.block_on(client.post(path, "application/octet-stream", body))?;
+    let answer = runtime.block_on(client.post(path, "application/octet-stream", body))?;
     let accepted =
         answer.success().map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
     let line: LoggedReceipt = serde_json::from_slice(&accepted)

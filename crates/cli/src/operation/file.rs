@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use data_encoding::{BASE64, HEXLOWER};
+use jurat_attest::Signer;
 use jurat_crypto::{Digest, NetworkId, Signature, VerifyingKey};
 use jurat_log::{Entry, EntryError, OpaqueOperation};
 use jurat_trust::{Act, FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
@@ -119,6 +120,12 @@ impl OperationFile {
                 .map_err(|error| format!("signature of key {}: {error}", HEXLOWER.encode(key.as_bytes())))?;
         }
         Ok(file)
+    }
+
+    pub(super) fn sign(&mut self, signer: &Signer) -> Result<(), Failure> {
+        let signature = signer.sign_for(self.network, &self.operation().message(self.network))?;
+        let signature = OperationSignature { key: signer.verifying_key(), signature };
+        self.signed.add(signature).map_err(|error| Failure::Usage(error.to_string()))
     }
 
     /// Returns the log entry with the operation and its signatures.

@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct Arguments {
     /// The operation, as a command with --sign-only wrote it
     file: PathBuf,
-    /// A key file that signs, or a node's directory for its link key; repeatable
+    /// A key file that signs, the public half of a key in ssh-agent, or a node's directory for its link key; repeatable
     #[arg(short = 'k', long = "key", value_name = "FILE", required = true)]
     keys: Vec<PathBuf>,
     /// Ask this node whose signatures are still missing

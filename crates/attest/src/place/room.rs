@@ -13,7 +13,7 @@ use jurat_log::Attestation;
 use super::{Occupant, Place, occupant};
 use crate::{
     Failure,
-    attest::Prepared,
+    batch::Prepared,
     files::{self, directory_of},
 };
 
@@ -25,9 +25,9 @@ const PORTABLE_NAME_BYTES: usize = 128;
 /// Maximum number of bytes written to check for free space.
 const MAX_ROOM: usize = 64 << 20;
 
-/// The part of a command's attestations that is sent if a check fails.
+/// The part of a batch's attestations that is sent if a check fails.
 #[derive(Clone, Copy)]
-pub(in crate::attest) enum Sent {
+pub(crate) enum Sent {
     Nothing,
     OtherFiles,
 }
@@ -68,11 +68,7 @@ impl Place {
 
 /// Keeps only the files whose receipts can be written, as far as names and free space are concerned. `failed` is
 /// called for each of the others.
-pub(in crate::attest) fn retain_writable(
-    prepared: &mut Vec<Prepared>,
-    sent: Sent,
-    mut failed: impl FnMut(Failure),
-) {
+pub(crate) fn retain_writable(prepared: &mut Vec<Prepared>, sent: Sent, mut failed: impl FnMut(Failure)) {
     prepared.retain(|file| file.place.check_name(&file.attestation, sent).map_err(&mut failed).is_ok());
     let mut directories: BTreeMap<OsString, usize> = BTreeMap::new();
     for Prepared { place, attestation, .. } in &*prepared {

@@ -6,8 +6,8 @@ use jurat_log::{
     TreeSize,
 };
 
-use super::{room::check_free, *};
-use crate::attest::Prepared;
+use super::{named::add_signatures, room::check_free, *};
+use crate::batch::Prepared;
 
 fn key(seed: u8) -> SigningKey {
     SigningKey::from_seed(&[seed; 32])

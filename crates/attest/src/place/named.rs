@@ -1,23 +1,23 @@
 //! Receipts of any kind of entry, at a place that the user named.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jurat_log::Receipt;
 
 use super::{
-    cant_write, read,
+    cant_write,
+    merge::{has_line, is_earlier, joined, note_of, origin_of},
+    read,
     room::{ROOM_FOR_CHECKPOINT, check_room},
 };
 use crate::{
     Failure,
-    attest::merge::{has_line, is_earlier, joined, note_of, origin_of},
     files::{self, directory_of},
-    output::Output,
 };
 
 /// Checks, before anything is sent, that a receipt can be written to a place that the user named, and that
 /// there is room for it.
-pub(crate) fn check_receipt_place(path: &Path) -> Result<(), Failure> {
+pub fn check_receipt_place(path: &Path) -> Result<(), Failure> {
     check_named(path)?;
     // A link may lead to another disk, and the capacity of a device is unknown.
     let place = path.canonicalize().unwrap_or_else(|_| path.to_owned());
@@ -36,16 +36,16 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 
 /// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
 /// the same checkpoint stay. The old receipt is set aside if it is about another entry, proves an earlier time, or
-/// has cosignatures that the new one lacks.
-pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+/// has cosignatures that the new one lacks. Returns the path at which it is kept then.
+pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Failure> {
     if !path.exists() && files::write_new(path, receipt.as_bytes())? {
-        return Ok(());
+        return Ok(None);
     }
     let _lock = files::lock_directory_of(path);
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
-        return files::write_whole(path, receipt.as_bytes());
+        return files::write_whole(path, receipt.as_bytes()).map(|()| None);
     };
     let parts = |receipt: &str| {
         let parsed = Receipt::parse(receipt.as_bytes()).ok()?;
@@ -56,19 +56,19 @@ pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Resul
     {
         if before.text() == now.text() {
             let joined = joined(receipt, &known);
-            return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes());
+            return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes()).map(|()| None);
         }
         if !is_earlier(&known, receipt) && before.signatures().iter().all(|line| has_line(&now, line)) {
-            return files::write_whole(path, receipt.as_bytes());
+            return files::write_whole(path, receipt.as_bytes()).map(|()| None);
         }
     }
-    files::copy_aside(path, output)?;
-    files::write_whole(path, receipt.as_bytes())
+    let aside = files::copy_aside(path)?;
+    files::write_whole(path, receipt.as_bytes()).map(|()| Some(aside))
 }
 
 /// Adds the signatures of `cosigned` to the receipt at a path. Returns false if another command has replaced it by
 /// a receipt of another entry or checkpoint.
-pub(crate) fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
+pub fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
     let _lock = files::lock_directory_of(path);
     let known = read(path).map_err(|error| cant_write(path, &error))?.unwrap_or_default();
     let subject = |receipt: &str| {

@@ -1,5 +1,5 @@
-//! `jurat attest --manifest` and `--private`. A manifest is on the disk before its digest is signed, because an
-//! entry whose salt is lost proves nothing.
+//! Manifests, plain and private. That of a file on the disk is stored before its digest is signed, because an entry whose
+//! salt is lost proves nothing.
 //!
 //! Manifests are only ever added: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
 
@@ -12,15 +12,13 @@ use data_encoding::HEXLOWER;
 use jurat_client::key_file;
 use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
+use serde_json::value::RawValue;
 
-use super::{
-    Arguments,
-    claim::{Claim, on_one_line},
-    publication::Guard,
-    selection::Selected,
-};
 use crate::{
-    Failure,
+    Claim, Event, Failure, Warning,
+    batch::{Guard, Selected},
+    claim::on_one_line,
+    event::Reporter,
     files::{self, affixed, directory_of},
     manifest::{
         self, Content, Item, Loaded, Manifest,
@@ -29,35 +27,32 @@ use crate::{
         paths,
     },
     names,
-    output::Output,
     sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
 };
 
-/// Writes the manifests of one command.
-pub(super) struct Writer<'a> {
-    pub(super) arguments: &'a Arguments,
-    pub(super) claim: &'a Claim,
-    pub(super) output: Output,
-    pub(super) guard: &'a Guard,
-    pub(super) omissions: &'a Omissions,
-    pub(super) evidence: Evidence,
+/// Writes the manifests of one batch.
+pub(crate) struct Writer<'a> {
+    pub(crate) claim: &'a Claim,
+    pub(crate) reporter: &'a Reporter<'a>,
+    pub(crate) guard: &'a Guard,
+    pub(crate) omissions: &'a Omissions,
+    pub(crate) evidence: Evidence,
 }
 
 impl Writer<'_> {
     /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest. A file that stays
     /// private gets none, since anyone who can guess it could guess a manifest without a salt.
-    pub(super) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Option<Selected>, Failure> {
+    pub(crate) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Option<Selected>, Failure> {
         let file = &with_own_name(&selected.file);
-        let predicate = on_one_line(self.claim.predicate.as_deref().unwrap_or("{}"));
+        let predicate = predicate_of(self.claim)?;
         let mut manifest = if selected.digest.is_none() && file.is_dir() {
             self.of_folder(&selected.file, directory_of(base))?
         } else {
             let Some(digest) = self.guard.admit(selected)? else { return Ok(None) };
-            let item = Item { name: self.claim.name_of(file, &digest), content: Content::File(digest) };
-            Manifest { subjects: vec![item], ..Manifest::default() }
+            of_file(file, &digest, self.claim)
         };
         manifest.predicate_type.clone_from(&self.claim.predicate_type);
-        manifest.predicate = Some(serde_json::from_str(&predicate).map_err(Failure::unreachable)?);
+        manifest.predicate = Some(&predicate);
 
         let known = self.evidence.named_in(parent(base), file).manifests;
         let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
@@ -66,12 +61,12 @@ impl Writer<'_> {
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
 
-        let path = self.store(base, &bytes, &digest)?;
+        let path = store(base, &bytes, self.claim.is_private())
+            .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
         if known.iter().any(|other| other.subjects() != manifest.subjects)
             && known.iter().all(|other| other.path != path)
         {
-            let path = names::shown(&path);
-            self.output.complain(&format!("the earlier manifests stay; readers of this content need the new one, {path}, and its receipt"));
+            self.reporter.warn(Warning::FurtherManifest(path.clone()));
         }
         Ok(Some(Selected { file: path, below: PathBuf::new(), digest: Some(digest) }))
     }
@@ -86,27 +81,20 @@ impl Writer<'_> {
         for name in &folder.excluded {
             left_out.add(&root.join(name), "excluded");
         }
-        self.output.complain_of(left_out.describe());
+        self.reporter.warn_of(left_out.describe().map(Warning::LeftOut));
         self.warn(root, &folder, &exclusions);
 
-        let subjects = folder.into_subjects(&self.output.hashing())?;
+        let subjects = folder.into_subjects(&|files| self.reporter.tell(Event::Hashed(files)))?;
         Ok(Manifest { subjects, exclusions: Some(exclusions), source, ..Manifest::default() })
     }
 
     /// Says what a user may not expect of a folder's manifest.
     fn warn(&self, root: &Path, folder: &Folder, exclusions: &Exclusions) {
         if let Some(entry) = folder.entries.iter().find(|entry| !paths::suits_windows(&entry.name)) {
-            let name = names::shown(&entry.path);
-            self.output
-                .complain(&format!("Windows can't store a name like {name}, so a copy there won't verify"));
+            self.reporter.warn(Warning::UnfitForWindows(entry.path.clone()));
         }
         if let [first, others @ ..] = folder.uncovered_links(root, exclusions).as_slice() {
-            let others =
-                if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-            self.output.complain(&format!(
-                "the content behind links that lead out of the folder is NOT COVERED by the manifest: {}{others}; 'cp -RL' makes a copy without links",
-                names::shown(&root.join(first))
-            ));
+            self.reporter.warn(Warning::UncoveredLinks { first: root.join(first), others: others.len() });
         }
 
         let manifests = folder
@@ -115,13 +103,10 @@ impl Writer<'_> {
             .filter(|entry| entry.kind == Kind::File && entry.name.ends_with(MANIFEST_SUFFIX));
         let mut private = manifests
             .filter(|entry| Evidence::default().manifest(&entry.path).is_ok_and(|it| it.is_private()));
-        if !self.arguments.private
+        if !self.claim.is_private()
             && let Some(entry) = private.next()
         {
-            self.output.complain(&format!(
-                "the manifest lists files that were attested privately, as in {}: the log doesn't learn of them, but its readers do",
-                names::shown(&entry.path)
-            ));
+            self.reporter.warn(Warning::ListsPrivateFiles(entry.path.clone()));
         }
     }
 
@@ -137,7 +122,7 @@ impl Writer<'_> {
         for loaded in known {
             let Ok(other) = &loaded.parsed else { continue };
             let salt = other.salt.clone().filter(|salt| salt.parse::<Digest>().is_ok());
-            if salt.is_some() != self.arguments.private || other.subjects != manifest.subjects {
+            if salt.is_some() != self.claim.is_private() || other.subjects != manifest.subjects {
                 continue;
             }
             (manifest.salt, manifest.revision) = (salt, other.revision);
@@ -149,7 +134,7 @@ impl Writer<'_> {
             }
         }
         manifest.revision = next_revision;
-        manifest.salt = self.arguments.private.then(new_salt).transpose()?;
+        manifest.salt = self.claim.is_private().then(new_salt).transpose()?;
         Ok(())
     }
 
@@ -177,31 +162,51 @@ impl Writer<'_> {
         );
         self.evidence.positions_of(same).iter().any(|own| later.iter().any(|other| other.follows(own)))
     }
+}
 
-    /// Stores a manifest durably without replacing any file, and returns its path.
-    fn store(&self, base: &Path, bytes: &[u8], digest: &Digest) -> Result<PathBuf, Failure> {
-        let places = [affixed("", base, MANIFEST_SUFFIX), further_manifest(base, digest)];
-        let has_it = |path: &Path| {
-            path.is_file() && manifest::read(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
-        };
-        if let Some(path) = places.iter().find(|path| has_it(path)) {
-            return Ok(path.clone());
-        }
+/// Returns the content of a new manifest for one file, without looking for an earlier one.
+pub(crate) fn of_content(file: &Path, digest: &Digest, claim: &Claim) -> Result<Vec<u8>, Failure> {
+    let predicate = predicate_of(claim)?;
+    let manifest = Manifest {
+        predicate_type: claim.predicate_type.clone(),
+        predicate: Some(&predicate),
+        salt: claim.is_private().then(new_salt).transpose()?,
+        ..of_file(file, digest, claim)
+    };
+    manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))
+}
 
-        let write = if self.arguments.private { files::write_new_private } else { files::write_new };
-        for path in places {
-            if write(&path, bytes)
-                .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?
-            {
-                files::sync_directory_of(&path)?;
-                return Ok(path);
-            }
-        }
-        Err(Failure::Unreachable(format!(
-            "other files have the names for the manifest of {}",
-            names::shown(base)
-        )))
+fn of_file(file: &Path, digest: &Digest, claim: &Claim) -> Manifest<'static> {
+    let item = Item { name: claim.name_of(file, digest), content: Content::File(*digest) };
+    Manifest { subjects: vec![item], ..Manifest::default() }
+}
+
+fn predicate_of(claim: &Claim) -> Result<Box<RawValue>, Failure> {
+    RawValue::from_string(on_one_line(claim.predicate.as_deref().unwrap_or("{}")))
+        .map_err(Failure::unreachable)
+}
+
+/// Stores a manifest durably beside `base` without replacing any file, and returns its path.
+pub(crate) fn store(base: &Path, bytes: &[u8], is_private: bool) -> Result<PathBuf, Failure> {
+    let places = [affixed("", base, MANIFEST_SUFFIX), further_manifest(base, &Digest::of(bytes))];
+    let has_it = |path: &Path| {
+        path.is_file() && manifest::read(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
+    };
+    if let Some(path) = places.iter().find(|path| has_it(path)) {
+        return Ok(path.clone());
     }
+
+    let write = if is_private { files::write_new_private } else { files::write_new };
+    for path in places {
+        if write(&path, bytes)? {
+            files::sync_directory_of(&path)?;
+            return Ok(path);
+        }
+    }
+    Err(Failure::Unreachable(format!(
+        "other files have the names for the manifest of {}",
+        names::shown(base)
+    )))
 }
 
 fn new_salt() -> Result<String, Failure> {

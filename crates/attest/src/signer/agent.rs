@@ -18,6 +18,7 @@ const SIGN_RESPONSE: u8 = 14;
 const MAX_ANSWER_BYTES: usize = 1024;
 
 /// The address of the user's agent.
+#[derive(Debug, Clone)]
 pub(super) struct Agent(PathBuf);
 
 impl Agent {

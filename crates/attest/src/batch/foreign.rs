@@ -1,8 +1,10 @@
 //! Recognition of other tools' attestations that a log can't take as they are.
 
+use curve25519_dalek::{EdwardsPoint, Scalar, edwards::CompressedEdwardsY};
 use data_encoding::{BASE64, BASE64URL};
-use jurat_log::MAX_ENTRY_BYTES;
+use jurat_log::{Attestation, MAX_ENTRY_BYTES};
 use serde_json::Value;
+use sha2::{Digest as _, Sha512};
 
 /// The start of the type of in-toto statements before version 1.
 pub(super) const OLD_STATEMENT: &str = "https://in-toto.io/Statement/v0";
@@ -44,6 +46,30 @@ pub(super) fn describe(document: &str) -> Option<String> {
     ];
     let traits: Vec<_> = traits.into_iter().filter_map(|(holds, text)| holds.then_some(text)).collect();
     (!traits.is_empty()).then(|| traits.join(", and "))
+}
+
+/// Returns true if an attestation's signature is one of Ed25519ph with an empty context (RFC 8032, section 5.1). This only
+/// chooses the words of a refusal.
+pub(super) fn is_prehashed(attestation: &Attestation) -> bool {
+    /// `dom2(1, "")`
+    const DOMAIN: &[u8] = b"SigEd25519 no Ed25519 collisions\x01\x00";
+
+    let key = attestation.attestor().key().as_bytes();
+    let signature = attestation.signature().to_bytes();
+    let (Some(r), Some(s)) = (signature.first_chunk::<32>(), signature.last_chunk::<32>()) else {
+        return false;
+    };
+    let Some(point) = CompressedEdwardsY(*key).decompress() else { return false };
+
+    let prehash = Sha512::digest(attestation.signed_message());
+    let challenge = Sha512::digest([DOMAIN, r, key, &prehash].concat());
+    let challenge = Scalar::from_bytes_mod_order_wide(&challenge.into());
+    let expected = EdwardsPoint::vartime_double_scalar_mul_basepoint(
+        &-challenge,
+        &point,
+        &Scalar::from_bytes_mod_order(*s),
+    );
+    expected.compress().as_bytes() == r
 }
 
 fn decode(text: &Value) -> Option<Vec<u8>> {

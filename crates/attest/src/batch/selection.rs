@@ -9,13 +9,12 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root};
 
-use super::Arguments;
 use crate::{
-    Failure, checksums,
+    Claim, Failure, Warning, checksums,
+    event::Reporter,
     files::{self, unreadable},
     manifest::folder::Folder,
     names,
-    output::Output,
     secrets::is_key,
     sidecar::{Kind, Sidecar, is_hidden},
 };
@@ -23,14 +22,40 @@ use crate::{
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: usize = 4096;
 
+/// The files of a [`Batch`](crate::Batch), and the place of their receipts.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Files {
+    /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
+    pub paths: Vec<PathBuf>,
+    /// A list such as `SHA256SUMS`, whose digests are attested without reading the files (`--checksums`).
+    pub checksums: Option<PathBuf>,
+    /// Attests every file in the folders, except receipts, links, hidden files and secret keys (`-r`).
+    pub recursive: bool,
+    /// Names and paths to leave out, with wildcards (`--exclude`).
+    pub exclude: Vec<String>,
+    /// A directory for the receipts and manifests, or the path of the only receipt (`-o`). By default they lie beside the
+    /// files.
+    pub out: Option<PathBuf>,
+    /// Publishes a file that was attested privately, if it is the only one named. Otherwise such files are left out.
+    pub publishes_lone_file: bool,
+}
+
+impl Files {
+    /// Names files, with all options off.
+    pub fn new(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
+        Self { paths: paths.into_iter().map(Into::into).collect(), ..Self::default() }
+    }
+}
+
 /// A file to attest.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Selected {
-    pub(super) file: PathBuf,
+pub(crate) struct Selected {
+    pub(crate) file: PathBuf,
     /// The file's directory, relative to the one that the user named.
-    pub(super) below: PathBuf,
+    pub(crate) below: PathBuf,
     /// The digest, if the user gave it or the file was already read.
-    pub(super) digest: Option<Digest>,
+    pub(crate) digest: Option<Digest>,
 }
 
 /// The files to attest, and the skipped ones.
@@ -47,10 +72,10 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Selects the files that the user named. Those in directories are sorted by name, so that every run is the same.
-    pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
-        let mut selection = Self { omissions: Omissions::new(&arguments.exclude)?, ..Self::default() };
-        let named: HashSet<&PathBuf> = arguments.files.iter().collect();
-        for path in &arguments.files {
+    pub(super) fn of(request: &Files, claim: &Claim) -> Result<Self, Failure> {
+        let mut selection = Self { omissions: Omissions::new(&request.exclude)?, ..Self::default() };
+        let named: HashSet<&PathBuf> = request.paths.iter().collect();
+        for path in &request.paths {
             // `DIR/*` also names the receipts of the last run, even of files that are gone.
             let is_incidental = |sidecar: &Sidecar| {
                 sidecar.owners().iter().any(|owner| named.contains(owner))
@@ -59,25 +84,23 @@ impl Selection {
             };
             match Sidecar::of(path).filter(is_incidental) {
                 Some(sidecar) => selection.skip(&sidecar),
-                None => selection.add_named(path, arguments)?,
+                None => selection.add_named(path, request, claim)?,
             }
         }
-        if let Some(store) =
-            arguments.out.as_deref().filter(|out| out.is_dir() && !arguments.writes_manifests())
-        {
+        if let Some(store) = request.out.as_deref().filter(|out| out.is_dir() && !claim.has_manifest()) {
             // At the top of the store, the receipt of `docs/en/index` would stand for `docs/index`.
             let mut evidence = Evidence::new(Some(store));
             for selected in selection.files.iter_mut().filter(|selected| named.contains(&selected.file)) {
                 selected.below = evidence.stored_below(&selected.file);
             }
         }
-        if let Some(list) = &arguments.checksums {
+        if let Some(list) = &request.checksums {
             selection.add_listed(list)?;
         }
         Ok(selection)
     }
 
-    fn add_named(&mut self, path: &Path, arguments: &Arguments) -> Result<(), Failure> {
+    fn add_named(&mut self, path: &Path, request: &Files, claim: &Claim) -> Result<(), Failure> {
         if let Some(digest) = checksums::typed(path) {
             self.files.push(Selected {
                 file: digest.to_string().into(),
@@ -90,12 +113,12 @@ impl Selection {
         let is_dir = fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir();
         if self.omissions.cover_named(path) {
             self.left_out.add(path, "excluded");
-        } else if !is_dir || arguments.writes_manifests() {
-            if is_dir && !arguments.exclude.is_empty() {
+        } else if !is_dir || claim.has_manifest() {
+            if is_dir && !request.exclude.is_empty() {
                 self.try_exclusions(path)?;
             }
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
-        } else if arguments.recursive {
+        } else if request.recursive {
             let root = self.omissions.enter(path);
             self.add_directory(&root, path, Path::new(""));
         } else {
@@ -116,28 +139,28 @@ impl Selection {
         Ok(())
     }
 
-    /// Stops the command if an exclusion seems to miss what the user meant, since nothing leaves a log again.
-    pub(super) fn check_exclusions(&self, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    /// Stops the batch if an exclusion seems to miss what the user meant, since nothing leaves a log again.
+    pub(super) fn check_exclusions(&self, request: &Files, reporter: &Reporter<'_>) -> Result<(), Failure> {
         for (pattern, exists) in self.omissions.unused() {
             if exists {
                 return Err(Failure::Usage(format!(
                     "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
                 )));
             }
-            let relative = arguments.files.iter().filter(|file| file.is_relative() && file.is_file());
+            let relative = request.paths.iter().filter(|file| file.is_relative() && file.is_file());
             if let Some(dir) = relative.flat_map(|file| file.ancestors()).find(|dir| dir.ends_with(pattern)) {
                 return Err(Failure::Usage(format!(
                     "--exclude {pattern} excludes nothing: for files that are named one by one, give the path {}; nothing was sent",
                     names::shown(dir)
                 )));
             }
-            output.complain(&format!("--exclude {pattern} has no effect: nothing matches it"));
+            reporter.warn(Warning::IdleExclusion(pattern.into()));
         }
 
         // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
-        let excluded: Vec<_> = arguments.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
+        let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
         let mut seen = HashSet::new();
-        for path in arguments.files.iter().filter(|_| !excluded.is_empty()) {
+        for path in request.paths.iter().filter(|_| !excluded.is_empty()) {
             let Some(real) = files::located(path) else { continue };
             let is_repeated = real.ancestors().any(|above| seen.contains(above)) && !is_hidden(path);
             if is_repeated && excluded.iter().any(|first| first.iter().count() == path.iter().count()) {
@@ -228,11 +251,8 @@ fn read_small(path: &Path, entry: &fs::DirEntry) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    fn select(path: &Path, flags: &[&str]) -> Result<Selection, Failure> {
-        let words =
-            [&["jurat", "attest", "--key=key", "--print-dsse", path.to_str().unwrap()], flags].concat();
-        let matches = crate::command().get_matches_from(words);
-        Selection::of(&clap::FromArgMatches::from_arg_matches(matches.subcommand().unwrap().1).unwrap())
+    fn select(path: &Path, recursive: bool) -> Result<Selection, Failure> {
+        Selection::of(&Files { recursive, ..Files::new([path]) }, &Claim::plain())
     }
 
     #[test]
@@ -245,7 +265,7 @@ mod tests {
         }
         fs::write(at("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();
         std::os::unix::fs::symlink(at("a"), at("link")).unwrap();
-        let selection = select(dir.path(), &["-r"]).unwrap();
+        let selection = select(dir.path(), true).unwrap();
         let files: Vec<_> =
             selection.files.iter().map(|file| (file.file.clone(), file.below.to_str().unwrap())).collect();
         assert_eq!(files, [(at("a"), ""), (at("b"), ""), (at("sub/c"), "sub")]);
@@ -256,7 +276,7 @@ mod tests {
         {
             assert!(said.contains(part), "{part} in {said}");
         }
-        assert!(select(dir.path(), &[]).is_err());
-        assert_eq!(select(&at("a"), &[]).unwrap().left_out.describe(), None);
+        assert!(select(dir.path(), false).is_err());
+        assert_eq!(select(&at("a"), false).unwrap().left_out.describe(), None);
     }
 }

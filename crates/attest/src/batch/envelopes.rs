@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jurat_crypto::Vkey;
-use jurat_log::{Attestation, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
+use jurat_log::{Attestation, EnvelopeError, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
 use serde_json::{Value, json, value::RawValue};
 
 use super::foreign;
@@ -49,7 +49,12 @@ fn parse(document: &str, attestor: Option<&Vkey>) -> Result<Attestation, String>
     let envelope = inner.as_deref().unwrap_or(document);
     let attestation = match attestor {
         None => Attestation::from_envelope(envelope.as_bytes()).map_err(|error| {
-            let hint = if error.to_string().contains("keyid") {
+            let lacks_vkey = match &error {
+                EnvelopeError::KeyId(_) => true,
+                EnvelopeError::Json(json) => json.place == "signatures[0].keyid",
+                _ => false,
+            };
+            let hint = if lacks_vkey {
                 "; if the envelope names its key in another way, give the attestor's vkey with --key"
             } else {
                 ""
@@ -84,6 +89,12 @@ fn signed_by(envelope: &str, attestor: &Vkey) -> Result<Attestation, String> {
         });
         match Attestation::from_envelope(named.to_string().as_bytes()) {
             Ok(attestation) if attestation.verify_signature().is_ok() => return Ok(attestation),
+            Ok(attestation) if foreign::is_prehashed(&attestation) => {
+                return Err(format!(
+                    "{attestor} signed it with Ed25519ph, the pre-hashed variant that cosign uses, and a log takes only plain \
+                     Ed25519"
+                ));
+            }
             Ok(_) => {}
             Err(error) => wrong = Some(error),
         }

@@ -1,26 +1,44 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
-use jurat_client::ReceiptChecker;
-use jurat_log::{Note, Origin, Receipt};
-use jurat_verify::Anchor;
+use std::path::PathBuf;
+
+use jurat_client::{LoggedReceipt, Problem, ReceiptChecker};
+use jurat_log::{Attestation, Origin};
 use serde::Deserialize;
 use tempfile::TempPath;
 
-use super::{Attested, Prepared, place::Kept};
+use super::Prepared;
 use crate::{
-    Failure,
-    client::{LoggedReceipt, Problem},
+    Anchor, Failure, Warning,
+    council::checks::SignatureChecker,
     files::{self, directory_of},
+    place::Kept,
     threads::{busy_threads, in_parallel},
 };
 
 /// Number of threads that sync receipts one by one. A disk does many such syncs together.
 const WRITERS: usize = 64;
 
+/// A logged statement whose receipt is on the disk.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Saved {
+    /// The attested file, or its manifest if it has one.
+    pub file: PathBuf,
+    /// Path of the receipt.
+    pub receipt: PathBuf,
+    /// Only if the file has changed: new path of the receipt for its earlier content.
+    pub earlier_receipt: Option<PathBuf>,
+    /// The receipt as the node sent it, with the entry's place in the log.
+    pub logged: LoggedReceipt,
+    /// What the attestor should know. A [`Batch`](crate::Batch) reports its warnings as events instead.
+    pub warnings: Vec<Warning>,
+}
+
 /// A line of the node's answer that is not a receipt.
 #[derive(Debug, Deserialize)]
-struct Refused {
-    error: Problem,
+pub(super) struct Refused {
+    pub(super) error: Problem,
 }
 
 /// A receipt that was checked and written, but may not be on the disk yet.
@@ -30,33 +48,6 @@ pub(super) struct Draft {
     origin: Origin,
     /// `None` if there is already a file in its place.
     text: Option<TempPath>,
-}
-
-/// Checks the signatures of receipts, each by its own epoch: a repeated statement gets its old receipt.
-pub(crate) struct SignatureChecker<'a> {
-    anchor: Option<&'a Anchor>,
-    /// The last note that passed. The receipts of a batch share it.
-    passed: Option<String>,
-}
-
-impl<'a> SignatureChecker<'a> {
-    pub(crate) const fn new(anchor: Option<&'a Anchor>) -> Self {
-        Self { anchor, passed: None }
-    }
-
-    pub(crate) fn check(&mut self, line: &LoggedReceipt) -> Result<(), Failure> {
-        const WRONG: &str = "the node's receipt is wrong";
-        let Some(anchor) = self.anchor else { return Ok(()) };
-        let wrong = |error: &dyn std::fmt::Display| Failure::False(format!("{WRONG}: {error}"));
-
-        let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
-        if self.passed.as_deref() != Some(receipt.checkpoint()) {
-            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
-            anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
-            self.passed = Some(receipt.checkpoint().into());
-        }
-        Ok(())
-    }
 }
 
 /// Checks many receipts, and writes each beside its place.
@@ -74,11 +65,11 @@ pub(super) fn draft_all(
     })
 }
 
-/// Syncs drafts and puts them in their places. Returns the result of each.
+/// Syncs drafts and puts them in their places. Returns the result of each, with its attestation.
 pub(super) fn keep_all(
     drafts: Vec<Result<Draft, Failure>>,
     anchor: Option<&Anchor>,
-) -> Vec<Result<Attested, Failure>> {
+) -> Vec<Result<(Saved, Attestation), Failure>> {
     // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
     let are_synced = drafts.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
@@ -111,9 +102,8 @@ fn draft(
 }
 
 /// Puts a receipt in its place.
-fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<Attested, Failure> {
+fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<(Saved, Attestation), Failure> {
     let Draft { prepared, line, origin, text } = draft;
-    let had_receipt = text.is_none();
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
@@ -122,17 +112,8 @@ fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<Attest
         .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, anchor));
     let Kept { path: receipt, earlier: earlier_receipt } =
         kept.map_err(|failure| with_advice(failure, line.index))?;
-    Ok(Attested {
-        repeated: (had_receipt && earlier_receipt.is_none()).then(|| prepared.attestation.into()),
-        file: prepared.file,
-        receipt,
-        earlier_receipt,
-        index: line.index,
-        leaf_hash: line.leaf_hash,
-        log_size: line.log_size,
-        batch_time: line.batch_time,
-        cosigners: line.cosigners,
-    })
+    let saved = Saved { file: prepared.file, receipt, earlier_receipt, logged: line, warnings: Vec::new() };
+    Ok((saved, prepared.attestation))
 }
 
 fn with_advice(failure: Failure, index: u64) -> Failure {

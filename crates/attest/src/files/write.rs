@@ -12,28 +12,14 @@ use jurat_log::restore_text;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{affixed, digest, directory_of, holds_secret, read_start};
-use crate::{Failure, output};
+use crate::Failure;
 
 /// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
 const MAX_RESULT_BYTES: usize = 2 << 20;
 
-/// Creates a directory. An existing one must be empty.
-pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
-    let shown = dir.display();
-    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
-    // A new ext4 volume has this directory.
-    let is_of_volume =
-        |entry: io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() == "lost+found");
-    if dir.exists() && !std::fs::read_dir(dir).map_err(failed)?.all(is_of_volume) {
-        let message = format!("{shown} is there already and not empty: choose another directory");
-        return Err(Failure::Unreachable(message));
-    }
-    std::fs::create_dir_all(dir).map_err(failed)
-}
-
 /// Writes a file whole or not at all: into a temporary file beside it, which is then renamed. A link stays, and
 /// its target is written; a device or pipe is written to directly.
-pub(crate) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
+pub fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
     // A file named by mistake may be the only copy of a key.
     if holds_secret(path) {
         let message = format!("{} holds a secret key, which is never overwritten", path.display());
@@ -51,20 +37,9 @@ pub(crate) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
     written.map_err(|error| unwritable(path, &error))
 }
 
-/// Writes a result to a file that the user named. See [`check_place`].
-pub(crate) fn write_result(
-    path: &Path,
-    content: &[u8],
-    what: &str,
-    is_one: impl Fn(&[u8]) -> bool,
-) -> Result<(), Failure> {
-    check_place(path, what, is_one)?;
-    write_whole(path, content)
-}
-
 /// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
 /// result of the same kind. Another file may be the very document that the result is about.
-pub(crate) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> Result<(), Failure> {
+pub fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> Result<(), Failure> {
     if path.is_file() {
         let there = read_start(path, MAX_RESULT_BYTES, "file")?;
         if !there.is_empty() && !is_one(&restore_text(&there)) {
@@ -78,34 +53,27 @@ pub(crate) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> boo
     temporary(path, &[]).map(drop).map_err(|error| unwritable(path, &error))
 }
 
-/// Moves a file out of the way of a new one, and prints its new path.
-pub(crate) fn set_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
-    copy_aside(path, output)?;
-    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
-}
-
-/// Like [`set_aside`], for a file that is about to be replaced. Its name is never free for others to take.
-pub(crate) fn copy_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
+/// Copies a file that is about to be replaced to a hidden name, and returns that. Its own name is never free for others to take.
+pub fn copy_aside(path: &Path) -> Result<PathBuf, Failure> {
     let unwritable = |error: io::Error| unwritable(path, &error);
     let aside = aside_path(path, &digest(path)?);
     std::fs::copy(path, &aside).and_then(|_| sync(&aside)).map_err(unwritable)?;
-    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
-    Ok(())
+    Ok(aside)
 }
 
 /// Returns the hidden path that keeps a file's content with this digest.
-pub(crate) fn aside_path(path: &Path, content: &Digest) -> PathBuf {
+pub fn aside_path(path: &Path, content: &Digest) -> PathBuf {
     affixed(".", path, &format!(".{}", &content.to_string()[..8]))
 }
 
 /// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
-pub(crate) fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
+pub fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
     let file = temporary(path, content).map_err(|error| unwritable(path, &error))?;
     put_new(file.into_temp_path(), path)
 }
 
 /// Like [`write_new`], for a file that only its owner may read.
-pub(crate) fn write_new_private(path: &Path, content: &[u8]) -> Result<bool, Failure> {
+pub fn write_new_private(path: &Path, content: &[u8]) -> Result<bool, Failure> {
     let written = NamedTempFile::with_prefix_in(".jurat-", directory_of(path)).and_then(|mut file| {
         file.write_all(content)?;
         file.as_file().sync_all()?;
@@ -115,7 +83,7 @@ pub(crate) fn write_new_private(path: &Path, content: &[u8]) -> Result<bool, Fai
 }
 
 /// Gives a file its final name. Returns false if that is taken. The caller must not hold a directory's lock.
-pub(crate) fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
+pub fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
     match file.persist_noclobber(path) {
         Ok(()) => Ok(true),
         Err(failed) if failed.error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
@@ -131,19 +99,19 @@ pub(crate) fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
 }
 
 /// Returns the failure for a file that can't be written.
-pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Failure {
+pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
     Failure::Unreachable(format!("can't write {}: {}", path.display(), cause(error)))
 }
 
 /// Returns the system's error without the name of the temporary file, which the user never chose.
-pub(crate) fn cause(error: &io::Error) -> String {
+pub fn cause(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|error| error.source());
     inner.map_or_else(|| error.to_string(), ToString::to_string)
 }
 
 /// Keeps other threads and processes of `jurat` from replacing files beside this one, until the result is dropped.
 /// On a file system that can't lock directories, only threads are kept out.
-pub(crate) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
+pub fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
     static THREADS: Mutex<()> = Mutex::new(());
     let threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
     (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
@@ -151,14 +119,14 @@ pub(crate) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'stati
 
 /// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
 /// renamed.
-pub(crate) fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+pub fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
     let file = unsynced(path, content)?;
     file.as_file().sync_all()?;
     Ok(file)
 }
 
 /// Creates a file with this content beside its destination. It may be lost in a power cut.
-pub(crate) fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+pub fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
     let mut builder = tempfile::Builder::new();
     // These are the permissions of an ordinary new file, before the umask.
     #[cfg(unix)]
@@ -169,12 +137,12 @@ pub(crate) fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile>
 }
 
 /// Syncs a file to the disk.
-pub(crate) fn sync(path: &Path) -> io::Result<()> {
+pub fn sync(path: &Path) -> io::Result<()> {
     File::options().read(true).write(cfg!(windows)).open(path)?.sync_all()
 }
 
 /// Makes the name of a new file survive a power cut, on systems that can sync a directory.
-pub(crate) fn sync_directory_of(path: &Path) -> Result<(), Failure> {
+pub fn sync_directory_of(path: &Path) -> Result<(), Failure> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
     match sync(directory_of(path)) {
         Err(error) if !matches!(error.kind(), InvalidInput | PermissionDenied | Unsupported) => {

@@ -8,7 +8,8 @@
 //! .FILE.jurat.ID          one that was replaced by a later receipt
 //! ```
 
-mod named;
+mod merge;
+pub(crate) mod named;
 mod room;
 #[cfg(test)]
 mod tests;
@@ -27,9 +28,8 @@ use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, validate_attest
 use jurat_verify::Anchor;
 use tempfile::TempPath;
 
-pub(crate) use self::named::{add_signatures, check_receipt_place, write_receipt};
-pub(super) use self::room::{Sent, retain_writable};
-use super::merge::{is_earlier, merged, origin_of, says_the_same};
+use self::merge::{is_earlier, merged, origin_of, says_the_same};
+pub(crate) use self::room::{Sent, retain_writable};
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
@@ -38,20 +38,20 @@ use crate::{
 
 /// The place for the receipt of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Place {
+pub(crate) struct Place {
     first: PathBuf,
     /// True if the user named the place. Then a receipt does not avoid other files of that name.
     is_named: bool,
-    /// True if the directory had no receipts when the command began. That saves six look-ups for each file.
+    /// True if the directory had no receipts when the batch began. That saves six look-ups for each file.
     is_vacant: bool,
 }
 
 /// A receipt that was written.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Kept {
-    pub(super) path: PathBuf,
+pub(crate) struct Kept {
+    pub(crate) path: PathBuf,
     /// The new place of the receipt for the file's earlier content.
-    pub(super) earlier: Option<PathBuf>,
+    pub(crate) earlier: Option<PathBuf>,
 }
 
 /// The file that is already at a place.
@@ -69,17 +69,17 @@ enum Occupant {
 
 impl Place {
     /// Returns the place beside the file.
-    pub(super) fn beside(file: &Path) -> Self {
+    pub(crate) fn beside(file: &Path) -> Self {
         Self { first: receipt_path(file), is_named: false, is_vacant: false }
     }
 
     /// Returns a place that the user named.
-    pub(super) fn named(path: &Path) -> Self {
+    pub(crate) fn named(path: &Path) -> Self {
         Self { first: path.into(), is_named: true, is_vacant: false }
     }
 
     /// Returns the path that is tried first.
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.first
     }
 
@@ -104,7 +104,7 @@ impl Place {
 
     /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
     /// gives the same entry, and its receipts can be joined.
-    pub(super) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
+    pub(crate) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
         if self.is_vacant {
             return None;
         }
@@ -123,7 +123,7 @@ impl Place {
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
     /// there is already a file.
-    pub(super) fn draft(&self, receipt: &str) -> Result<Option<TempPath>, Failure> {
+    pub(crate) fn draft(&self, receipt: &str) -> Result<Option<TempPath>, Failure> {
         if !self.is_vacant && self.first.exists() {
             return Ok(None);
         }
@@ -133,7 +133,7 @@ impl Place {
     }
 
     /// Puts a receipt in its place. If there is a [`draft`](Self::draft) of it, that is already on the disk.
-    pub(super) fn keep(
+    pub(crate) fn keep(
         &self,
         attestation: &Attestation,
         receipt: &str,
@@ -213,7 +213,7 @@ fn update(path: &Path, known: &str, other: &str, anchor: Option<&Anchor>) -> Res
 }
 
 /// Marks the places beside files in directories that have no receipts.
-pub(super) fn note_vacancies<'a>(places: impl Iterator<Item = &'a mut Place>) {
+pub(crate) fn note_vacancies<'a>(places: impl Iterator<Item = &'a mut Place>) {
     let mut directories: BTreeMap<OsString, bool> = BTreeMap::new();
     for place in places.filter(|place| !place.is_named) {
         let dir = directory_of(&place.first);
@@ -223,7 +223,7 @@ pub(super) fn note_vacancies<'a>(places: impl Iterator<Item = &'a mut Place>) {
 }
 
 /// Returns true if a directory has any receipt, even a hidden one.
-pub(super) fn has_receipts(dir: &Path) -> io::Result<bool> {
+pub(crate) fn has_receipts(dir: &Path) -> io::Result<bool> {
     for entry in fs::read_dir(dir)? {
         // Some file systems ignore case.
         if Path::new(&entry?.file_name())

@@ -11,14 +11,14 @@ use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
 
 use super::{
-    Arguments,
+    Files,
     selection::{Selected, Selection},
 };
-use crate::{Failure, files, names, output::Output};
+use crate::{Failure, Warning, event::Reporter, files, names};
 
 /// Decides which files may become public. By default all may, which suits the digests of manifests.
 #[derive(Default)]
-pub(super) struct Guard {
+pub(crate) struct Guard {
     private: Private,
     /// True if the user named one file alone, which is the way to publish a private one.
     is_deliberate: bool,
@@ -27,30 +27,25 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    pub(super) fn new(arguments: &Arguments, selection: &Selection) -> Self {
-        if arguments.private {
-            return Self::default();
-        }
+    pub(super) fn new(request: &Files, selection: &Selection) -> Self {
         let files: Vec<_> = selection.files.iter().map(|selected| selected.file.as_path()).collect();
-        let linked = arguments
-            .files
-            .iter()
-            .filter(|path| path.is_symlink())
-            .filter_map(|link| link.canonicalize().ok());
+        let linked =
+            request.paths.iter().filter(|path| path.is_symlink()).filter_map(|link| link.canonicalize().ok());
         let mut dirs: BTreeSet<_> =
             linked.map(|real| files::directory_of(&real).into()).chain(selection.walked.clone()).collect();
-        dirs.extend(arguments.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
+        dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
-            private: Private::around(&mut Evidence::new(arguments.out.as_deref()), &files, &dirs),
-            is_deliberate: arguments.files.len() == 1
-                && arguments.checksums.is_none()
+            private: Private::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
+            is_deliberate: request.publishes_lone_file
+                && request.paths.len() == 1
+                && request.checksums.is_none()
                 && selection.walked.is_empty(),
             met: Mutex::default(),
         }
     }
 
     /// Returns the digest to sign for a file, or `None` if the file stays private.
-    pub(super) fn admit(&self, Selected { file, digest, .. }: &Selected) -> Result<Option<Digest>, Failure> {
+    pub(crate) fn admit(&self, Selected { file, digest, .. }: &Selected) -> Result<Option<Digest>, Failure> {
         if !self.admits_path(file) {
             return Ok(None);
         }
@@ -74,22 +69,17 @@ impl Guard {
     }
 
     /// Names the private files that were met.
-    pub(super) fn report(&self, output: Output) {
+    pub(super) fn report(&self, reporter: &Reporter<'_>) {
+        let met = std::mem::take(&mut *self.met.lock().unwrap_or_else(PoisonError::into_inner));
         let mut left_out = LeftOut::default();
-        for (file, manifest) in std::mem::take(&mut *self.met.lock().unwrap_or_else(PoisonError::into_inner))
-        {
-            let reason = format!("attested privately in {}", names::shown(&manifest));
+        for (file, manifest) in met {
             if self.is_deliberate {
-                output.complain(&format!(
-                    "{} was {reason}; named alone, it is attested in public",
-                    names::shown(&file)
-                ));
+                reporter.warn(Warning::NoLongerPrivate { file, manifest });
             } else {
-                left_out.add(&file, &reason);
+                left_out.add(&file, &format!("attested privately in {}", names::shown(&manifest)));
             }
         }
-        output
-            .complain_of(left_out.describe().map(|text| text + "; name a file alone to attest it in public"));
+        reporter.warn_of(left_out.describe().map(Warning::KeptPrivate));
     }
 }
 

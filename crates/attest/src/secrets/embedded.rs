@@ -1,7 +1,5 @@
 //! Secret keys and tokens inside other text, such as a predicate that records a job's environment.
 
-use std::{env, sync::LazyLock};
-
 use data_encoding::BASE64;
 use jurat_crypto::{SECRET_MARKS, is_secret};
 
@@ -26,18 +24,10 @@ const TOKEN_LENGTH: usize = 20;
 /// Number of characters after a mark that are examined.
 const WINDOW: usize = 400;
 
-/// The pieces of other programs' secrets in this process's arguments and variables. Hiding these, and not all
-/// that looks like a key, works however a message quotes them, and leaves a key in a received letter readable.
-pub(super) static TYPED: LazyLock<Vec<String>> = LazyLock::new(|| {
-    let arguments: Vec<_> = env::args_os().collect();
-    let variables = env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"JURAT_"));
-    let texts = variables.map(|(_, value)| value).chain([arguments.join(" ".as_ref())]);
-    texts.flat_map(|text| pieces(&text.to_string_lossy())).collect()
-});
-
 /// Returns true if a text, which may be JSON, has a secret in it. Merely naming a kind of key doesn't count.
 pub(crate) fn contains_secret(text: &str) -> bool {
-    let escapes = [("\\u002B", "+"), ("\\u002b", "+"), ("\\/", "/"), ("\\n", "\n"), ("\\r", "\n")];
+    let escapes =
+        [("\\u002B", "+"), ("\\u002b", "+"), ("\\/", "/"), ("\\n", "\n"), ("\\r", "\n"), ("\\t", " ")];
     let text = escapes.iter().fold(text.to_owned(), |text, (escape, plain)| text.replace(escape, plain));
     let is_own = |rest: &str| rest.split([' ', '\n', '"']).next().is_some_and(|key| key.len() >= KEY_LENGTH);
     !foreign(&text).is_empty() || marked(&text, &SECRET_MARKS).any(|(_, rest)| is_own(window(rest)))
@@ -77,7 +67,8 @@ fn starts_with_key(body: &str) -> bool {
     has_header || (start.len() >= KEY_LENGTH && start.contains(char::is_uppercase))
 }
 
-fn pieces(text: &str) -> Vec<String> {
+/// Returns the long words of the secrets of other programs in a text.
+pub fn pieces_of_secrets(text: &str) -> Vec<String> {
     let words = foreign(text).into_iter().flat_map(|secret| secret.split(|c| !is_base64(c)));
     words.filter(|word| word.len() >= 8).map(String::from).collect()
 }
@@ -122,6 +113,6 @@ mod tests {
         ] {
             assert!(!contains_secret(&json(&harmless)), "{harmless}");
         }
-        assert_eq!(pieces(&pem("PRIVATE KEY")), [body.as_str()]);
+        assert_eq!(pieces_of_secrets(&pem("PRIVATE KEY")), [body.as_str()]);
     }
 }

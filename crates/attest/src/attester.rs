@@ -1,0 +1,146 @@
+//! Attesting one file at a time.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::mpsc,
+};
+
+use jurat_log::{Attestation, Receipt};
+use jurat_verify::internal::checkpoint;
+
+use crate::{
+    Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
+    manifests,
+    place::{Kept, Place},
+    standing::{Repetition, Repetitions},
+};
+
+/// A key and the council that logs its statements. One attester can serve all threads of a server.
+///
+/// Each call blocks until the council has logged the statement. Repeating one after a failure does no harm, since a log
+/// takes a statement only once.
+#[derive(Debug, Clone)]
+pub struct Attester {
+    pub(crate) signer: Signer,
+    pub(crate) council: Council,
+}
+
+/// A logged statement whose evidence is only in memory.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+#[must_use = "without the receipt, and the manifest if there is one, nobody can verify the file offline"]
+pub struct Attested {
+    /// The receipt, with the entry's place in the log.
+    pub logged: LoggedReceipt,
+    /// The content of the manifest, if the claim has one. Nobody can make a private one again.
+    pub manifest: Option<Vec<u8>>,
+    /// What the attestor should know, such as that this very statement has been withdrawn.
+    pub warnings: Vec<Warning>,
+    attestation: Attestation,
+    is_private: bool,
+    anchor: Option<Anchor>,
+}
+
+impl Attester {
+    /// Creates an attester. Nothing is sent yet.
+    pub const fn new(signer: Signer, council: Council) -> Self {
+        Self { signer, council }
+    }
+
+    /// Attests a file, or a folder if the claim has a manifest, and saves the evidence beside it. No other receipt or
+    /// manifest is ever replaced.
+    ///
+    /// Nothing is sent if the receipt can't be written, or if a public claim would reveal a file that was attested
+    /// privately.
+    pub fn attest_file(&self, path: impl AsRef<Path>, claim: &Claim) -> Result<Saved, Failure> {
+        let (sender, events) = mpsc::channel();
+        let on_event = |event| drop(sender.send(event));
+        let result = Batch::of_files(&self.signer, &Files::new([path.as_ref()]), claim, &on_event)
+            .and_then(|batch| batch.submit(&self.council));
+
+        let mut saved = None;
+        let mut warnings = Vec::new();
+        for event in events.try_iter() {
+            match event {
+                Event::Saved(mut receipts) => saved = receipts.pop(),
+                Event::Warning(Warning::KeptPrivate(file)) => {
+                    return Err(Failure::Usage(format!("{file}; nothing was sent")));
+                }
+                // The notice about names is for someone who tries the command.
+                Event::Warning(warning) if warning != Warning::PublicNames => warnings.push(warning),
+                _ => {}
+            }
+        }
+        result?;
+        let saved = saved.ok_or_else(|| Failure::unreachable("the node gave no answer"))?;
+        Ok(Saved { warnings, ..saved })
+    }
+
+    /// Attests content under a name, without reading or writing a disk. The content is not sent.
+    pub fn attest_bytes(&self, name: &str, content: &[u8], claim: &Claim) -> Result<Attested, Failure> {
+        self.attest_digest(name, &Digest::of(content), claim)
+    }
+
+    /// Like [`attest_bytes`](Self::attest_bytes), for content of which you have the SHA-256 digest.
+    pub fn attest_digest(&self, name: &str, digest: &Digest, claim: &Claim) -> Result<Attested, Failure> {
+        let file = Path::new(name);
+        let mut warnings = claim.check()?;
+        let manifest =
+            claim.has_manifest().then(|| manifests::of_content(file, digest, claim)).transpose()?;
+        let attestation = match &manifest {
+            Some(manifest) => Claim::about_manifest().sign(&self.signer, file, &Digest::of(manifest))?,
+            None => claim.sign(&self.signer, file, digest)?,
+        };
+
+        let log = self.council.check(Some(&self.signer))?;
+        let logged = self.council.submit(&attestation, &log)?;
+
+        let mut repetitions = Repetitions::default();
+        if log.had(logged.index) {
+            repetitions.add(Repetition {
+                file: file.into(),
+                index: logged.index,
+                attestation: attestation.clone(),
+            });
+        }
+        warnings.extend(repetitions.look_up(&self.council, log.anchor.as_ref()));
+        Ok(Attested {
+            logged,
+            manifest,
+            warnings,
+            attestation,
+            is_private: claim.is_private(),
+            anchor: log.anchor,
+        })
+    }
+}
+
+impl Attested {
+    /// Saves the evidence where verifiers look for that of a file: the receipt as `FILE.jurat`, or the manifest as
+    /// `FILE.jurat.json` with its receipt. If those names are taken, it gets others. The file itself is not touched.
+    pub fn save_beside(&self, file: impl AsRef<Path>) -> Result<Saved, Failure> {
+        let file: PathBuf = match &self.manifest {
+            Some(manifest) => manifests::store(file.as_ref(), manifest, self.is_private)?,
+            None => file.as_ref().into(),
+        };
+
+        let receipt = &self.logged.receipt;
+        let parsed = Receipt::parse(receipt.as_bytes()).ok();
+        let checkpoint = parsed.and_then(|parsed| checkpoint(parsed.checkpoint()));
+        let checkpoint = checkpoint.ok_or_else(|| Failure::Usage("the receipt was altered".into()))?;
+        let Kept { path, earlier } = Place::beside(&file).keep(
+            &self.attestation,
+            receipt,
+            checkpoint.origin(),
+            None,
+            self.anchor.as_ref(),
+        )?;
+        Ok(Saved {
+            file,
+            receipt: path,
+            earlier_receipt: earlier,
+            logged: self.logged.clone(),
+            warnings: self.warnings.clone(),
+        })
+    }
+}

@@ -1,0 +1,139 @@
+//! Attesting many files in one go. They are selected, signed in rounds, and sent through a pipeline.
+
+mod envelopes;
+mod foreign;
+mod pause;
+mod pipeline;
+mod publication;
+mod receipts;
+mod rounds;
+mod selection;
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use jurat_log::Attestation;
+
+pub use self::{pause::Pause, receipts::Saved, selection::Files};
+use self::{
+    pipeline::Pipeline,
+    rounds::{Purpose, Rounds},
+};
+pub(crate) use self::{publication::Guard, selection::Selected};
+use crate::{
+    Claim, Council, Event, Failure, Signer, Vkey, Warning,
+    event::Reporter,
+    files::directory_of,
+    place::{self, Place, Sent},
+};
+
+/// The work of one `jurat attest`: a statement for each of many files, with a receipt for each on the disk.
+///
+/// It sends hundreds of statements in a request, and a file that fails does not stop the others. Its messages name the
+/// options in [`Files`] by the command's flags.
+#[must_use = "nothing is attested until this is submitted"]
+pub struct Batch<'a> {
+    rounds: Rounds<'a>,
+    reporter: Reporter<'a>,
+    signer: Option<&'a Signer>,
+    publishes_names: bool,
+    pause: Pause,
+}
+
+/// An attestation to be submitted, and the place of its receipt.
+pub(crate) struct Prepared {
+    pub(crate) file: PathBuf,
+    pub(crate) place: Place,
+    pub(crate) attestation: Attestation,
+}
+
+impl<'a> Batch<'a> {
+    /// Selects the files, and writes their manifests if the claim has any. Nothing is sent yet.
+    pub fn of_files(
+        signer: &'a Signer,
+        files: &Files,
+        claim: &Claim,
+        on_event: &'a (dyn Fn(Event) + Sync),
+    ) -> Result<Self, Failure> {
+        let mut reporter = Reporter::new(on_event);
+        let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, &mut reporter)?;
+        let publishes_names = claim.publishes_names();
+        Ok(Self { rounds, reporter, signer: Some(signer), publishes_names, pause: Pause::default() })
+    }
+
+    /// Reads a file of DSSE envelopes or Sigstore bundles that were signed elsewhere. `signer` is needed for those that
+    /// don't name their key by its vkey. `out` is as in [`Files`].
+    pub fn of_envelopes(
+        path: &Path,
+        signer: Option<&Vkey>,
+        out: Option<&Path>,
+        on_event: &'a (dyn Fn(Event) + Sync),
+    ) -> Result<Self, Failure> {
+        let rounds = Rounds::of_envelopes(path, signer, out)?;
+        let mut reporter = Reporter::new(on_event);
+        reporter.has_several_files = rounds.left() > 1;
+        Ok(Self { rounds, reporter, signer: None, publishes_names: false, pause: Pause::default() })
+    }
+
+    /// Signs without a network, and passes each attestation to `on_signed`. Manifests are written, but no receipts.
+    pub fn sign_only(
+        signer: &Signer,
+        files: &Files,
+        claim: &Claim,
+        on_event: &(dyn Fn(Event) + Sync),
+        mut on_signed: impl FnMut(Attestation),
+    ) -> Result<(), Failure> {
+        let mut reporter = Reporter::new(on_event);
+        let mut rounds = Rounds::of_files(signer, files, claim, Purpose::Envelopes, &mut reporter)?;
+        while rounds.left() > 0 {
+            for prepared in rounds.prepare(&reporter)? {
+                on_signed(prepared.attestation);
+            }
+        }
+        reporter.finish()
+    }
+
+    /// The number of files or envelopes.
+    pub fn count(&self) -> usize {
+        self.rounds.left()
+    }
+
+    /// Returns a handle with which a signal handler can end the process without leaving temporary files.
+    pub fn pause(&self) -> Pause {
+        self.pause.clone()
+    }
+
+    /// Has the statements logged, and saves their receipts. After a failure, the same batch can be submitted again.
+    pub fn submit(self, council: &Council) -> Result<(), Failure> {
+        let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
+
+        // No node is asked until there is something to send.
+        let sent = if reporter.has_several_files { Sent::OtherFiles } else { Sent::Nothing };
+        let mut first = Vec::new();
+        while first.is_empty() && rounds.left() > 0 {
+            first = rounds.prepare_writable(sent, &pause, &reporter)?;
+        }
+        if first.is_empty() {
+            return reporter.finish();
+        }
+
+        if publishes_names && !have_receipts(&first) {
+            reporter.warn(Warning::PublicNames);
+        }
+        let log = council.check(signer)?;
+        Pipeline::run(council, &log, &reporter, &pause, first, rounds)?;
+        reporter.finish()
+    }
+}
+
+/// Returns true if there are receipts in one of these directories: then somebody has attested there before, and
+/// knows the consequences.
+fn have_receipts(prepared: &[Prepared]) -> bool {
+    let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
+    directories.into_iter().any(|dir| place::has_receipts(dir).unwrap_or(false))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,314 @@
+//! Submission of many attestations. Each stage has a thread, so that all of them work at once:
+//!
+//! ```text
+//! sign ─► send ─► await answers ─► check and draft ─► sync and place ─► report
+//! ```
+//!
+//! A stage ends when the one before it has ended. It ignores a failure to pass its work on: the next stage is gone only if the
+//! batch has failed or a thread has panicked, and both are reported.
+
+use std::{
+    iter::once,
+    mem::take,
+    sync::{
+        OnceLock,
+        mpsc::{self, Receiver, Sender, SyncSender},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use jurat_client::Client;
+use jurat_log::Attestation;
+
+use super::{
+    Pause, Prepared, Saved,
+    pause::Busy,
+    receipts::{self, Draft, Refused},
+    rounds::Rounds,
+};
+use crate::{
+    Council, Event, Failure,
+    council::{CheckedLog, workers::Pending},
+    event::Reporter,
+    place::Sent,
+    standing::{Repetition, Repetitions},
+};
+
+/// Maximum number of attestations sent in one request. The open requests together fill a node's window.
+const LINES_AT_ONCE: usize = 512;
+/// Maximum size of the attestations sent in one request, in bytes.
+const BYTES_AT_ONCE: usize = 4 << 20;
+/// Maximum number of open requests. With one, the members would take turns instead of working together.
+const OPEN_REQUESTS: usize = 4;
+/// Time for which each request of an import waits for room at an overloaded node. Imports compete for that room, so one
+/// of their many requests is bound to lose all of the usual attempts.
+const IMPORT_PATIENCE: Duration = Duration::from_mins(5);
+/// The pause that an overloaded node asks for.
+const OVERLOAD_PAUSE: Duration = Duration::from_secs(1);
+
+/// The attestations of one request, and its body.
+#[derive(Default)]
+struct Request {
+    files: Vec<Prepared>,
+    body: Vec<u8>,
+}
+
+/// A request that a node has yet to answer.
+struct OpenRequest {
+    files: Vec<Prepared>,
+    answer: Pending<String>,
+}
+
+/// A node's answer, with one line for each file.
+struct Answer {
+    files: Vec<Prepared>,
+    lines: String,
+}
+
+/// The receipts of one answer, in temporary files.
+struct Drafts {
+    drafts: Vec<Result<Draft, Failure>>,
+    busy: Busy,
+}
+
+type Outcomes = Vec<Result<(Saved, Attestation), Failure>>;
+
+pub(super) struct Pipeline<'a> {
+    council: &'a Council,
+    log: &'a CheckedLog,
+    reporter: &'a Reporter<'a>,
+    pause: &'a Pause,
+    /// The first failure that concerns all files. No further request is sent after it.
+    failure: OnceLock<Failure>,
+}
+
+impl<'a> Pipeline<'a> {
+    /// Submits the `first` attestations and those of all later rounds, and saves their receipts.
+    pub(super) fn run(
+        council: &'a Council,
+        log: &'a CheckedLog,
+        reporter: &'a Reporter<'a>,
+        pause: &'a Pause,
+        first: Vec<Prepared>,
+        rounds: Rounds<'_>,
+    ) -> Result<(), Failure> {
+        let all = first.len() + rounds.left();
+        let patience = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
+        reporter.tell(Event::Sending(all));
+
+        let (to_send, requests) = mpsc::sync_channel(OPEN_REQUESTS);
+        // The threads at both ends of this channel each hold one more open request.
+        let (to_await, open_requests) = mpsc::sync_channel(OPEN_REQUESTS - 2);
+        let (to_draft, answers) = mpsc::sync_channel(OPEN_REQUESTS);
+        let (to_place, drafts) = mpsc::sync_channel(OPEN_REQUESTS);
+        // Drafts must not wait for a caller who is slow to take events. The number of files bounds this channel.
+        let (to_report, outcomes) = mpsc::channel();
+
+        let pipeline = Self { council, log, reporter, pause, failure: OnceLock::new() };
+        let (saved, repetitions) = thread::scope(|scope| {
+            let pipeline = &pipeline;
+            scope.spawn(move || pipeline.sign(first, rounds, &to_send));
+            scope.spawn(move || pipeline.send(requests, patience, &to_await));
+            scope.spawn(move || pipeline.await_answers(open_requests, &to_draft));
+            scope.spawn(move || pipeline.draft(answers, &to_place));
+            scope.spawn(move || pipeline.place(&drafts, &to_report));
+            pipeline.report(outcomes)
+        });
+
+        match pipeline.failure.into_inner() {
+            None => {
+                reporter.warn_of(repetitions.look_up(council, log.anchor.as_ref()));
+                Ok(())
+            }
+            Some(failure) if all == 1 => Err(failure),
+            Some(failure) => Err(failure.map(|message| {
+                format!(
+                    "{message}; {} of {all} files got no receipt in this run: run the command again",
+                    all - saved
+                )
+            })),
+        }
+    }
+
+    fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, next: &SyncSender<Request>) {
+        let mut round = first;
+        loop {
+            for request in into_requests(round) {
+                if next.send(request).is_err() {
+                    return;
+                }
+            }
+            if rounds.left() == 0 {
+                return;
+            }
+            round = match rounds.prepare_writable(Sent::OtherFiles, self.pause, self.reporter) {
+                Ok(round) => round,
+                Err(failure) => return self.fail(failure),
+            };
+        }
+    }
+
+    fn send(&self, requests: Receiver<Request>, patience: Duration, next: &SyncSender<OpenRequest>) {
+        for Request { files, body } in requests {
+            if self.failure.get().is_some() {
+                return;
+            }
+            let client = self.council.client.clone();
+            let answer = self.council.workers.spawn(post(client, files.len(), body, patience));
+            let _ = next.send(OpenRequest { files, answer });
+        }
+    }
+
+    /// Awaits the answers in the order of their requests. It goes on after a failure, since what is logged needs its receipt.
+    fn await_answers(&self, requests: Receiver<OpenRequest>, next: &SyncSender<Answer>) {
+        for OpenRequest { files, answer } in requests {
+            match answer.wait() {
+                Ok(lines) => drop(next.send(Answer { files, lines })),
+                Err(failure) => self.fail(failure),
+            }
+        }
+    }
+
+    fn draft(&self, answers: Receiver<Answer>, next: &SyncSender<Drafts>) {
+        for Answer { files, lines } in answers {
+            let busy = self.pause.busy();
+            let drafts = receipts::draft_all(files, &lines_of(&lines), self.log.anchor.as_ref());
+            let _ = next.send(Drafts { drafts, busy });
+        }
+    }
+
+    fn place(&self, drafts: &Receiver<Drafts>, next: &Sender<Outcomes>) {
+        while let Ok(first) = drafts.recv() {
+            // All drafts that are ready share one sync.
+            let ready = once(first).chain(drafts.try_iter().take(OPEN_REQUESTS));
+            let (ready, busy): (Vec<_>, Vec<_>) = ready.map(|Drafts { drafts, busy }| (drafts, busy)).unzip();
+            let outcomes =
+                receipts::keep_all(ready.into_iter().flatten().collect(), self.log.anchor.as_ref());
+            drop(busy);
+            let _ = next.send(outcomes);
+        }
+    }
+
+    /// Returns the number of saved receipts, and the statements among them that the log had before.
+    fn report(&self, outcomes: Receiver<Outcomes>) -> (usize, Repetitions) {
+        let mut count = 0;
+        let mut repetitions = Repetitions::default();
+        for outcomes in outcomes {
+            let mut receipts = Vec::with_capacity(outcomes.len());
+            for outcome in outcomes {
+                match outcome {
+                    Ok((saved, attestation)) => {
+                        let index = saved.logged.index;
+                        if self.log.had(index) {
+                            repetitions.add(Repetition { file: saved.file.clone(), index, attestation });
+                        }
+                        receipts.push(saved);
+                    }
+                    Err(failure) => self.reporter.fail(failure),
+                }
+            }
+            count += receipts.len();
+            self.reporter.tell(Event::Saved(receipts));
+        }
+        (count, repetitions)
+    }
+
+    fn fail(&self, failure: Failure) {
+        self.failure.get_or_init(|| failure);
+    }
+}
+
+/// Divides attestations among requests.
+fn into_requests(round: Vec<Prepared>) -> Vec<Request> {
+    let mut requests = Vec::new();
+    let mut request = Request::default();
+    for prepared in round {
+        let line = prepared.attestation.to_envelope();
+        if request.files.len() == LINES_AT_ONCE || request.body.len() + line.len() > BYTES_AT_ONCE {
+            requests.push(take(&mut request));
+        }
+        request.body.extend_from_slice(line.as_bytes());
+        request.body.push(b'\n');
+        request.files.push(prepared);
+    }
+    if !request.files.is_empty() {
+        requests.push(request);
+    }
+    requests
+}
+
+/// Submits `count` attestations and returns the node's answer. Sending them again does no harm, since a log takes each
+/// only once.
+async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -> Result<String, Failure> {
+    let path = "/api/v1/attestations?wait=receipt";
+    let start = Instant::now();
+    let answer = loop {
+        let answer = client.post_until(path, "application/x-ndjson", body.clone(), is_settled).await?;
+        // A problem's title is the code of its kind.
+        let is_overloaded = answer.status == 503 && answer.problem().title == "overloaded";
+        if !is_overloaded || start.elapsed() >= patience {
+            break answer.success()?;
+        }
+        tokio::time::sleep(OVERLOAD_PAUSE).await;
+    };
+
+    let answer = String::from_utf8(answer.into()).unwrap_or_default();
+    match lines_of(&answer).len() {
+        lines if lines == count => Ok(answer),
+        lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
+    }
+}
+
+/// Returns false if the node could not get some entry logged, as happens when it is cut off from the other members.
+fn is_settled(answer: &[u8]) -> bool {
+    let lines = lines_of(str::from_utf8(answer).unwrap_or_default());
+    // A text search rules out nearly all lines without parsing them.
+    let candidates = lines.into_iter().filter(|line| line.contains("\"error\""));
+    let mut refusals = candidates.filter_map(|line| serde_json::from_str::<Refused>(line).ok());
+    refusals.all(|refusal| refusal.error.status < 500)
+}
+
+fn lines_of(answer: &str) -> Vec<&str> {
+    answer.lines().filter(|line| !line.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::{self, Read as _, Write as _},
+        iter::repeat_n,
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    /// Returns true if a submission outlasts nine refusals with this title.
+    async fn outlasts(title: &str, patience: Duration) -> bool {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let body = format!(r#"{{"title":"{title}","detail":""}}"#);
+        let rest = format!("Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+        thread::spawn(move || {
+            for status in repeat_n("503 Busy", 9).chain(["200 OK"]) {
+                let (mut stream, _) = listener.accept().unwrap();
+                stream.read_exact(&mut [0]).unwrap();
+                write!(stream, "HTTP/1.1 {status}\r\n{rest}").unwrap();
+                // Closing with unread data would reset the connection.
+                let _ = io::copy(&mut stream, &mut io::sink());
+            }
+        });
+
+        post(Client::new(&url, Duration::from_mins(1)).unwrap(), 1, Vec::new(), patience).await.is_ok()
+    }
+
+    #[tokio::test]
+    async fn an_import_waits_for_room_and_for_nothing_else() {
+        let seen = tokio::join!(
+            outlasts("overloaded", IMPORT_PATIENCE),
+            outlasts("overloaded", Duration::ZERO),
+            outlasts("no quorum", IMPORT_PATIENCE)
+        );
+        assert_eq!(seen, (true, false, false));
+    }
+}

@@ -1,0 +1,361 @@
+//! Preparation of attestations. Files are hashed and signed in rounds, so that the council need not wait for the last.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::{Path, PathBuf},
+    vec,
+};
+
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Attestation, Statement, Subject, validate_attestation};
+use jurat_verify::internal::{Evidence, Omissions};
+
+use super::{
+    Files, Pause, Prepared, envelopes,
+    publication::Guard,
+    selection::{Selected, Selection},
+};
+use crate::{
+    Claim, Failure, Signer, Warning,
+    event::Reporter,
+    files::{self, directory_of, receipt_path},
+    manifest::{
+        exclusions::Exclusions,
+        folder::{Folder, Kind},
+    },
+    manifests,
+    place::{Place, Sent, note_vacancies, retain_writable},
+    sidecar::{Sidecar, with_own_name},
+    threads::{busy_threads, in_parallel},
+};
+
+/// Number of files in a round.
+const FILES_AT_ONCE: usize = 2048;
+
+/// The attestations that a batch has yet to prepare.
+pub(super) enum Rounds<'a> {
+    /// Envelopes that were signed elsewhere.
+    Signed(Vec<Prepared>),
+    Files(Box<Unsigned<'a>>),
+}
+
+/// The files that are not yet hashed and signed.
+pub(super) struct Unsigned<'a> {
+    signer: &'a Signer,
+    claim: Claim,
+    guard: Guard,
+    /// True once a file has passed the guard.
+    has_signed: bool,
+    placed: vec::IntoIter<(Selected, Place)>,
+}
+
+/// What the caller wants of the files.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Receipts,
+    /// Only the signed statements.
+    Envelopes,
+}
+
+impl<'a> Rounds<'a> {
+    /// Selects the files, writes their manifests, and chooses the places of their receipts.
+    pub(super) fn of_files(
+        signer: &'a Signer,
+        request: &Files,
+        claim: &Claim,
+        purpose: Purpose,
+        reporter: &mut Reporter<'_>,
+    ) -> Result<Self, Failure> {
+        // A mistake in the claim must not wait until all files are read.
+        let vkey = signer.vkey()?;
+        reporter.warn_of(claim.check()?);
+        if !claim.has_manifest() {
+            let subjects = [Subject::unnamed(&Digest::of(b""))];
+            Statement::compose(&subjects, &claim.predicate_type, claim.predicate.as_deref(), vkey)
+                .map_err(|error| Failure::Usage(error.to_string()))?;
+        }
+
+        let selection = Selection::of(request, claim)?;
+        reporter.warn_of(selection.left_out.describe().map(Warning::LeftOut));
+        selection.check_exclusions(request, reporter)?;
+        let mut guard = if claim.is_private() { Guard::default() } else { Guard::new(request, &selection) };
+        let Selection { mut files, omissions, unreadable, .. } = selection;
+        // Otherwise `out` would get empty directories with the names of private ones.
+        files.retain(|selected| guard.admits_path(&selected.file));
+        reporter.has_several_files = files.len() + unreadable.len() > 1;
+        for failure in unreadable {
+            reporter.fail(failure);
+        }
+
+        let (mut placed, claim) = if claim.has_manifest() {
+            let placed = write_manifests(&files, request, claim, purpose, (&guard, &omissions), reporter)?;
+            // From here on the files are manifests, whose digests reveal nothing.
+            std::mem::take(&mut guard).report(reporter);
+            (placed, Claim::about_manifest())
+        } else {
+            let places = places(&files, request, claim, purpose)?;
+            (files.into_iter().zip(places).collect(), claim.clone())
+        };
+
+        if placed.is_empty() {
+            guard.report(reporter);
+        }
+        demand_files(!placed.is_empty(), reporter)?;
+        if purpose == Purpose::Receipts {
+            reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
+        }
+        note_vacancies(placed.iter_mut().map(|(_, place)| place));
+        Ok(Self::Files(
+            Unsigned { signer, claim, guard, has_signed: false, placed: placed.into_iter() }.into(),
+        ))
+    }
+
+    pub(super) fn of_envelopes(
+        path: &Path,
+        signer: Option<&Vkey>,
+        out: Option<&Path>,
+    ) -> Result<Self, Failure> {
+        read_envelopes(path, signer, out).map(Self::Signed)
+    }
+
+    /// Returns the number of attestations that are left.
+    pub(super) fn left(&self) -> usize {
+        match self {
+            Self::Signed(prepared) => prepared.len(),
+            Self::Files(unsigned) => unsigned.placed.len(),
+        }
+    }
+
+    /// Prepares the next round. A file that can't be read is reported; any other failure concerns all files.
+    pub(super) fn prepare(&mut self, reporter: &Reporter<'_>) -> Result<Vec<Prepared>, Failure> {
+        match self {
+            Self::Signed(prepared) => Ok(std::mem::take(prepared)),
+            Self::Files(unsigned) => unsigned.sign_round(reporter),
+        }
+    }
+
+    /// Like [`prepare`](Self::prepare), without the files whose receipts can't be written.
+    pub(super) fn prepare_writable(
+        &mut self,
+        sent: Sent,
+        pause: &Pause,
+        reporter: &Reporter<'_>,
+    ) -> Result<Vec<Prepared>, Failure> {
+        let mut round = self.prepare(reporter)?;
+
+        // A pause waits until the trial files are removed, but not for a caller who is slow to take events.
+        let mut failures = Vec::new();
+        let busy = pause.busy();
+        retain_writable(&mut round, sent, |failure| failures.push(failure));
+        drop(busy);
+
+        for failure in failures {
+            reporter.fail(failure);
+        }
+        Ok(round)
+    }
+}
+
+impl Unsigned<'_> {
+    fn sign_round(&mut self, reporter: &Reporter<'_>) -> Result<Vec<Prepared>, Failure> {
+        let round: Vec<_> = self.placed.by_ref().take(FILES_AT_ONCE).collect();
+        let mut prepared = Vec::with_capacity(round.len());
+        let sign_all = |files: Vec<(Selected, Place)>| {
+            files.into_iter().map(|(selected, place)| self.sign(selected, place)).collect()
+        };
+        for signed in in_parallel(busy_threads(), round, sign_all) {
+            match signed {
+                Ok(signed) => prepared.extend(signed),
+                Err(failure @ Failure::Unreachable(_)) => reporter.fail(failure),
+                Err(failure) => return Err(failure),
+            }
+        }
+
+        self.guard.report(reporter);
+        self.has_signed |= !prepared.is_empty();
+        demand_files(self.has_signed || self.placed.len() > 0, reporter)?;
+        Ok(prepared)
+    }
+
+    /// Hashes and signs a file. Returns `None` if it stays private.
+    fn sign(&self, selected: Selected, place: Place) -> Result<Option<Prepared>, Failure> {
+        let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
+        let attestation = self.claim.sign(self.signer, &selected.file, &digest)?;
+        let attestation = place.said_before(&attestation).unwrap_or(attestation);
+        Ok(Some(Prepared { file: selected.file, place, attestation }))
+    }
+}
+
+/// Reads envelopes made elsewhere, and chooses the places of their receipts.
+fn read_envelopes(path: &Path, signer: Option<&Vkey>, out: Option<&Path>) -> Result<Vec<Prepared>, Failure> {
+    let attestations = envelopes::read(path, signer)?;
+    if let [attestation] = attestations.as_slice() {
+        let place = out.map_or_else(|| Ok(Place::beside(path)), |out| place_of(out, path))?;
+        return Ok(vec![Prepared { file: path.into(), place, attestation: attestation.clone() }]);
+    }
+    let dir = out.unwrap_or(directory_of(path));
+    make_directory(out)?;
+    // The receipts of several statements about one file get names beside each other.
+    let mut taken = BTreeMap::new();
+    let mut located = out.map(|out| locate(out, &attestations)).unwrap_or_default();
+    let prepared = attestations.into_iter().zip(1..).map(|(attestation, number)| {
+        if let Some(copies) = subject_name(&attestation).and_then(|subject| located.get_mut(&subject)) {
+            // Copies of a file in several subfolders have equal envelopes, and take turns.
+            copies.rotate_left(1);
+            return Prepared { place: Place::beside(&copies[0]), file: copies[0].clone(), attestation };
+        }
+        let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
+        let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
+        let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
+        let name = name.map(|(name, _)| name);
+        let file = dir.join(name.unwrap_or_else(numbered));
+        Prepared { place: Place::beside(&file), file, attestation }
+    });
+    Ok(prepared.collect())
+}
+
+/// Finds the attested files below a directory by name and content, since a statement doesn't name the subfolder.
+fn locate(dir: &Path, attestations: &[Attestation]) -> BTreeMap<(String, Option<Digest>), Vec<PathBuf>> {
+    let wanted: BTreeSet<_> = attestations.iter().filter_map(subject_name).map(|(name, _)| name).collect();
+    let folder = Exclusions::new(vec![".*".into()])
+        .map_err(Failure::Usage)
+        .and_then(|hidden| Folder::list(dir, &hidden));
+
+    let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
+        if let Some(name) = files::name_of(&entry.path).filter(|name| wanted.contains(name)) {
+            located.entry((name, files::digest(&entry.path).ok())).or_default().push(entry.path);
+        }
+    }
+    located
+}
+
+/// Returns the name and digest of a statement's only file, if a file here can have that name.
+fn subject_name(attestation: &Attestation) -> Option<(String, Option<Digest>)> {
+    let statement = validate_attestation(attestation).ok()?;
+    let [subject] = statement.subjects() else { return None };
+    let name = Path::new(subject.name()?).file_name()?.to_str()?;
+    let is_plain = !name.starts_with('.') && !name.chars().any(|c| c.is_control() || "/\\:".contains(c));
+    is_plain.then(|| (name.to_owned(), subject.sha256()))
+}
+
+/// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`. A name that ends with a
+/// slash is a directory, which is made if it is missing.
+fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
+    make_directory(Some(out).filter(|out| out.as_os_str().as_encoded_bytes().ends_with(b"/")))?;
+    Ok(if out.is_dir() {
+        Place::beside(&out.join(file.file_name().unwrap_or_default()))
+    } else {
+        Place::named(out)
+    })
+}
+
+fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
+    dir.map_or(Ok(()), fs::create_dir_all).map_err(|error| {
+        let dir = dir.unwrap_or(Path::new("")).display();
+        Failure::Unreachable(format!("-o names a directory for the receipts; can't make {dir}: {error}"))
+    })
+}
+
+/// Fails if all files were left out.
+fn demand_files(has_files: bool, reporter: &Reporter<'_>) -> Result<(), Failure> {
+    if has_files || reporter.has_failure() { Ok(()) } else { Err(Failure::Usage("no file to attest".into())) }
+}
+
+/// Returns a folder with a manifest into which receipts go. They count as added files there.
+fn attested_folder(placed: &[(Selected, Place)]) -> Option<PathBuf> {
+    let mut evidence = Evidence::default();
+    let samples: BTreeMap<_, _> =
+        placed.iter().map(|(_, place)| (directory_of(place.path()).as_os_str(), place.path())).collect();
+    for receipt in samples.into_values().filter(|receipt| !receipt.exists()) {
+        for above in evidence.enclosing(receipt) {
+            let mut manifests = above.manifests.iter().filter_map(|path| evidence.manifest(path).ok());
+            if manifests.all(|manifest| manifest.exclusions().is_some_and(|it| !it.cover(&above.name))) {
+                return Some(above.folder);
+            }
+        }
+    }
+    None
+}
+
+/// Writes a manifest for each file or folder, and returns the manifests as the files to attest.
+fn write_manifests(
+    files: &[Selected],
+    request: &Files,
+    claim: &Claim,
+    purpose: Purpose,
+    (guard, omissions): (&Guard, &Omissions),
+    reporter: &Reporter<'_>,
+) -> Result<Vec<(Selected, Place)>, Failure> {
+    if request.out.as_deref().and_then(Sidecar::of).is_some() {
+        return Err(Failure::Usage("a manifest and its receipt are two files: give -o a directory".into()));
+    }
+
+    let mut writer = manifests::Writer { claim, reporter, guard, omissions, evidence: Evidence::default() };
+    let mut placed = Vec::new();
+    for (selected, base) in files.iter().zip(bases(files, request, claim, purpose)?) {
+        match writer.write(selected, &base) {
+            Ok(None) => {}
+            Ok(Some(manifest)) => {
+                let place = Place::beside(&manifest.file);
+                placed.push((manifest, place));
+            }
+            Err(failure) => reporter.fail(failure),
+        }
+    }
+    if claim.is_private() && !placed.is_empty() {
+        reporter.warn(Warning::KeepManifest);
+    }
+    Ok(placed)
+}
+
+fn places(
+    files: &[Selected],
+    request: &Files,
+    claim: &Claim,
+    purpose: Purpose,
+) -> Result<Vec<Place>, Failure> {
+    let is_list = || request.checksums.is_some() || request.paths.iter().any(|file| file.is_dir());
+    match (&request.out, files) {
+        (Some(out), [only])
+            if request.paths.len() == 1 && !is_list() && only.below.as_os_str().is_empty() =>
+        {
+            Ok(vec![place_of(out, &only.file)?])
+        }
+        _ => Ok(bases(files, request, claim, purpose)?.iter().map(|base| Place::beside(base)).collect()),
+    }
+}
+
+/// Returns the paths after which the files' receipts are named, and creates their directories.
+fn bases(
+    files: &[Selected],
+    request: &Files,
+    claim: &Claim,
+    purpose: Purpose,
+) -> Result<Vec<PathBuf>, Failure> {
+    let mut bases = Vec::with_capacity(files.len());
+    let mut taken = BTreeSet::new();
+    let mut made = PathBuf::new();
+    let needs_directories =
+        request.out.is_some() || (request.checksums.is_some() && purpose == Purpose::Receipts);
+    for Selected { file, below, .. } in files {
+        let mut base = if claim.has_manifest() { with_own_name(file) } else { file.clone() };
+        if let Some(out) = &request.out {
+            base = out.join(below).join(base.file_name().unwrap_or_default());
+        }
+        if needs_directories {
+            // These paths are all built alike, so their bytes can be compared, which is much faster.
+            if !taken.insert(base.as_os_str().to_owned()) {
+                let message = format!("two files would have the receipt {}", receipt_path(&base).display());
+                return Err(Failure::Usage(message));
+            }
+            if made.as_os_str() != directory_of(&base).as_os_str() {
+                made = directory_of(&base).into();
+                make_directory(Some(&made))?;
+            }
+        }
+        bases.push(base);
+    }
+    Ok(bases)
+}

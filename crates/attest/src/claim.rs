@@ -1,0 +1,219 @@
+//! The claim that an attestor makes about files: a predicate, its type, and how much of it becomes public.
+
+use std::path::Path;
+
+use jurat_crypto::Digest;
+use jurat_log::{Attestation, Subject};
+use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
+use serde::de::IgnoredAny;
+use serde_json::json;
+
+use crate::{Failure, Signer, Warning, checksums, files, manifest, names, secrets};
+
+/// What you say about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct Claim {
+    pub(crate) predicate_type: String,
+    /// The text of a JSON object.
+    pub(crate) predicate: Option<String>,
+    /// What messages call the predicate.
+    label: String,
+    with_names: bool,
+    form: Form,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Form {
+    InLog,
+    Manifest,
+    PrivateManifest,
+}
+
+impl Claim {
+    /// Vouches for a file, and says nothing else.
+    pub fn plain() -> Self {
+        Self {
+            predicate_type: PLAIN_TYPE.into(),
+            predicate: None,
+            label: String::new(),
+            with_names: true,
+            form: Form::InLog,
+        }
+    }
+
+    /// Vouches for a file, with words that readers see beside the verdict.
+    pub fn caption(text: &str) -> Self {
+        Self::saying("the caption", json!({ "caption": text }).to_string())
+    }
+
+    /// Speaks against a file. Readers who trust the signer and ask the log see the file as disputed.
+    pub fn finding(text: &str) -> Self {
+        Self::saying("the finding", json!({ "finding": text }).to_string())
+    }
+
+    /// Says anything else, as the text of a JSON object.
+    pub fn predicate(json: &str) -> Self {
+        Self::saying("the predicate", json.into())
+    }
+
+    /// Like [`predicate`](Self::predicate), from a file. Line ends and indentation are left out of the statement.
+    pub fn predicate_in(path: impl AsRef<Path>) -> Result<Self, Failure> {
+        let path = path.as_ref();
+        let text = files::read_unicode(path, manifest::MAX_BYTES, "predicate")?;
+        let label = format!("the predicate in {}", names::shown(path));
+        // An error names its line, so the check comes first.
+        check_predicate(&text, &label)?;
+        Ok(Self::saying(&label, on_one_line(&text)))
+    }
+
+    fn saying(label: &str, predicate: String) -> Self {
+        Self { predicate: Some(predicate), label: label.into(), ..Self::plain() }
+    }
+
+    /// Sets the URI that names the kind of predicate.
+    pub fn of_type(self, uri: &str) -> Self {
+        Self { predicate_type: uri.into(), ..self }
+    }
+
+    /// Leaves the file's name out of the statement.
+    pub fn without_names(self) -> Self {
+        Self { with_names: false, ..self }
+    }
+
+    /// Keeps the statement in a manifest, and logs only the manifest's digest. This suits a whole folder, or a predicate
+    /// over 64 KiB. Readers need the manifest as well as the receipt.
+    pub fn in_manifest(self) -> Self {
+        Self { form: self.form.max(Form::Manifest), ..self }
+    }
+
+    /// Like [`in_manifest`](Self::in_manifest), with a random salt. The log shows only the signer and the time.
+    pub fn private(self) -> Self {
+        Self { form: Form::PrivateManifest, ..self }
+    }
+
+    /// Refuses a claim that is malformed or contains a secret key, and returns the warnings about any other.
+    ///
+    /// Attesting does this too. Call it yourself to reject a form before its upload is complete.
+    pub fn check(&self) -> Result<Vec<Warning>, Failure> {
+        secrets::refuse_in("the predicate's type", &self.predicate_type)?;
+        if let Some(predicate) = &self.predicate {
+            check_predicate(predicate, &self.label)?;
+        }
+
+        let mut warnings = Vec::new();
+        if !has_scheme(&self.predicate_type) {
+            warnings.push(Warning::TypeIsNotUri(self.predicate_type.clone()));
+        }
+        if self.has_manifest()
+            && Nature::of(&self.predicate_type, self.predicate.as_deref()) == Nature::Finding
+        {
+            warnings.push(Warning::HiddenFinding);
+        }
+        Ok(warnings)
+    }
+
+    /// Returns the claim that is logged about a manifest.
+    pub(crate) fn about_manifest() -> Self {
+        Self::plain().of_type(manifest::PREDICATE_TYPE).without_names()
+    }
+
+    pub(crate) fn has_manifest(&self) -> bool {
+        self.form != Form::InLog
+    }
+
+    pub(crate) fn is_private(&self) -> bool {
+        self.form == Form::PrivateManifest
+    }
+
+    pub(crate) fn publishes_names(&self) -> bool {
+        self.with_names && !self.has_manifest()
+    }
+
+    /// Returns the name under which a file is attested. A bare digest has none.
+    pub(crate) fn name_of(&self, file: &Path, digest: &Digest) -> Option<String> {
+        let is_digest = checksums::typed(file).as_ref() == Some(digest);
+        let name = file.file_name().unwrap_or(file.as_os_str());
+        if !self.with_names || is_digest || name.is_empty() {
+            return None;
+        }
+        Some(name.to_string_lossy().into_owned())
+    }
+
+    /// Signs an in-toto statement that makes this claim about one file.
+    pub(crate) fn sign(&self, signer: &Signer, file: &Path, digest: &Digest) -> Result<Attestation, Failure> {
+        let subject = match self.name_of(file, digest) {
+            Some(name) => Subject::file(name, digest),
+            None => Subject::unnamed(digest),
+        };
+        signer
+            .sign_statement(&[subject], &self.predicate_type, self.predicate.as_deref())
+            .map_err(|failure| failure.about(&names::shown(file)))
+    }
+}
+
+fn check_predicate(json: &str, label: &str) -> Result<(), Failure> {
+    secrets::refuse_in(label, json)?;
+    match serde_json::from_str::<IgnoredAny>(json) {
+        Ok(_) if json.trim_start().starts_with('{') => Ok(()),
+        Ok(_) => Err(Failure::Usage(format!(
+            "{label} is not an object: put it in one, as in {{\"results\": ...}}"
+        ))),
+        Err(error) => Err(Failure::Usage(format!(
+            "{label} is not an object in JSON: {error}; write {{\"caption\": \"...\"}}"
+        ))),
+    }
+}
+
+/// Removes line ends and indentation from valid JSON, whose strings have no line ends. So a file gives the same
+/// statement on every system, and its numbers keep their digits.
+pub(crate) fn on_one_line(json: &str) -> String {
+    json.split(['\n', '\r']).map(str::trim_ascii).collect()
+}
+
+/// Returns true if a text begins like a URI (RFC 3986, section 3.1).
+fn has_scheme(text: &str) -> bool {
+    text.split_once(':').is_some_and(|(scheme, _)| {
+        scheme.starts_with(|c: char| c.is_ascii_alphabetic())
+            && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_refused_in_every_part_of_a_claim() {
+        let key = format!("PRIVATE+KEY+ana+00000000+{}", "Ab0/".repeat(11));
+        for claim in [
+            Claim::caption(&format!("taken by\t{key}")),
+            Claim::caption(&format!("taken by\tghp_{}", "Ab0".repeat(12))),
+            Claim::finding(&key).private(),
+            Claim::predicate(&json!({ "env": key }).to_string()),
+            Claim::plain().of_type(&key),
+        ] {
+            assert!(matches!(claim.check(), Err(Failure::Usage(_))), "{claim:?}");
+        }
+    }
+
+    #[test]
+    fn a_finding_in_a_manifest_and_a_type_that_is_not_a_uri_get_warnings() {
+        let hidden = || vec![Warning::HiddenFinding];
+        for (claim, warnings) in [
+            (Claim::finding("staged"), Vec::new()),
+            (Claim::caption("finding").private(), Vec::new()),
+            (Claim::finding("staged").in_manifest(), hidden()),
+            (Claim::predicate(r#"{"finding":1}"#).private(), hidden()),
+            (Claim::plain().of_type("https://example.org/v1"), Vec::new()),
+            (Claim::plain().of_type("1:2"), vec![Warning::TypeIsNotUri("1:2".into())]),
+        ] {
+            assert_eq!(claim.check(), Ok(warnings), "{claim:?}");
+        }
+    }
+
+    #[test]
+    fn a_private_claim_stays_private() {
+        assert!(Claim::plain().private().in_manifest().is_private());
+    }
+}

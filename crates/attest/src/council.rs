@@ -1,0 +1,144 @@
+//! The log to which statements go: its nodes, and the signatures that its receipts must have.
+
+pub(crate) mod checks;
+pub(crate) mod workers;
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use jurat_client::{Client, LoggedReceipt};
+use jurat_council::CouncilHistory;
+use jurat_log::{Attestation, Policy};
+use jurat_verify::internal::Signers;
+
+use self::{checks::SignatureChecker, workers::Workers};
+use crate::{Anchor, Failure, Signer};
+
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
+const TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The council that logs your statements. Clones share their connections, and the changes of the council that they learn.
+///
+/// Requests block the calling thread. Asynchronous programs should make them in a task that may block.
+#[derive(Debug, Clone)]
+pub struct Council {
+    pub(crate) client: Client,
+    anchor: Arc<Mutex<Option<Anchor>>>,
+    pub(crate) workers: Arc<Workers>,
+}
+
+/// The state of a log just before a submission.
+pub(crate) struct CheckedLog {
+    /// The anchor with the council's latest epoch.
+    pub(crate) anchor: Option<Anchor>,
+    size: u64,
+}
+
+impl CheckedLog {
+    /// Returns true if an entry was logged before the submission. A log takes a statement only once, and answers a
+    /// repetition with the old receipt.
+    pub(crate) const fn had(&self, index: u64) -> bool {
+        index < self.size
+    }
+}
+
+impl Council {
+    /// Names a council by its history or policy, and by the URLs of its nodes, separated by commas. Nothing is sent to a log
+    /// that the anchor doesn't accept, and every receipt is checked against it.
+    ///
+    /// If the nodes fail, those whose URLs are in the anchor are asked.
+    pub fn new(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
+        let mut client = Client::new(nodes, TIMEOUT)?;
+        for spare in nodes_in(&present_policy(&anchor)?) {
+            client.add_spare(spare);
+        }
+        Self::of(client, Some(anchor))
+    }
+
+    /// Like [`new`](Self::new), with only the nodes whose URLs are in the anchor. A history lacks those of the founders.
+    pub fn listed_in(anchor: Anchor) -> Result<Self, Failure> {
+        let policy = present_policy(&anchor)?;
+        let Some(first) = nodes_in(&policy).next() else {
+            return Err(Failure::Usage("the history or policy does not name the nodes of one log".into()));
+        };
+        Self::new(anchor, first)
+    }
+
+    /// Takes any log that these nodes serve. Receipts are checked, except for the signatures of their checkpoints.
+    pub fn unpinned(nodes: &str) -> Result<Self, Failure> {
+        Self::of(Client::new(nodes, TIMEOUT)?, None)
+    }
+
+    fn of(client: Client, anchor: Option<Anchor>) -> Result<Self, Failure> {
+        Ok(Self { client, anchor: Arc::new(Mutex::new(anchor)), workers: Arc::new(Workers::start()?) })
+    }
+
+    /// Asks a node for its council's history. Each step is verified, but the genesis is only the node's word.
+    pub fn history(&self) -> Result<CouncilHistory, Failure> {
+        let client = self.client.clone();
+        self.workers.spawn(async move { checks::fetch_history(&client).await }).wait()
+    }
+
+    /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
+    pub(crate) fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
+        if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
+            signer.check_network(self.history()?.genesis().network())?;
+        }
+
+        let client = self.client.clone();
+        let mut anchor = self.anchor().clone();
+        let checking = self.workers.spawn(async move {
+            let size = match &mut anchor {
+                Some(anchor) => checks::check_log(&client, anchor).await?,
+                None => checks::size_of_log(&client).await?,
+            };
+            Ok(CheckedLog { anchor, size })
+        });
+        let log = checking.wait()?;
+
+        // Another thread may have learnt of a later epoch meanwhile.
+        let mut known = self.anchor();
+        if log.anchor.as_ref().map(Anchor::epoch) > known.as_ref().map(Anchor::epoch) {
+            known.clone_from(&log.anchor);
+        }
+        Ok(log)
+    }
+
+    /// Submits one attestation, and checks its receipt.
+    pub(crate) fn submit(
+        &self,
+        attestation: &Attestation,
+        log: &CheckedLog,
+    ) -> Result<LoggedReceipt, Failure> {
+        let client = self.client.clone();
+        let attestation = attestation.clone();
+        let logged = self.workers.spawn(async move { Ok(client.attest(&attestation).await?) }).wait()?;
+        SignatureChecker::new(log.anchor.as_ref()).check(&logged)?;
+        Ok(logged)
+    }
+
+    fn anchor(&self) -> MutexGuard<'_, Option<Anchor>> {
+        self.anchor.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the policy itself, or that of a history's last epoch.
+fn present_policy(anchor: &Anchor) -> Result<Policy, Failure> {
+    match anchor.signers() {
+        Signers::Policy(policy) => Ok(policy.clone()),
+        Signers::Council(history) => {
+            let policy =
+                history.policy_of(history.epoch()).map_err(|error| Failure::False(error.to_string()))?;
+            policy.ok_or_else(|| Failure::False("the council has no policy".into()))
+        }
+    }
+}
+
+/// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.
+pub fn nodes_in(policy: &Policy) -> impl Iterator<Item = &str> {
+    let has_one_log = policy.origins().all(|origin| Some(origin) == policy.origins().next());
+    let logs = if has_one_log { policy.logs() } else { &[] };
+    logs.iter().filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok())
+}

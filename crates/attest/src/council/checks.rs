@@ -1,0 +1,131 @@
+//! Checks against the anchor: of a log before anything is sent to it, and of the receipts that come back.
+
+use std::fmt::Display;
+
+use jurat_client::{Client, LoggedReceipt};
+use jurat_council::{CouncilHistory, internal::policy_for_epoch};
+use jurat_log::{Checkpoint, EndorsementError, Note, Policy, Receipt, TreeSize};
+
+use crate::{Anchor, Failure};
+
+/// The path of the council's latest checkpoint. `/checkpoint` lags behind it at a node that waits for outside witnesses.
+const CERTIFIED: &str = "/checkpoint?certified";
+
+/// Advice for a policy that knows a log, but too few of a checkpoint's signers.
+const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' \
+    prints the present one, and council.json is right for all";
+
+/// Checks that the node's log satisfies the anchor, since its receipts would be worth nothing otherwise. A history learns
+/// the later epochs. Returns the size of the log.
+pub async fn check_log(client: &Client, anchor: &mut Anchor) -> Result<u64, Failure> {
+    if anchor.history().is_some()
+        && let Ok(offered) = fetch_history(client).await
+    {
+        anchor
+            .extend(offered)
+            .map_err(|failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent")))?;
+    }
+
+    // Nodes of earlier versions have no checkpoint while their log is empty.
+    let Some(certified) = fetch_checkpoint(client, CERTIFIED).await? else { return Ok(0) };
+    if let Err(refusal) = check_checkpoint(client, anchor, &certified).await {
+        // The policy may demand outside witnesses, whose cosignatures only the other checkpoint has.
+        let witnessed = fetch_checkpoint(client, "/checkpoint").await?.ok_or(refusal)?;
+        check_checkpoint(client, anchor, &witnessed).await?;
+    }
+    Ok(size_in(&certified))
+}
+
+/// Returns the size of a log on the node's word. If the node doesn't tell, any entry may be an old one.
+pub(super) async fn size_of_log(client: &Client) -> Result<u64, Failure> {
+    let answer = client.get(CERTIFIED).await?;
+    match answer.status.as_u16() {
+        404 => Ok(0),
+        // The client has waited as long as it may, and a submission would only do so again.
+        429 | 503 => Err(answer.problem().into()),
+        _ => Ok(Note::parse(&answer.body).map_or(u64::MAX, |note| size_in(&note))),
+    }
+}
+
+pub(super) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
+    let body = client.get("/api/v1/council").await?.success()?;
+    CouncilHistory::from_json(&body)
+        .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
+}
+
+async fn fetch_checkpoint(client: &Client, path: &str) -> Result<Option<Note>, Failure> {
+    let answer = client.get(path).await?;
+    if answer.status == 404 {
+        return Ok(None);
+    }
+    Note::parse(&answer.success()?).map(Some).map_err(|error| wrong_log(&error))
+}
+
+fn size_in(note: &Note) -> u64 {
+    Checkpoint::parse(note.text()).map_or(u64::MAX, |checkpoint| checkpoint.size().value())
+}
+
+async fn check_checkpoint(client: &Client, anchor: &Anchor, note: &Note) -> Result<(), Failure> {
+    let checkpoint = Checkpoint::parse(note.text()).map_err(|error| wrong_log(&error))?;
+    // The checkpoint of an empty log names no epoch, and nobody cosigns it.
+    let is_empty = checkpoint.size() == TreeSize::EMPTY;
+    let rule =
+        anchor.rule(if is_empty { None } else { Some(&checkpoint) }).map_err(|error| wrong_log(&error))?;
+    let policy = rule.map_err(|reason| wrong_log(&reason))?.policy;
+
+    match policy.check(note) {
+        Ok(_) => Ok(()),
+        Err(EndorsementError::NoQuorum { .. }) if is_empty => Ok(()),
+        Err(error @ (EndorsementError::NoQuorum { .. } | EndorsementError::NoLogSignature(_))) => {
+            match fetch_history(client).await {
+                Ok(history) if begins_next_epoch(&policy, &history, note, checkpoint.size()) => Ok(()),
+                _ => Err(wrong_log(&format!("{error}; {OTHER_EPOCH_ADVICE}"))),
+            }
+        }
+        Err(error) => Err(wrong_log(&error)),
+    }
+}
+
+/// Returns true if a checkpoint ends an epoch, and the policy is that of the next one. Such a policy accepts the next
+/// receipt, although it may not accept this checkpoint.
+fn begins_next_epoch(policy: &Policy, history: &CouncilHistory, note: &Note, size: TreeSize) -> bool {
+    let ends_epoch = history.steps().last().is_some_and(|step| step.size == size);
+    let is_listed = |key| policy.logs().iter().any(|log| log.vkey == key);
+    let lists_new_members =
+        history.members_of(history.epoch()).all(|seat| is_listed(seat.member.log.clone()));
+    let former = policy_for_epoch(policy, history, history.epoch_at(size));
+    ends_epoch && lists_new_members && former.is_some_and(|former| former.check(note).is_ok())
+}
+
+fn wrong_log(error: &dyn Display) -> Failure {
+    Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
+}
+
+/// Checks the signatures of receipts, each by its own epoch: a repeated statement gets its old receipt.
+pub struct SignatureChecker<'a> {
+    anchor: Option<&'a Anchor>,
+    /// The last note that passed. The receipts of a batch share it.
+    passed: Option<String>,
+}
+
+impl<'a> SignatureChecker<'a> {
+    /// Creates a checker. Without an anchor, every receipt passes.
+    pub const fn new(anchor: Option<&'a Anchor>) -> Self {
+        Self { anchor, passed: None }
+    }
+
+    /// Fails unless the anchor accepts the receipt's checkpoint.
+    pub fn check(&mut self, line: &LoggedReceipt) -> Result<(), Failure> {
+        const WRONG: &str = "the node's receipt is wrong";
+        let Some(anchor) = self.anchor else { return Ok(()) };
+        let wrong = |error: &dyn Display| Failure::False(format!("{WRONG}: {error}"));
+
+        let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
+        if self.passed.as_deref() != Some(receipt.checkpoint()) {
+            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
+            anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
+            self.passed = Some(receipt.checkpoint().into());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,55 @@
+#![doc = include_str!("../README.md")]
+
+mod attester;
+mod batch;
+mod claim;
+mod council;
+mod event;
+mod files;
+mod manifests;
+mod place;
+mod secrets;
+mod signer;
+mod standing;
+mod warning;
+mod withdrawal;
+
+use jurat_verify::internal::{checksums, evidence::sidecar, manifest, names, threads};
+
+pub use attester::{Attested, Attester};
+pub use batch::{Batch, Files, Pause, Saved};
+pub use claim::Claim;
+pub use council::Council;
+pub use event::Event;
+pub use signer::Signer;
+pub use warning::Warning;
+pub use withdrawal::{Target, Withdrawal, Withdrawn};
+
+pub use jurat_client::LoggedReceipt;
+pub use jurat_crypto::SecretKey;
+pub use jurat_verify::{Anchor, Digest, Failure, Vkey};
+
+/// Items for the other commands of the program, which also read keys and write receipts. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        council::{
+            checks::{SignatureChecker, check_log},
+            nodes_in,
+        },
+        place::named::{add_signatures, check_receipt_place, write_receipt},
+        secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},
+        signer::public_key::PublicKey,
+    };
+
+    pub mod files {
+        pub use crate::files::{
+            holds_key, holds_secret,
+            write::{
+                aside_path, cause, check_place, copy_aside, lock_directory_of, put_new, sync,
+                sync_directory_of, temporary, unsynced, unwritable, write_new, write_new_private,
+                write_whole,
+            },
+        };
+    }
+}

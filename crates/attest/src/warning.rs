@@ -1,0 +1,143 @@
+//! Things that an attestor should know, although they stop nothing.
+
+use std::path::PathBuf;
+
+use crate::names::shown;
+
+/// Something unexpected that did not stop the work. It prints as one line for people.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Warning {
+    /// The same statement was logged before, and has been withdrawn. Its receipt is no reason to trust the file.
+    #[error(
+        "{}: this statement stays withdrawn; to vouch again, attest with another caption or predicate",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    Withdrawn {
+        /// The file that the statement is about.
+        file: PathBuf,
+    },
+    /// The same statement was logged before, and its signer has given the file another caption since.
+    #[error(
+        "{}: this statement stays corrected by the caption in entry {by}; to go back, withdraw that entry by its receipt",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    Corrected {
+        /// The file that the statement is about.
+        file: PathBuf,
+        /// The place of the latest caption in the log.
+        by: u64,
+    },
+    /// The same statement was logged before its key joined a federation, so readers don't count it as the federation's.
+    #[error(
+        "{}: this statement was logged before its key joined a federation; to vouch again, attest with another caption \
+         or predicate",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    BeforeEnrolment {
+        /// The file that the statement is about.
+        file: PathBuf,
+    },
+    /// This many statements were logged before, and it is not known whether they still stand.
+    #[error("statements that were logged before, and were not checked for withdrawals and corrections: {0}")]
+    NotLookedUp(usize),
+
+    /// The claim is a finding, and goes into a manifest.
+    #[error(
+        "no reader will find a finding inside a manifest, since readers look up the file's own digest: attest it without one"
+    )]
+    HiddenFinding,
+    /// The predicate's type is not a URI.
+    #[error(
+        "the type {0:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1"
+    )]
+    TypeIsNotUri(String),
+    /// A [`Batch`](crate::Batch) is about to publish the names of files, in folders that have no receipts yet.
+    #[error(
+        "what is attested is public for ever: the names and digests of the files, and who attests; --no-names leaves the \
+         file names out"
+    )]
+    PublicNames,
+
+    /// Files were skipped. The text names them, with the reasons.
+    #[error("{0}")]
+    LeftOut(String),
+    /// Files were skipped because they were attested privately. The text names them.
+    #[error("{0}; name a file alone to attest it in public")]
+    KeptPrivate(String),
+    /// A file that was attested privately is published, as [`Files::publishes_lone_file`](crate::Files) allows.
+    #[error(
+        "{} was attested privately in {}; named alone, it is attested in public",
+        shown(file),
+        shown(manifest)
+    )]
+    #[non_exhaustive]
+    NoLongerPrivate {
+        /// The file.
+        file: PathBuf,
+        /// Its private manifest.
+        manifest: PathBuf,
+    },
+    /// This exclusion matches nothing.
+    #[error("--exclude {0} has no effect: nothing matches it")]
+    IdleExclusion(String),
+    /// Receipts go into this folder, whose manifest they break.
+    #[error(
+        "new receipts in {} count as added files for its manifest: attest the folder again, or move them out; -o names \
+         another place",
+        shown(.0)
+    )]
+    AddsToFolder(PathBuf),
+
+    /// A private manifest was written, which can't be made again.
+    #[error(
+        "keep the manifest (.jurat.json) safe: nobody can make it again, and handing it over reveals what was attested"
+    )]
+    KeepManifest,
+    /// This manifest was written beside others of different content.
+    #[error("the earlier manifests stay; readers of this content need the new one, {}, and its receipt", shown(.0))]
+    FurtherManifest(PathBuf),
+    /// A folder has a file with this name, which Windows can't store.
+    #[error("Windows can't store a name like {}, so a copy there won't verify", shown(.0))]
+    UnfitForWindows(PathBuf),
+    /// Links lead out of a folder, so its manifest doesn't cover their content.
+    #[error(
+        "the content behind links that lead out of the folder is NOT COVERED by the manifest: {}{}; 'cp -RL' makes a copy \
+         without links",
+        shown(first),
+        and_more(*others)
+    )]
+    #[non_exhaustive]
+    UncoveredLinks {
+        /// The first such link.
+        first: PathBuf,
+        /// The number of the others.
+        others: usize,
+    },
+    /// A folder's public manifest lists the files of this private one.
+    #[error(
+        "the manifest lists files that were attested privately, as in {}: the log doesn't learn of them, but its readers do",
+        shown(.0)
+    )]
+    ListsPrivateFiles(PathBuf),
+
+    /// All statements about a file were withdrawn before.
+    #[error("every such statement is withdrawn already, and readers see the first reason")]
+    AlreadyWithdrawn,
+    /// The node's list of the statements about a file may have gaps, for this reason.
+    #[error("the log may have further statements about this file: {0}; try again at another node")]
+    MayHaveMore(String),
+    /// The statement in this receipt is not withdrawn with its file: it is not plain, or of other content or another log.
+    #[error("the statement in {} stays: name that receipt to withdraw it", shown(.0))]
+    OtherStatement(PathBuf),
+    /// This manifest of a whole folder lists a file that is withdrawn.
+    #[error("{} lists the file too, and stays: only the whole folder can be withdrawn", shown(.0))]
+    ListedInFolder(PathBuf),
+}
+
+fn and_more(count: usize) -> String {
+    if count == 0 { String::new() } else { format!(" and {count} more") }
+}

@@ -1,0 +1,148 @@
+//! Taking statements back.
+
+mod choice;
+mod held;
+
+use std::path::Path;
+
+use jurat_log::{
+    Attestation, Subject,
+    internal::{WITHDRAWAL_TYPE, withdrawal_subject},
+};
+use serde_json::json;
+
+use self::{
+    choice::{Choice, Chooser},
+    held::{Held, Named},
+};
+use crate::{
+    Attester, Council, Digest, Failure, LoggedReceipt, Warning, checksums,
+    council::CheckedLog,
+    standing::{Found, LogView},
+};
+
+/// Withdrawals that are signed, but not yet sent.
+#[non_exhaustive]
+#[must_use = "nothing is withdrawn until this is submitted"]
+pub struct Withdrawal<'a> {
+    /// The statements to withdraw, oldest first. There is at least one.
+    pub targets: Vec<Target>,
+    /// What the attestor should know, such as the statements that stay.
+    pub warnings: Vec<Warning>,
+    council: &'a Council,
+    log: CheckedLog,
+}
+
+/// A statement to withdraw.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Target {
+    /// The statement's place in the log.
+    pub index: u64,
+    /// Its caption, if it is a plain statement with one.
+    pub caption: Option<String>,
+    /// The digest under which readers look up its withdrawal.
+    pub subject: Digest,
+    /// The signed withdrawal.
+    pub withdrawal: Attestation,
+}
+
+/// The result of withdrawing.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Withdrawn {
+    /// The statements, oldest first, each with the receipt of its withdrawal.
+    pub statements: Vec<(Target, LoggedReceipt)>,
+    /// What the attestor should know, such as the statements that stay.
+    pub warnings: Vec<Warning>,
+}
+
+impl Attester {
+    /// Withdraws a file, publicly and for good: all your plain statements about its content, whatever their captions, and
+    /// whether or not you still have their receipts. Findings, other predicates and the manifests of folders above it stay.
+    ///
+    /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
+    /// beside it decide. So an admin can withdraw for an attestor of their federation, and a folder's path withdraws its
+    /// manifest.
+    ///
+    /// The node learns the file's digest, unless the file was attested only privately.
+    pub fn withdraw(&self, path: impl AsRef<Path>, reason: &str) -> Result<Withdrawn, Failure> {
+        self.prepare_withdrawal(path, reason)?.submit_all()
+    }
+
+    /// Withdraws all your plain statements that name a digest, which the node learns. A manifest hides the digest of its file,
+    /// so withdraw one [by its receipt](Self::withdraw_receipt).
+    pub fn withdraw_digest(&self, digest: &Digest, reason: &str) -> Result<Withdrawn, Failure> {
+        self.prepare(reason, |chooser| chooser.by_digest(digest))?.submit_all()
+    }
+
+    /// Withdraws the one statement in a receipt.
+    pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
+        let held = Held::of_bytes(Path::new("the text"), receipt.into())?;
+        self.prepare(reason, |chooser| chooser.by_receipt(&held))?.submit_all()
+    }
+
+    /// Like [`withdraw`](Self::withdraw), but sends nothing yet, so that you can show the statements and ask. The path may
+    /// also be a digest, written as `sha256:HEX`.
+    pub fn prepare_withdrawal(
+        &self,
+        path: impl AsRef<Path>,
+        reason: &str,
+    ) -> Result<Withdrawal<'_>, Failure> {
+        let path = path.as_ref();
+        if let Some(digest) = checksums::typed(path) {
+            return self.prepare(reason, |chooser| chooser.by_digest(&digest));
+        }
+        match Named::at(path)? {
+            Named::Receipt(held) => self.prepare(reason, |chooser| chooser.by_receipt(&held)),
+            Named::File(file) => self.prepare(reason, |chooser| chooser.by_file(&file)),
+        }
+    }
+
+    fn prepare(
+        &self,
+        reason: &str,
+        choose: impl FnOnce(&Chooser<'_>) -> Result<Choice, Failure>,
+    ) -> Result<Withdrawal<'_>, Failure> {
+        let own = self.signer.vkey()?;
+        let log = self.council.check(Some(&self.signer))?;
+        let chosen =
+            LogView::open(&self.council, log.anchor.as_ref()).and_then(|log| choose(&Chooser { log, own }));
+        let Choice { statements, warnings } =
+            chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
+
+        // Each statement gets an entry of its own, since a log may accept only short withdrawals from strangers.
+        let predicate = json!({ "reason": reason }).to_string();
+        let mut targets = Vec::new();
+        for Found { index, attestation, caption } in statements {
+            let subject = withdrawal_subject(&attestation);
+            let withdrawal = self.signer.sign_statement(
+                &[Subject::unnamed(&subject)],
+                WITHDRAWAL_TYPE,
+                Some(&predicate),
+            )?;
+            targets.push(Target { index, caption, subject, withdrawal });
+        }
+        Ok(Withdrawal { targets, warnings, council: &self.council, log })
+    }
+}
+
+impl Withdrawal<'_> {
+    /// Sends the withdrawals, and calls `on_logged` with the receipt of each.
+    ///
+    /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction.
+    pub fn submit(self, mut on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
+        for target in self.targets {
+            let logged = self.council.submit(&target.withdrawal, &self.log)?;
+            on_logged(target, logged);
+        }
+        Ok(())
+    }
+
+    fn submit_all(mut self) -> Result<Withdrawn, Failure> {
+        let warnings = std::mem::take(&mut self.warnings);
+        let mut statements = Vec::new();
+        self.submit(|target, logged| statements.push((target, logged)))?;
+        Ok(Withdrawn { statements, warnings })
+    }
+}

@@ -1,0 +1,155 @@
+//! The choice of the statements that someone means. A withdrawal is final, so nothing is guessed.
+
+use std::collections::BTreeSet;
+
+use jurat_log::internal::withdrawal_subject;
+use jurat_verify::internal::{check_withdrawable, checkpoint};
+
+use super::held::{AttestedFile, Held};
+use crate::{
+    Digest, Failure, Vkey, Warning, names,
+    standing::{Found, LogView},
+};
+
+pub(super) struct Chooser<'a> {
+    pub(super) log: LogView,
+    /// The key that withdraws.
+    pub(super) own: &'a Vkey,
+}
+
+/// The statements to withdraw, oldest first.
+#[derive(Default)]
+pub(super) struct Choice {
+    pub(super) statements: Vec<Found>,
+    pub(super) warnings: Vec<Warning>,
+}
+
+impl Chooser<'_> {
+    pub(super) fn by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
+        self.check_authority(held)?;
+        Ok(Choice { statements: vec![held.to_found()], warnings: Vec::new() })
+    }
+
+    pub(super) fn by_digest(&self, digest: &Digest) -> Result<Choice, Failure> {
+        let mut choice = Choice::default();
+        self.add_logged(&mut choice, digest, self.own);
+        if choice.statements.is_empty() {
+            return Err(self.nothing_about(&format!("sha256:{digest}"), &choice.warnings));
+        }
+        Ok(self.without_withdrawn(choice))
+    }
+
+    pub(super) fn by_file(&self, file: &AttestedFile) -> Result<Choice, Failure> {
+        let mut warnings: Vec<Warning> = file.folders.iter().cloned().map(Warning::ListedInFolder).collect();
+        // The first meaning is the usual one. The second serves an admin, and a file that has changed or is gone.
+        let own = file.digest.map(|digest| (self.own, digest));
+        for (signer, digest) in own.into_iter().chain(common_to_receipts(file)) {
+            let mut choice = self.plain_statements(file, signer, &digest)?;
+            if !choice.statements.is_empty() {
+                choice.warnings.extend(warnings);
+                return Ok(self.without_withdrawn(choice));
+            }
+            warnings.retain(|warning| !choice.warnings.contains(warning));
+            warnings.append(&mut choice.warnings);
+        }
+
+        match file.receipts.as_slice() {
+            [] => Err(self.nothing_about(&names::shown(&file.path), &warnings)),
+            [(_, only)] => self.by_receipt(only.as_ref().map_err(Failure::clone)?),
+            several => {
+                let shown: Vec<String> = several.iter().map(|(path, _)| names::shown(path)).collect();
+                Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))))
+            }
+        }
+    }
+
+    /// Returns a key's plain statements about a digest, from the receipts at hand and from the log.
+    fn plain_statements(
+        &self,
+        file: &AttestedFile,
+        signer: &Vkey,
+        digest: &Digest,
+    ) -> Result<Choice, Failure> {
+        let mut choice = Choice::default();
+        let mut others = Vec::new();
+        for held in file.held().filter(|held| held.attestation.attestor().key() == signer.key()) {
+            let is_about_digest = held.plain.as_ref().is_some_and(|plain| plain.digests.contains(digest));
+            if is_about_digest && self.is_of_this_log(held) {
+                self.check_authority(held)?;
+                choice.statements.push(held.to_found());
+            } else {
+                others.push(held);
+            }
+        }
+
+        // Only a receipt has shown the authority to withdraw for another key.
+        let has_authority = signer.key() == self.own.key() || !choice.statements.is_empty();
+        if has_authority && !file.is_secret(digest) {
+            self.add_logged(&mut choice, digest, signer);
+        }
+
+        if !choice.statements.is_empty() {
+            let is_chosen =
+                |held: &Held| choice.statements.iter().any(|found| found.attestation == held.attestation);
+            others.retain(|held| !is_chosen(held) && !self.log.is_withdrawn(&held.attestation));
+            choice.warnings.extend(others.iter().map(|held| Warning::OtherStatement(held.path.clone())));
+        }
+        Ok(choice)
+    }
+
+    fn add_logged(&self, choice: &mut Choice, digest: &Digest, signer: &Vkey) {
+        let (logged, gap) = self.log.plain_statements(digest, signer);
+        choice.statements.extend(logged);
+        choice.warnings.extend(gap.map(|gap| Warning::MayHaveMore(gap.to_string())));
+    }
+
+    /// Sorts the statements, and drops copies and those that are withdrawn already.
+    fn without_withdrawn(&self, Choice { mut statements, mut warnings }: Choice) -> Choice {
+        statements.sort_by_key(|found| found.index);
+        let mut seen = BTreeSet::new();
+        statements.retain(|found| seen.insert(withdrawal_subject(&found.attestation)));
+
+        let (mut withdrawn, mut standing): (Vec<_>, Vec<_>) =
+            statements.into_iter().partition(|found| self.log.is_withdrawn(&found.attestation));
+        if standing.is_empty() {
+            // A job that is run again must succeed. With the same reason, the log answers with the old receipt.
+            standing.extend(withdrawn.pop());
+            warnings.push(Warning::AlreadyWithdrawn);
+        }
+        Choice { statements: standing, warnings }
+    }
+
+    /// Refuses a withdrawal that readers would ignore.
+    fn check_authority(&self, held: &Held) -> Result<(), Failure> {
+        check_withdrawable(&held.receipt, &held.attestation, self.own, self.log.source.clone())
+    }
+
+    fn is_of_this_log(&self, held: &Held) -> bool {
+        checkpoint(held.receipt.checkpoint())
+            .is_some_and(|checkpoint| checkpoint.origin() == self.log.origin())
+    }
+
+    fn nothing_about(&self, what: &str, warnings: &[Warning]) -> Failure {
+        let notes: String = warnings.iter().map(|warning| format!("; {warning}")).collect();
+        Failure::Unreachable(format!(
+            "found no plain statement of {} about {what} in {}: name the receipt of any other statement{notes}",
+            self.own.name(),
+            self.log.origin()
+        ))
+    }
+}
+
+/// Returns the signer and the digest, if all of a file's receipts are plain statements of one key about one content.
+fn common_to_receipts(file: &AttestedFile) -> Option<(&Vkey, Digest)> {
+    let mut common: Option<(&Vkey, Digest)> = None;
+    for (_, held) in &file.receipts {
+        let held = held.as_ref().ok()?;
+        let [digest] = held.plain.as_ref()?.digests[..] else { return None };
+        let signer = held.attestation.attestor();
+        let (first_signer, first_digest) = *common.get_or_insert((signer, digest));
+        if first_signer.key() != signer.key() || first_digest != digest {
+            return None;
+        }
+    }
+    common
+}

@@ -1,0 +1,151 @@
+//! The evidence at hand about something that is to be withdrawn.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
+use jurat_verify::internal::{Evidence, evidence::privacy::Private, statement::Nature};
+
+use crate::{
+    Digest, Failure, files,
+    manifest::{self, Content, Item, Loaded},
+    names,
+    standing::{Found, Plain, caption_in},
+};
+
+/// The meaning of a path.
+pub(super) enum Named {
+    Receipt(Box<Held>),
+    File(Box<AttestedFile>),
+}
+
+/// A file or folder, which may have changed or be gone, with the evidence around it.
+pub(super) struct AttestedFile {
+    pub(super) path: PathBuf,
+    /// The digest of its present content, if it is a file.
+    pub(super) digest: Option<Digest>,
+    /// The receipts that are named after it or its manifests, or the reasons why they can't be read.
+    pub(super) receipts: Vec<(PathBuf, Result<Held, Failure>)>,
+    /// The manifests of the folders above it that list its content.
+    pub(super) folders: Vec<PathBuf>,
+    private: Private,
+}
+
+/// A receipt. Nothing in it is verified yet.
+#[derive(Clone)]
+pub(super) struct Held {
+    pub(super) path: PathBuf,
+    pub(super) receipt: Receipt,
+    pub(super) attestation: Attestation,
+    /// What it says, if it is a plain statement, or endorses a plain manifest of one file.
+    pub(super) plain: Option<Plain>,
+}
+
+impl Named {
+    pub(super) fn at(path: &Path) -> Result<Self, Failure> {
+        if path.extension() == Some(files::RECEIPT_SUFFIX.as_ref()) {
+            return Held::read(path).map(|held| Self::Receipt(held.into()));
+        }
+
+        let mut evidence = Evidence::default();
+        let receipts = evidence.receipts_of(path);
+        if receipts.is_empty() {
+            // A receipt can have any name. Otherwise only the log knows of the file, and must not learn a key's digest.
+            match Held::read(path) {
+                Ok(held) => return Ok(Self::Receipt(held.into())),
+                Err(failure) if !path.is_file() || files::holds_secret(path) => return Err(failure),
+                Err(_) => {}
+            }
+        }
+        AttestedFile::read(path, receipts, &mut evidence).map(|file| Self::File(file.into()))
+    }
+}
+
+impl AttestedFile {
+    fn read(path: &Path, receipts: Vec<PathBuf>, evidence: &mut Evidence) -> Result<Self, Failure> {
+        let digest = if path.is_file() { Some(files::digest(path)?) } else { None };
+
+        let own = evidence.named(path, Path::new("")).manifests;
+        let own: Vec<Rc<Loaded>> =
+            own.iter().filter_map(|manifest| evidence.manifest(manifest).ok()).collect();
+        let receipts = receipts.into_iter().map(|receipt| {
+            let held = Held::read(&receipt).map(|held| held.beside(&own));
+            (receipt, held)
+        });
+
+        let mut folders = Vec::new();
+        if let Some(digest) = &digest {
+            for manifest in evidence.enclosing(path).into_iter().flat_map(|folder| folder.manifests) {
+                if evidence.manifest(&manifest).is_ok_and(|loaded| loaded.with_content(digest).is_some()) {
+                    folders.push(manifest);
+                }
+            }
+        }
+
+        let private = Private::around(evidence, &[path], &BTreeSet::new());
+        Ok(Self { path: path.into(), digest, receipts: receipts.collect(), folders, private })
+    }
+
+    /// Returns the receipts that can be read.
+    pub(super) fn held(&self) -> impl Iterator<Item = &Held> {
+        self.receipts.iter().filter_map(|(_, held)| held.as_ref().ok())
+    }
+
+    /// Returns true if the file was attested privately, and no receipt at hand has published this digest.
+    pub(super) fn is_secret(&self, digest: &Digest) -> bool {
+        let manifest = self.private.manifest_of_path(&self.path).or(self.private.manifest_of_content(digest));
+        let publishes = |held: &Held| {
+            validate_attestation(&held.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
+        };
+        manifest.is_some() && !self.held().any(publishes)
+    }
+}
+
+impl Held {
+    fn read(path: &Path) -> Result<Self, Failure> {
+        Self::of_bytes(path, files::read_up_to(path, MAX_RECEIPT_BYTES + 1, "receipt")?)
+    }
+
+    pub(super) fn of_bytes(path: &Path, bytes: Vec<u8>) -> Result<Self, Failure> {
+        let unreadable =
+            || Failure::Unreachable(format!("{} is not the receipt of an attestation", names::shown(path)));
+        let bytes = files::restore_signed(bytes, files::is_receipt);
+        let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
+        let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;
+        Ok(Self { path: path.into(), plain: Plain::of(&attestation), receipt, attestation })
+    }
+
+    /// Takes over what a manifest says, if the receipt is that of one of these.
+    fn beside(self, manifests: &[Rc<Loaded>]) -> Self {
+        let Ok(statement) = validate_attestation(&self.attestation) else { return self };
+        if statement.predicate_type() != manifest::PREDICATE_TYPE {
+            return self;
+        }
+        let digest = statement.subjects().first().and_then(Subject::sha256);
+        let endorsed =
+            digest.and_then(|digest| manifests.iter().find(|manifest| manifest.has_digest(&digest)));
+        Self { plain: endorsed.and_then(|manifest| plain_in(manifest)), ..self }
+    }
+
+    pub(super) fn to_found(&self) -> Found {
+        Found {
+            index: self.receipt.index().value(),
+            attestation: self.attestation.clone(),
+            caption: self.plain.as_ref().and_then(|plain| plain.caption.clone()),
+        }
+    }
+}
+
+/// Returns what a manifest says, if it only vouches for one file.
+fn plain_in(loaded: &Loaded) -> Option<Plain> {
+    let [Item { content: Content::File(digest), .. }] = loaded.subjects() else { return None };
+    let is_of_folder = loaded.exclusions().is_some();
+    if is_of_folder || loaded.nature != Nature::Plain {
+        return None;
+    }
+    let caption = loaded.report(&loaded.digest).predicate.and_then(|predicate| caption_in(predicate.get()));
+    Some(Plain { digests: vec![*digest], caption })
+}
