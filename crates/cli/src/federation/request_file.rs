@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Failure, files};
 
-/// Maximum size of a file, in bytes.
-const MAX_BYTES: usize = 8 << 10;
+/// Maximum size of a file, in bytes. It may be a whole mail.
+const MAX_BYTES: usize = 32 << 10;
 
 /// A request whose signature is valid for this network and this federation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,21 +61,45 @@ impl RequestFile {
     pub(crate) fn read(path: &Path) -> Result<Option<Self>, String> {
         // A pipe could not be read a second time.
         let json = path.is_file().then(|| files::read_text(path, MAX_BYTES, "request").ok()).flatten();
-        json.map_or(Ok(None), |json| Self::parse(&json))
+        json.map_or(Ok(None), |text| Self::find_in(&String::from_utf8_lossy(&text)))
     }
 
-    fn parse(json: &[u8]) -> Result<Option<Self>, String> {
-        let Ok(Document { network, federation, request }) = serde_json::from_slice(json) else {
-            return Ok(None);
-        };
+    /// Finds a request in a text that a mail program may have wrapped or quoted, or that has a greeting around it. The
+    /// signature shows whether it was put together rightly.
+    fn find_in(text: &str) -> Result<Option<Self>, String> {
+        if let Ok(document) = serde_json::from_str(text) {
+            return Self::of(document).map(Some);
+        }
+
+        // No value in a request has white space.
+        let lines = text.lines().map(|line| line.trim_start_matches(['>', ' ']));
+        let joined: String = lines.flat_map(str::split_whitespace).collect();
+        let mut documents = joined.match_indices("{\"").filter_map(|(start, _)| {
+            serde_json::Deserializer::from_str(&joined[start..]).into_iter::<Document>().next()?.ok()
+        });
+        // An operation's file has the same fields for the requests in it.
+        let has_remains = joined.contains("\"attestor\":") && !joined.contains("\"operation\":");
+        match (documents.next(), documents.next()) {
+            (Some(document), None) => Self::of(document).map(Some),
+            (Some(_), Some(_)) => {
+                Err("the file has several requests to enrol: save each in a file of its own".into())
+            }
+            (None, _) if has_remains => {
+                Err("the request to enrol is damaged: ask for it again, as an attachment".into())
+            }
+            (None, _) => Ok(None),
+        }
+    }
+
+    fn of(Document { network, federation, request }: Document) -> Result<Self, String> {
         let altered = "the request's signature does not verify: ask for the file again";
         let network = NetworkId(network.parse().map_err(|_| altered)?);
         let request = request.verify(network, &federation).ok_or(altered)?;
-        Ok(Some(Self { network, federation, request }))
+        Ok(Self { network, federation, request })
     }
 
     pub(super) fn write(&self, path: &Path) -> Result<(), Failure> {
-        let is_own = |there: &[u8]| matches!(Self::parse(there), Ok(Some(there)) if there.request.key == self.request.key);
+        let is_own = |there: &[u8]| matches!(serde_json::from_slice(there).map(Self::of), Ok(Ok(there)) if there.request.key == self.request.key);
         files::write_result(path, self.to_json()?.as_bytes(), "a request of this key", is_own)
     }
 
@@ -95,20 +119,44 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn no_changed_byte_gives_another_request() {
-        let (network, federation) =
-            (NetworkId(Digest::of(b"network")), FederationId::new("fed:lab").unwrap());
+    fn file() -> RequestFile {
+        let network = NetworkId(Digest::of(b"network"));
+        let federation = FederationId::new("fed:lab").unwrap();
         let key = SigningKey::from_seed(&[1; 32]);
         let request = EnrolmentRequest::sign(KeyName::new("ana").unwrap(), &key, network, &federation);
-        let file = RequestFile { network, federation, request };
-        let json = file.to_json().unwrap().into_bytes();
-        assert_eq!(RequestFile::parse(&json), Ok(Some(file)));
+        RequestFile { network, federation, request }
+    }
 
-        for place in 0..json.len() {
-            let mut changed = json.clone();
+    #[test]
+    fn no_changed_byte_gives_another_request() {
+        let json = file().to_json().unwrap();
+        assert_eq!(RequestFile::find_in(&json), Ok(Some(file())));
+
+        // What follows the request is not a part of it.
+        for place in 0..json.trim_end().len() {
+            let mut changed = json.clone().into_bytes();
             changed[place] ^= 1;
-            assert!(!matches!(RequestFile::parse(&changed), Ok(Some(_))), "byte {place}");
+            let read = RequestFile::find_in(str::from_utf8(&changed).unwrap());
+            let is_layout = json.as_bytes()[place] == b'\n' && read == Ok(Some(file()));
+            assert!(is_layout || !matches!(read, Ok(Some(_))), "byte {place}");
         }
+    }
+
+    #[test]
+    fn a_request_in_a_mail_is_read_or_called_damaged() {
+        let json = file().to_json().unwrap();
+        let pieces = json.lines().flat_map(|line| line.as_bytes().chunks(40));
+        let wrapped: String =
+            pieces.map(|piece| format!("> {}\r\n", str::from_utf8(piece).unwrap())).collect();
+        for mail in [format!("Dear {{admin}},\n\n{json}\nThanks, Ana"), wrapped] {
+            assert_eq!(RequestFile::find_in(&mail), Ok(Some(file())), "{mail}");
+        }
+
+        assert!(RequestFile::find_in(&json[..json.len() - 20]).unwrap_err().contains("damaged"));
+        assert!(RequestFile::find_in(&json.repeat(2)).unwrap_err().contains("several"));
+        assert_eq!(
+            RequestFile::find_in("ana+41db858e+AepKbGPinFIKvvVQexMuxfmVR3auvr57kkIe6mkURtIs"),
+            Ok(None)
+        );
     }
 }
