@@ -46,7 +46,7 @@ fn the_release_recipe_of_the_manual_works() {
 
     let said = run(
         &council,
-        "mkdir dist; echo app > dist/app.tar.gz; echo symbols > dist/app.debug
+        "mkdir dist; echo app > dist/app.tar.gz; echo zipped > dist/app.zip; echo symbols > dist/app.debug
          echo '{\"bomFormat\": \"CycloneDX\"}' > sbom.json; echo '{\"buildDefinition\": {}}' > provenance.json
          ssh-keygen -q -t ed25519 -N '' -C ci -f release
          jurat attest sbom.json --key release.pub 2>&1 || true",
@@ -56,7 +56,19 @@ fn the_release_recipe_of_the_manual_works() {
     let section = MANUAL.split_once("## A release job").unwrap().1;
     let recipe = section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0;
     let said = run(&council, &format!("RELEASE_KEY=$(cat release); rm release\n{recipe}"));
-    assert_eq!(said.matches(": valid").count(), 2, "{said}");
+    assert_eq!(said.matches(": valid").count(), 4, "{said}");
+
+    // The same key joins a federation, takes a download back, and revokes itself.
+    let admin = jurat_tests::path(&council.members()[0].dir);
+    run(
+        &council,
+        &format!(
+            "jurat federation enrol fed:node-1 --key release.vkey; jurat federation add-attestors release.enrol --key {admin}
+             jurat withdraw receipts/app.zip.jurat --reason broken --key release.vkey
+             jurat revoke --key release.vkey --sign-only revocation; jurat operation submit revocation"
+        ),
+    );
+    assert!(run(&council, "jurat attest sbom.json --key release.vkey 2>&1 || true").contains("revoked"));
 }
 
 #[test]

@@ -5,6 +5,7 @@
 mod commands;
 mod evidence;
 mod keys;
+mod library;
 mod lost;
 mod manifests;
 mod model;

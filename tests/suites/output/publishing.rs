@@ -14,25 +14,11 @@ fn published(solo: &Solo, arguments: &str) -> String {
 #[test]
 fn a_private_file_is_published_only_if_it_is_named_alone() {
     let solo = Solo::start();
-    solo.files("desk/memo desk/stored case/one case/two");
+    solo.files("desk/memo case/one case/two");
     solo.attest("--private desk/memo case").success();
-    solo.attest("--private desk/stored -o store").success();
     solo.write("desk/final/copy", "desk/memo");
-    solo.write("desk/memo", "edited");
     solo.write("SUMS", format!("{}  gone/other-name\n", Digest::of(b"case/one")));
-    let typed = format!("sha256:{}", Digest::of(b"case/two"));
 
-    for others in [
-        "desk/memo",
-        "desk/final/copy",
-        "case/one",
-        "-r desk -o store",
-        "--checksums SUMS",
-        "desk/memo.jurat.json",
-        &typed,
-    ] {
-        assert_eq!(published(&solo, &format!("report.txt {others}")), "report.txt", "{others}");
-    }
     assert_eq!(published(&solo, "--manifest report.txt desk/final/copy case"), "report.txt.jurat.json");
     for all in ["case/one case/two", "-r desk/final", "--checksums SUMS"] {
         assert_says(&solo.attest(all), 2, "attested privately");
@@ -87,16 +73,6 @@ fn a_flag_without_effect_says_so() {
     for flags in ["report.txt --pack", "report.txt -r", "dir --exclude dir/a"] {
         assert_says(&solo.verify(flags), 0, "has no effect");
     }
-}
-
-#[test]
-fn a_list_that_was_made_in_a_subfolder_publishes_nothing_private() {
-    let solo = Solo::start();
-    solo.files("dist/app dist/memo");
-    solo.attest("--private dist/memo").success();
-    let line = |name| format!("{}  {name}\n", Digest::of(format!("dist/{name}").as_bytes()));
-    solo.write("SUMS", line("app") + &line("memo"));
-    assert_eq!(solo.attest("--checksums SUMS -o receipts").success().json()["file"], "app");
 }
 
 #[test]

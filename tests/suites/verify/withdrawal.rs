@@ -61,6 +61,7 @@ fn only_the_signer_and_their_admins_withdraw() {
     room.enrol("desk");
     room.enrol("namesake");
     room.attest("other", "desk");
+    room.submit("attest other --caption corrected --key desk.key -o apart/");
     let refused = room.run("withdraw photo --reason x --key namesake.key --node {node}");
     assert!(refused.code == Some(1) && refused.stderr.contains("nothing was sent"), "{refused:?}");
 
@@ -78,6 +79,7 @@ fn only_the_signer_and_their_admins_withdraw() {
 
     room.submit("withdraw photo.jurat --reason miscaptioned --key desk.key -o withdrawal");
     room.submit("withdraw other --reason staged --key {admin}");
+    assert_eq!(outcome(&room.verify("other --receipts apart --node {node} --json")), "1 withdrawn");
     for (file, reason, federation) in
         [("photo", "miscaptioned", None), ("other", "staged", Some("fed:node-1"))]
     {
@@ -143,11 +145,13 @@ fn what_a_node_could_have_invented_is_marked() {
 }
 
 #[test]
-fn a_file_leads_to_its_only_receipt() {
+fn a_file_leads_to_your_own_statements_or_its_only_receipt() {
     let room = Newsroom::start();
     room.attest("photo", "namesake");
-    let refused = room.run("withdraw photo --reason x --key desk.key --node {node}");
+    let refused = room.run("withdraw photo --reason x --key {admin} --node {node}");
     assert!(refused.code == Some(2) && refused.stderr.contains("several receipts"), "{refused:?}");
+    let own = room.run("withdraw photo --reason x --key namesake.key --node {node} --json");
+    assert_eq!(own.success().json()["withdrawn_index"], 1);
 
     fs::write(room.path("memo"), "memo").unwrap();
     room.submit("attest memo --private --key desk.key");
