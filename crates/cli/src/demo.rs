@@ -102,7 +102,7 @@ async fn play(
     }
 
     let (secret, vkey) = keygen::generate(KeyName::new("demo.example/you").map_err(Failure::unreachable)?)?;
-    let attestor = Attestor::from_secret(secret, Path::new("the demo's key"))?;
+    let attestor = Attestor::from_secret(secret)?;
     let files = files_to_attest(&arguments.files)?;
     let policy_path = PathBuf::from(POLICY);
     let policy_text = files::read_bounded(&council.policy, jurat_log::MAX_POLICY_BYTES, "policy")?;

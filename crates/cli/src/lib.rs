@@ -58,6 +58,7 @@ mod run;
 mod saved_files;
 mod secrets;
 mod setup;
+mod signer;
 mod signers;
 mod stamping;
 mod status;
@@ -81,7 +82,7 @@ use clap::{
 };
 use jurat_verify::{
     Failure,
-    internal::{checksums, evidence::sidecar, manifest, names, statement, threads},
+    internal::{checksums, evidence::sidecar, manifest, names, statement},
 };
 
 use defaults::{Defaults, Typed};

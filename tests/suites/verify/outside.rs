@@ -1,4 +1,4 @@
-//! The examples in the README of `jurat-verify` work against a real council.
+//! The examples in the READMEs of `jurat-attest` and `jurat-verify` work against a real council.
 
 use std::{
     fs::{self, File},
@@ -13,8 +13,8 @@ use crate::verify::newsroom::Newsroom;
 #[test]
 fn the_readme_shows_the_programs_that_are_tested() {
     let read = |path: &str| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
-    let readme = read("../crates/verify/README.md");
-    for name in ["attest", "download", "watch"] {
+    for (library, name) in [("attest", "attest"), ("verify", "download"), ("verify", "watch")] {
+        let readme = read(&format!("../crates/{library}/README.md"));
         let program = read(&format!("outside/src/bin/{name}.rs"));
         assert!(readme.contains(&format!("```rust,no_run\n{program}```")), "{name}");
         assert!(!program.contains("internal"), "{name}");
@@ -32,9 +32,8 @@ fn programs_attest_verify_and_watch() {
     };
 
     fs::write(room.path("app.tar"), "app").unwrap();
-    let attested = finish(program("attest", &["app.tar", "desk.key"]));
-    let time = room.verify("app.tar --json").success().json()["no_later_than"].take();
-    assert!(attested.success().stdout.contains(time.as_str().unwrap()), "{attested:?}");
+    let attested = finish(program("attest", &["app.tar", "The release", "desk.key"]));
+    assert_eq!(attested.success().stdout, "entry 1, receipt app.tar.jurat\n");
 
     room.submit("withdraw photo --reason staged --key desk.key");
     for (file, key, code, outcome) in [

@@ -16,6 +16,7 @@ const LAYERS: &[&[&str]] = &[
     &["engine"],
     &["client", "http"],
     &["server", "verify"],
+    &["attest"],
     &["cli"],
     &["node"],
 ];

@@ -4,16 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Policy};
 use jurat_member::CouncilHistory;
-use jurat_server::internal::policy_for_epoch;
 use jurat_verify::internal::first_conflict;
 
-use super::{fetch_history, read_history};
-use crate::{Failure, client::Client, files, names, output::Output};
-
-/// Advice for a policy that knows a log, but too few of a checkpoint's signers.
-pub(crate) const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' prints the present one, and council.json is right for all";
+use super::read_history;
+use crate::{Failure, files, names, output::Output};
 
 /// An update of the pinned history, from the node that a command is about to reach.
 pub(crate) struct Refresh {
@@ -110,19 +105,4 @@ fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory
          the members. 'jurat evidence verify {} --council {shown}' names the signers",
         names::shown(&evidence)
     )))
-}
-
-/// Returns true if a checkpoint ends an epoch, and the policy is that of the next one. Such a policy accepts the next
-/// receipt, although it may not accept this checkpoint.
-pub(crate) async fn begins_next_epoch(client: &Client, policy: &Policy, note: &Note) -> bool {
-    let Ok(history) = fetch_history(client).await else { return false };
-    let Some((step, checkpoint)) = history.steps().last().zip(Checkpoint::parse(note.text()).ok()) else {
-        return false;
-    };
-
-    let is_listed = |key| policy.logs().iter().any(|log| log.vkey == key);
-    let former = policy_for_epoch(policy, &history, history.epoch_at(step.size));
-    step.size == checkpoint.size()
-        && history.members_of(history.epoch()).all(|seat| is_listed(seat.member.log.clone()))
-        && former.is_some_and(|former| former.check(note).is_ok())
 }

@@ -1,8 +1,8 @@
 //! `jurat proposal approve`, `reject`, `withdraw` and `witness`
 
 use clap::Args;
+use jurat_attest::Signer;
 use jurat_client::registry_json::{Query, RequirementsWithVote, VoteShown};
-use jurat_crypto::SigningKey;
 use jurat_trust::{Act, FederationId, KeyRole, Operation, ProposalId, TeamId};
 
 use super::check::say_what_is_missing;
@@ -88,12 +88,12 @@ impl Answer {
 
     /// Returns the signing key if it is that of a member without a federation. A successor may have the name of a
     /// federation that is not its own, so the node's word goes before `--as`.
-    fn lone_link_key(&self, vote: Option<&VoteShown>) -> Result<Option<SigningKey>, Failure> {
+    fn lone_link_key(&self, vote: Option<&VoteShown>) -> Result<Option<Signer>, Failure> {
         if !self.ask.has_only_link_key() {
             return Ok(None);
         }
         let Some(client) = self.ask.client()? else {
-            return self.federation.is_none().then(|| Ok(self.ask.only_key()?.1)).transpose();
+            return self.federation.is_none().then(|| self.ask.only_key()).transpose();
         };
         let Some(vote) = vote else { return Ok(None) };
         // Reading the key may ask for its passphrase, so this is avoided where every member has a federation.
@@ -107,7 +107,7 @@ impl Answer {
             return Ok(None);
         }
 
-        let (_, key) = self.ask.only_key()?;
+        let key = self.ask.only_key()?;
         let public = key.verifying_key();
         let is_lone =
             lone.contains(&hex(&public)) && registry.key(&public)?.answer.role != Some(KeyRole::Admin);

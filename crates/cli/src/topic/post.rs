@@ -4,9 +4,9 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
+use jurat_attest::Signer;
 use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, TopicId, length_rise};
 use jurat_client::bulletin_json::{PostedJson, PriceJson};
-use jurat_crypto::SigningKey;
 use jurat_member::{BULLETIN_SENDER, sender_body};
 use jurat_trust::FederationId;
 use serde::Serialize;
@@ -16,10 +16,10 @@ use crate::{
     Failure,
     client::Client,
     files,
-    operation::signing_key,
     operation_arguments::federation_id,
     output::Output,
     passphrase::PassphraseArguments,
+    signer,
     stamping::{affordable, hand_in, stamp, stamp_time, unknown},
 };
 
@@ -85,7 +85,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let topic = arguments.at.id();
     let sender = arguments.sender.as_ref().zip(arguments.key.as_deref());
     let sender = sender
-        .map(|(sender, key)| Ok::<_, Failure>((sender, signing_key(key, &arguments.passphrase)?)))
+        .map(|(sender, key)| Ok::<_, Failure>((sender, signer::open(key, &arguments.passphrase)?)))
         .transpose()?;
     let said = price::ask(&client, &topic, arguments.sender.as_ref());
     let said = crate::runtime()?.block_on(said)?;
@@ -110,12 +110,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Returns the path for posting as a federation, with its id, the key and the signature in the query.
 fn signed_path(
     federation: &FederationId,
-    key: &SigningKey,
+    key: &Signer,
     said: &PriceJson,
     posting: &Posting,
 ) -> Result<String, Failure> {
     let rules = said.rules().ok_or_else(unknown)?;
-    let signature = BULLETIN_SENDER.sign(key, rules.network, &sender_body(posting.bulletin.header()));
+    let message = BULLETIN_SENDER.message(rules.network, &sender_body(posting.bulletin.header()));
+    let signature = key.sign_for(rules.network, &message)?;
     let [key, signature] =
         [&key.verifying_key().as_bytes()[..], &signature.to_bytes()].map(|bytes| HEXLOWER.encode(bytes));
     Ok(format!("{BULLETINS}?sender={federation}&key={key}&signature={signature}"))
