@@ -72,7 +72,7 @@ pub(crate) struct AskArguments {
     #[command(flatten)]
     passphrase: PassphraseArguments,
     #[arg(skip)]
-    client: OnceLock<Result<Option<Client>, Failure>>,
+    client: Box<OnceLock<Result<Option<Client>, Failure>>>,
 }
 
 /// Identifies an operation.
