@@ -1,0 +1,98 @@
+//! The check that keeps private files out of the log. Every file passes it just before it is signed, however it was
+//! selected.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
+};
+
+use jurat_crypto::Digest;
+use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
+
+use super::{
+    Files,
+    selection::{Selected, Selection},
+};
+use crate::{Failure, Warning, event::Reporter, files, names};
+
+/// Decides which files may become public. By default all may, which suits the digests of manifests.
+#[derive(Default)]
+pub(crate) struct Guard {
+    private: Private,
+    /// True if the user named one file alone, which is the way to publish a private one.
+    is_deliberate: bool,
+    /// The private files that were met since the last report, with their manifests.
+    met: Mutex<BTreeMap<PathBuf, PathBuf>>,
+}
+
+impl Guard {
+    pub(super) fn new(request: &Files, selection: &Selection) -> Self {
+        let files: Vec<_> = selection.files.iter().map(|selected| selected.file.as_path()).collect();
+        let linked =
+            request.paths.iter().filter(|path| path.is_symlink()).filter_map(|link| link.canonicalize().ok());
+        let mut dirs: BTreeSet<_> =
+            linked.map(|real| files::directory_of(&real).into()).chain(selection.walked.clone()).collect();
+        dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
+        Self {
+            private: Private::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
+            is_deliberate: request.publishes_lone_file
+                && request.paths.len() == 1
+                && request.checksums.is_none()
+                && selection.walked.is_empty(),
+            met: Mutex::default(),
+        }
+    }
+
+    /// Returns the digest to sign for a file, or `None` if the file stays private.
+    pub(crate) fn admit(&self, Selected { file, digest, .. }: &Selected) -> Result<Option<Digest>, Failure> {
+        if !self.admits_path(file) {
+            return Ok(None);
+        }
+        let digest = digest.map_or_else(|| files::digest(file), Ok)?;
+        Ok(self.passes(file, self.private.manifest_of_content(&digest)).then_some(digest))
+    }
+
+    /// Returns false if a file or folder stays private, whatever content it has.
+    pub(super) fn admits_path(&self, path: &Path) -> bool {
+        self.passes(path, self.private.manifest_of_path(path))
+    }
+
+    fn passes(&self, file: &Path, manifest: Option<&Path>) -> bool {
+        let Some(manifest) = manifest else { return true };
+        self.met
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(file.into())
+            .or_insert_with(|| manifest.into());
+        self.is_deliberate
+    }
+
+    /// Names the private files that were met.
+    pub(super) fn report(&self, reporter: &Reporter<'_>) {
+        let met = std::mem::take(&mut *self.met.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut left_out = LeftOut::default();
+        for (file, manifest) in met {
+            if self.is_deliberate {
+                reporter.warn(Warning::NoLongerPrivate { file, manifest });
+            } else {
+                left_out.add(&file, &format!("attested privately in {}", names::shown(&manifest)));
+            }
+        }
+        reporter.warn_of(left_out.describe().map(Warning::KeptPrivate));
+    }
+}
+
+/// Returns the directories that may have the listed files which aren't beside their list, as after
+/// `(cd dist && sha256sum *) > SHA256SUMS`. It tries the list's and the working directory, and their subfolders.
+fn homes_of_listed(list: &Path, listed: &[Selected]) -> Vec<PathBuf> {
+    let absent: BTreeSet<_> = listed.iter().filter(|one| !one.file.exists()).map(|one| &one.below).collect();
+    let near = BTreeSet::from([Path::new("."), files::directory_of(list)]);
+    let inner = near.iter().flat_map(|dir| dir.read_dir()).flatten().flatten().map(|entry| entry.path());
+    let roots =
+        near.iter().map(PathBuf::from).chain(inner).filter(|root| !absent.is_empty() && root.is_dir());
+    roots
+        .flat_map(|root| absent.iter().map(move |below| root.join(below)))
+        .filter(|dir| dir.is_dir())
+        .collect()
+}

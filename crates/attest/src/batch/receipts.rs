@@ -1,0 +1,122 @@
+//! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
+
+use std::path::PathBuf;
+
+use jurat_client::{LoggedReceipt, Problem, ReceiptChecker};
+use jurat_log::{Attestation, Origin};
+use serde::Deserialize;
+use tempfile::TempPath;
+
+use super::Prepared;
+use crate::{
+    Anchor, Failure, Warning,
+    council::checks::SignatureChecker,
+    files::{self, directory_of},
+    place::Kept,
+    threads::{busy_threads, in_parallel},
+};
+
+/// Number of threads that sync receipts one by one. A disk does many such syncs together.
+const WRITERS: usize = 64;
+
+/// A logged statement whose receipt is on the disk.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Saved {
+    /// The attested file, or its manifest if it has one.
+    pub file: PathBuf,
+    /// Path of the receipt.
+    pub receipt: PathBuf,
+    /// Only if the file has changed: new path of the receipt for its earlier content.
+    pub earlier_receipt: Option<PathBuf>,
+    /// The receipt as the node sent it, with the entry's place in the log.
+    pub logged: LoggedReceipt,
+    /// What the attestor should know. A [`Batch`](crate::Batch) reports its warnings as events instead.
+    pub warnings: Vec<Warning>,
+}
+
+/// A line of the node's answer that is not a receipt.
+#[derive(Debug, Deserialize)]
+pub(super) struct Refused {
+    pub(super) error: Problem,
+}
+
+/// A receipt that was checked and written, but may not be on the disk yet.
+pub(super) struct Draft {
+    prepared: Prepared,
+    line: LoggedReceipt,
+    origin: Origin,
+    /// `None` if there is already a file in its place.
+    text: Option<TempPath>,
+}
+
+/// Checks many receipts, and writes each beside its place.
+pub(super) fn draft_all(
+    chunk: Vec<Prepared>,
+    lines: &[&str],
+    anchor: Option<&Anchor>,
+) -> Vec<Result<Draft, Failure>> {
+    in_parallel(busy_threads(), chunk.into_iter().zip(lines).collect(), |answers| {
+        let (mut checker, mut signatures) = (ReceiptChecker::new(None), SignatureChecker::new(anchor));
+        answers
+            .into_iter()
+            .map(|(prepared, line)| draft(prepared, line, &mut checker, &mut signatures))
+            .collect()
+    })
+}
+
+/// Syncs drafts and puts them in their places. Returns the result of each, with its attestation.
+pub(super) fn keep_all(
+    drafts: Vec<Result<Draft, Failure>>,
+    anchor: Option<&Anchor>,
+) -> Vec<Result<(Saved, Attestation), Failure>> {
+    // One sync for many files takes about as long as one for a single file.
+    let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
+    let are_synced = drafts.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
+    let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());
+    // Renaming locks the directory, so several threads would only wait for each other.
+    let threads = if are_synced && is_all_new { 1 } else { WRITERS };
+    in_parallel(threads, drafts, |drafts| {
+        drafts.into_iter().map(|draft| keep(draft?, are_synced, anchor)).collect()
+    })
+}
+
+/// Checks that the answer is a receipt of the submitted attestation, and writes it.
+fn draft(
+    prepared: Prepared,
+    line: &str,
+    checker: &mut ReceiptChecker<'_>,
+    signatures: &mut SignatureChecker<'_>,
+) -> Result<Draft, Failure> {
+    let file = prepared.file.display();
+    let line = LoggedReceipt::of_line(line).map_err(|error| match serde_json::from_str(line) {
+        Ok(Refused { error }) => Failure::from(error).about(&file),
+        Err(_) => Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}")),
+    })?;
+    let checkpoint = checker
+        .check(&line, &prepared.attestation)
+        .map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
+    signatures.check(&line).map_err(|failure| failure.about(&file))?;
+    let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
+    Ok(Draft { prepared, line, origin: checkpoint.origin().clone(), text })
+}
+
+/// Puts a receipt in its place.
+fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<(Saved, Attestation), Failure> {
+    let Draft { prepared, line, origin, text } = draft;
+    let synced = match &text {
+        Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
+        _ => Ok(()),
+    };
+    let kept = synced
+        .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, anchor));
+    let Kept { path: receipt, earlier: earlier_receipt } =
+        kept.map_err(|failure| with_advice(failure, line.index))?;
+    let saved = Saved { file: prepared.file, receipt, earlier_receipt, logged: line, warnings: Vec::new() };
+    Ok((saved, prepared.attestation))
+}
+
+fn with_advice(failure: Failure, index: u64) -> Failure {
+    let how = format!("it is entry {index} of the log; attest it again to get the receipt");
+    failure.map(|message| format!("{message}; {how}"))
+}

@@ -1,0 +1,282 @@
+//! The selection of files to attest in a directory.
+
+use std::{
+    collections::HashSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root};
+
+use crate::{
+    Claim, Failure, Warning, checksums,
+    event::Reporter,
+    files::{self, unreadable},
+    manifest::folder::Folder,
+    names,
+    secrets::is_key,
+    sidecar::{Kind, Sidecar, is_hidden},
+};
+
+/// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
+const MAX_KEY_BYTES: usize = 4096;
+
+/// The files of a [`Batch`](crate::Batch), and the place of their receipts.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Files {
+    /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
+    pub paths: Vec<PathBuf>,
+    /// A list such as `SHA256SUMS`, whose digests are attested without reading the files (`--checksums`).
+    pub checksums: Option<PathBuf>,
+    /// Attests every file in the folders, except receipts, links, hidden files and secret keys (`-r`).
+    pub recursive: bool,
+    /// Names and paths to leave out, with wildcards (`--exclude`).
+    pub exclude: Vec<String>,
+    /// A directory for the receipts and manifests, or the path of the only receipt (`-o`). By default they lie beside the
+    /// files.
+    pub out: Option<PathBuf>,
+    /// Publishes a file that was attested privately, if it is the only one named. Otherwise such files are left out.
+    pub publishes_lone_file: bool,
+}
+
+impl Files {
+    /// Names files, with all options off.
+    pub fn new(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
+        Self { paths: paths.into_iter().map(Into::into).collect(), ..Self::default() }
+    }
+}
+
+/// A file to attest.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Selected {
+    pub(crate) file: PathBuf,
+    /// The file's directory, relative to the one that the user named.
+    pub(crate) below: PathBuf,
+    /// The digest, if the user gave it or the file was already read.
+    pub(crate) digest: Option<Digest>,
+}
+
+/// The files to attest, and the skipped ones.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    pub(super) files: Vec<Selected>,
+    pub(super) left_out: LeftOut,
+    pub(super) omissions: Omissions,
+    /// The directories whose files were selected one by one.
+    pub(super) walked: Vec<PathBuf>,
+    /// Files and directories that can't be read.
+    pub(super) unreadable: Vec<Failure>,
+}
+
+impl Selection {
+    /// Selects the files that the user named. Those in directories are sorted by name, so that every run is the same.
+    pub(super) fn of(request: &Files, claim: &Claim) -> Result<Self, Failure> {
+        let mut selection = Self { omissions: Omissions::new(&request.exclude)?, ..Self::default() };
+        let named: HashSet<&PathBuf> = request.paths.iter().collect();
+        for path in &request.paths {
+            // `DIR/*` also names the receipts of the last run, even of files that are gone.
+            let is_incidental = |sidecar: &Sidecar| {
+                sidecar.owners().iter().any(|owner| named.contains(owner))
+                    || (!sidecar.owners().iter().any(|owner| owner.exists())
+                        && named.iter().any(|path| Sidecar::of(path).is_none()))
+            };
+            match Sidecar::of(path).filter(is_incidental) {
+                Some(sidecar) => selection.skip(&sidecar),
+                None => selection.add_named(path, request, claim)?,
+            }
+        }
+        if let Some(store) = request.out.as_deref().filter(|out| out.is_dir() && !claim.has_manifest()) {
+            // At the top of the store, the receipt of `docs/en/index` would stand for `docs/index`.
+            let mut evidence = Evidence::new(Some(store));
+            for selected in selection.files.iter_mut().filter(|selected| named.contains(&selected.file)) {
+                selected.below = evidence.stored_below(&selected.file);
+            }
+        }
+        if let Some(list) = &request.checksums {
+            selection.add_listed(list)?;
+        }
+        Ok(selection)
+    }
+
+    fn add_named(&mut self, path: &Path, request: &Files, claim: &Claim) -> Result<(), Failure> {
+        if let Some(digest) = checksums::typed(path) {
+            self.files.push(Selected {
+                file: digest.to_string().into(),
+                below: PathBuf::new(),
+                digest: Some(digest),
+            });
+            return Ok(());
+        }
+
+        let is_dir = fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir();
+        if self.omissions.cover_named(path) {
+            self.left_out.add(path, "excluded");
+        } else if !is_dir || claim.has_manifest() {
+            if is_dir && !request.exclude.is_empty() {
+                self.try_exclusions(path)?;
+            }
+            self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
+        } else if request.recursive {
+            let root = self.omissions.enter(path);
+            self.add_directory(&root, path, Path::new(""));
+        } else {
+            return Err(Failure::Usage(format!(
+                "{} is a directory: add -r to attest what is in it, or --manifest to attest it as one thing",
+                path.display()
+            )));
+        }
+        Ok(())
+    }
+
+    /// Notes which exclusions apply in a folder that gets a manifest.
+    fn try_exclusions(&mut self, dir: &Path) -> Result<(), Failure> {
+        let root = self.omissions.enter(dir);
+        for name in Folder::list(dir, &self.omissions.signed(dir)?)?.excluded {
+            self.omissions.cover(&root, name.as_ref());
+        }
+        Ok(())
+    }
+
+    /// Stops the batch if an exclusion seems to miss what the user meant, since nothing leaves a log again.
+    pub(super) fn check_exclusions(&self, request: &Files, reporter: &Reporter<'_>) -> Result<(), Failure> {
+        for (pattern, exists) in self.omissions.unused() {
+            if exists {
+                return Err(Failure::Usage(format!(
+                    "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
+                )));
+            }
+            let relative = request.paths.iter().filter(|file| file.is_relative() && file.is_file());
+            if let Some(dir) = relative.flat_map(|file| file.ancestors()).find(|dir| dir.ends_with(pattern)) {
+                return Err(Failure::Usage(format!(
+                    "--exclude {pattern} excludes nothing: for files that are named one by one, give the path {}; nothing was sent",
+                    names::shown(dir)
+                )));
+            }
+            reporter.warn(Warning::IdleExclusion(pattern.into()));
+        }
+
+        // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
+        let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
+        let mut seen = HashSet::new();
+        for path in request.paths.iter().filter(|_| !excluded.is_empty()) {
+            let Some(real) = files::located(path) else { continue };
+            let is_repeated = real.ancestors().any(|above| seen.contains(above)) && !is_hidden(path);
+            if is_repeated && excluded.iter().any(|first| first.iter().count() == path.iter().count()) {
+                let path = names::shown(path);
+                return Err(Failure::Usage(format!(
+                    "{path} is selected twice, as if the shell had expanded a pattern of --exclude: put the pattern in quotes; nothing was sent"
+                )));
+            }
+            seen.insert(real);
+        }
+        Ok(())
+    }
+
+    fn add_listed(&mut self, list: &Path) -> Result<(), Failure> {
+        let root = Root::of(files::directory_of(list));
+        for (name, digest) in checksums::read(list)? {
+            if self.omissions.cover(&root, &name) {
+                self.left_out.add(&name, "excluded");
+            } else {
+                let below = name.parent().unwrap_or(Path::new("")).into();
+                self.files.push(Selected { file: list.with_file_name(name), below, digest: Some(digest) });
+            }
+        }
+        Ok(())
+    }
+
+    fn skip(&mut self, sidecar: &Sidecar) {
+        match sidecar.kind {
+            Kind::Receipt => self.left_out.receipts += 1,
+            Kind::Manifest => self.left_out.add(&sidecar.path, "a manifest"),
+        }
+    }
+
+    fn add_directory(&mut self, root: &Root, dir: &Path, below: &Path) {
+        let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let mut entries = match entries {
+            Ok(entries) => entries,
+            Err(error) => return self.unreadable.push(unreadable(dir, &error)),
+        };
+        entries.sort_by_cached_key(fs::DirEntry::file_name);
+        self.walked.push(dir.into());
+
+        for entry in entries {
+            let (path, name) = (entry.path(), entry.file_name());
+            let kind = match entry.file_type() {
+                Ok(kind) => kind,
+                Err(error) => {
+                    self.unreadable.push(unreadable(&path, &error));
+                    continue;
+                }
+            };
+            let reason = if self.omissions.cover(root, &below.join(&name)) {
+                "excluded"
+            } else if is_hidden(&path) {
+                "hidden"
+            } else if kind.is_dir() {
+                self.add_directory(root, &path, &below.join(&name));
+                continue;
+            } else if kind.is_symlink() {
+                // A link could lead out of the directory, or in circles.
+                "a link"
+            } else if !kind.is_file() {
+                "not a file"
+            } else if let Some(sidecar) = Sidecar::of(&path) {
+                self.skip(&sidecar);
+                continue;
+            } else {
+                let content = read_small(&path, &entry);
+                if !content.as_deref().is_some_and(is_key) {
+                    let digest = content.as_deref().map(Digest::of);
+                    self.files.push(Selected { file: path, below: below.into(), digest });
+                    continue;
+                }
+                "a secret key"
+            };
+            self.left_out.add(&path, reason);
+        }
+    }
+}
+
+/// Reads a file that is small enough to be a key. An error is reported when the file is hashed.
+fn read_small(path: &Path, entry: &fs::DirEntry) -> Option<Vec<u8>> {
+    entry.metadata().ok().filter(|metadata| metadata.len() <= MAX_KEY_BYTES as u64)?;
+    files::read_content(path, MAX_KEY_BYTES, "file").ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn select(path: &Path, recursive: bool) -> Result<Selection, Failure> {
+        Selection::of(&Files { recursive, ..Files::new([path]) }, &Claim::plain())
+    }
+
+    #[test]
+    fn what_is_left_out_is_named() {
+        let dir = tempfile::tempdir().unwrap();
+        let at = |name: &str| dir.path().join(name);
+        fs::create_dir_all(at("sub/.git")).unwrap();
+        for name in ["b", "a", "a.jurat", ".hidden", "sub/c", "sub/.git/config"] {
+            fs::write(at(name), name).unwrap();
+        }
+        fs::write(at("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();
+        std::os::unix::fs::symlink(at("a"), at("link")).unwrap();
+        let selection = select(dir.path(), true).unwrap();
+        let files: Vec<_> =
+            selection.files.iter().map(|file| (file.file.clone(), file.below.to_str().unwrap())).collect();
+        assert_eq!(files, [(at("a"), ""), (at("b"), ""), (at("sub/c"), "sub")]);
+        assert_eq!(selection.files[0].digest, Some(Digest::of(b"a")));
+        let said = selection.left_out.describe().unwrap();
+        for part in
+            [".hidden (hidden)", "ana.key (a secret key)", "link (a link)", ".git (hidden)", "1 receipt"]
+        {
+            assert!(said.contains(part), "{part} in {said}");
+        }
+        assert!(select(dir.path(), false).is_err());
+        assert_eq!(select(&at("a"), false).unwrap().left_out.describe(), None);
+    }
+}

@@ -1,0 +1,234 @@
+//! Manifests, plain and private. That of a file on the disk is stored before its digest is signed, because an entry whose
+//! salt is lost proves nothing.
+//!
+//! Manifests are only ever added: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
+
+use std::{
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+use data_encoding::HEXLOWER;
+use jurat_client::key_file;
+use jurat_crypto::Digest;
+use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
+use serde_json::value::RawValue;
+
+use crate::{
+    Claim, Event, Failure, Warning,
+    batch::{Guard, Selected},
+    claim::on_one_line,
+    event::Reporter,
+    files::{self, affixed, directory_of},
+    manifest::{
+        self, Content, Item, Loaded, Manifest,
+        exclusions::Exclusions,
+        folder::{Folder, Kind},
+        paths,
+    },
+    names,
+    sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
+};
+
+/// Writes the manifests of one batch.
+pub(crate) struct Writer<'a> {
+    pub(crate) claim: &'a Claim,
+    pub(crate) reporter: &'a Reporter<'a>,
+    pub(crate) guard: &'a Guard,
+    pub(crate) omissions: &'a Omissions,
+    pub(crate) evidence: Evidence,
+}
+
+impl Writer<'_> {
+    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest. A file that stays
+    /// private gets none, since anyone who can guess it could guess a manifest without a salt.
+    pub(crate) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Option<Selected>, Failure> {
+        let file = &with_own_name(&selected.file);
+        let predicate = predicate_of(self.claim)?;
+        let mut manifest = if selected.digest.is_none() && file.is_dir() {
+            self.of_folder(&selected.file, directory_of(base))?
+        } else {
+            let Some(digest) = self.guard.admit(selected)? else { return Ok(None) };
+            of_file(file, &digest, self.claim)
+        };
+        manifest.predicate_type.clone_from(&self.claim.predicate_type);
+        manifest.predicate = Some(&predicate);
+
+        let known = self.evidence.named_in(parent(base), file).manifests;
+        let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
+        self.identify(&mut manifest, &known, file)?;
+        let bytes =
+            manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
+        let digest = Digest::of(&bytes);
+
+        let path = store(base, &bytes, self.claim.is_private())
+            .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
+        if known.iter().any(|other| other.subjects() != manifest.subjects)
+            && known.iter().all(|other| other.path != path)
+        {
+            self.reporter.warn(Warning::FurtherManifest(path.clone()));
+        }
+        Ok(Some(Selected { file: path, below: PathBuf::new(), digest: Some(digest) }))
+    }
+
+    /// Describes a folder whose manifest goes into `dir`.
+    fn of_folder(&self, root: &Path, dir: &Path) -> Result<Manifest<'static>, Failure> {
+        let exclusions = self.omissions.signed(root)?;
+        let source = source(root, dir, &exclusions)?;
+        let folder = Folder::list(root, &exclusions)?;
+
+        let mut left_out = LeftOut::default();
+        for name in &folder.excluded {
+            left_out.add(&root.join(name), "excluded");
+        }
+        self.reporter.warn_of(left_out.describe().map(Warning::LeftOut));
+        self.warn(root, &folder, &exclusions);
+
+        let subjects = folder.into_subjects(&|files| self.reporter.tell(Event::Hashed(files)))?;
+        Ok(Manifest { subjects, exclusions: Some(exclusions), source, ..Manifest::default() })
+    }
+
+    /// Says what a user may not expect of a folder's manifest.
+    fn warn(&self, root: &Path, folder: &Folder, exclusions: &Exclusions) {
+        if let Some(entry) = folder.entries.iter().find(|entry| !paths::suits_windows(&entry.name)) {
+            self.reporter.warn(Warning::UnfitForWindows(entry.path.clone()));
+        }
+        if let [first, others @ ..] = folder.uncovered_links(root, exclusions).as_slice() {
+            self.reporter.warn(Warning::UncoveredLinks { first: root.join(first), others: others.len() });
+        }
+
+        let manifests = folder
+            .entries
+            .iter()
+            .filter(|entry| entry.kind == Kind::File && entry.name.ends_with(MANIFEST_SUFFIX));
+        let mut private = manifests
+            .filter(|entry| Evidence::default().manifest(&entry.path).is_ok_and(|it| it.is_private()));
+        if !self.claim.is_private()
+            && let Some(entry) = private.next()
+        {
+            self.reporter.warn(Warning::ListsPrivateFiles(entry.path.clone()));
+        }
+    }
+
+    /// Sets the salt and the revision. Those of a known manifest that says the same give its entry again, and so its
+    /// date. But a folder that has returned to an earlier state needs an entry after that of the state in between.
+    fn identify(
+        &mut self,
+        manifest: &mut Manifest<'_>,
+        known: &[Rc<Loaded>],
+        file: &Path,
+    ) -> Result<(), Failure> {
+        let mut next_revision = None;
+        for loaded in known {
+            let Ok(other) = &loaded.parsed else { continue };
+            let salt = other.salt.clone().filter(|salt| salt.parse::<Digest>().is_ok());
+            if salt.is_some() != self.claim.is_private() || other.subjects != manifest.subjects {
+                continue;
+            }
+            (manifest.salt, manifest.revision) = (salt, other.revision);
+            if manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == loaded.trimmed_digest) {
+                if other.exclusions.is_none() || !self.is_outdated(loaded, manifest, known, file) {
+                    return Ok(());
+                }
+                next_revision = next_revision.max(Some(other.revision.unwrap_or(0).saturating_add(1)));
+            }
+        }
+        manifest.revision = next_revision;
+        manifest.salt = self.claim.is_private().then(new_salt).transpose()?;
+        Ok(())
+    }
+
+    /// Returns true if another manifest of the folder, which may not match it, was attested after `same`.
+    fn is_outdated(
+        &mut self,
+        same: &Loaded,
+        manifest: &Manifest<'_>,
+        known: &[Rc<Loaded>],
+        folder: &Path,
+    ) -> bool {
+        let differs = |other: &Manifest<'_>| {
+            (other.subjects != manifest.subjects || other.exclusions != manifest.exclusions)
+                && other.is_of_same_folder(manifest)
+        };
+        let rivals = known
+            .iter()
+            .filter(|other| !is_aside(&other.path, folder) && other.parsed.as_ref().is_ok_and(differs));
+        let mut later: Vec<_> = rivals.flat_map(|rival| self.evidence.positions_of(rival)).collect();
+        later.extend(
+            self.evidence
+                .lost_manifests(parent(&same.path), folder)
+                .into_iter()
+                .map(|(_, position)| position),
+        );
+        self.evidence.positions_of(same).iter().any(|own| later.iter().any(|other| other.follows(own)))
+    }
+}
+
+/// Returns the content of a new manifest for one file, without looking for an earlier one.
+pub(crate) fn of_content(file: &Path, digest: &Digest, claim: &Claim) -> Result<Vec<u8>, Failure> {
+    let predicate = predicate_of(claim)?;
+    let manifest = Manifest {
+        predicate_type: claim.predicate_type.clone(),
+        predicate: Some(&predicate),
+        salt: claim.is_private().then(new_salt).transpose()?,
+        ..of_file(file, digest, claim)
+    };
+    manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))
+}
+
+fn of_file(file: &Path, digest: &Digest, claim: &Claim) -> Manifest<'static> {
+    let item = Item { name: claim.name_of(file, digest), content: Content::File(*digest) };
+    Manifest { subjects: vec![item], ..Manifest::default() }
+}
+
+fn predicate_of(claim: &Claim) -> Result<Box<RawValue>, Failure> {
+    RawValue::from_string(on_one_line(claim.predicate.as_deref().unwrap_or("{}")))
+        .map_err(Failure::unreachable)
+}
+
+/// Stores a manifest durably beside `base` without replacing any file, and returns its path.
+pub(crate) fn store(base: &Path, bytes: &[u8], is_private: bool) -> Result<PathBuf, Failure> {
+    let places = [affixed("", base, MANIFEST_SUFFIX), further_manifest(base, &Digest::of(bytes))];
+    let has_it = |path: &Path| {
+        path.is_file() && manifest::read(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
+    };
+    if let Some(path) = places.iter().find(|path| has_it(path)) {
+        return Ok(path.clone());
+    }
+
+    let write = if is_private { files::write_new_private } else { files::write_new };
+    for path in places {
+        if write(&path, bytes)? {
+            files::sync_directory_of(&path)?;
+            return Ok(path);
+        }
+    }
+    Err(Failure::Unreachable(format!(
+        "other files have the names for the manifest of {}",
+        names::shown(base)
+    )))
+}
+
+fn new_salt() -> Result<String, Failure> {
+    let mut salt = [0; 32];
+    key_file::fill(&mut salt).map_err(Failure::unreachable)?;
+    Ok(HEXLOWER.encode(&salt))
+}
+
+/// Returns the label of a folder whose manifest goes into `dir`, unless that is beside it. A manifest inside its folder
+/// is refused, since it would be an added file.
+fn source(folder: &Path, dir: &Path, exclusions: &Exclusions) -> Result<Option<String>, Failure> {
+    let real = |path: &Path| path.canonicalize().map_err(|error| files::unreadable(path, &error));
+    let dir = real(dir)?;
+    if dir.strip_prefix(real(folder)?).is_ok_and(|below| !exclusions.cover_path(below)) {
+        return Err(Failure::Usage(format!(
+            "the manifest would change {}: give -o a directory outside it, or one that --exclude names",
+            names::shown(folder)
+        )));
+    }
+
+    // The label stays the same if the folder and the directory move together.
+    let place = files::located(folder).unwrap_or_default();
+    let way = dir.ancestors().find_map(|common| place.strip_prefix(common).ok()).unwrap_or(&place);
+    Ok((parent(&place) != dir).then(|| Digest::of(paths::spell(way).as_bytes()).to_string()[..8].into()))
+}
