@@ -5,6 +5,7 @@ mod catching_up;
 mod checkpointing;
 mod complaints;
 mod epochs;
+mod extra_checkpoints;
 mod fetching;
 mod holdings;
 mod lanes;
@@ -36,6 +37,7 @@ use crate::{
 use catching_up::Lag;
 use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
+use extra_checkpoints::ExtraCheckpoints;
 use peers::Peers;
 use progress::Progress;
 pub use proven::ProvenBatch;
@@ -289,6 +291,7 @@ pub struct Replica {
     checkpoints: BTreeMap<Sequence, BTreeMap<ReplicaId, Signed<Checkpoint>>>,
     /// This replica's states at checkpoint sequences above the stable one.
     states: BTreeMap<Sequence, Checkpoint>,
+    extra: ExtraCheckpoints,
 
     /// The latest ViewChange of each member.
     view_changes: BTreeMap<ReplicaId, Call>,
@@ -359,6 +362,7 @@ impl Replica {
             stable: None,
             checkpoints: BTreeMap::new(),
             states: BTreeMap::new(),
+            extra: ExtraCheckpoints::default(),
             view_changes: BTreeMap::new(),
             new_view: None,
             early: BTreeMap::new(),
@@ -405,6 +409,7 @@ impl Replica {
         // A single member decides its own proposals immediately, as does one whose vote completes a quorum.
         self.deliver();
         if !self.is_held {
+            self.sign_extra_checkpoint();
             self.watch_progress();
             self.follow_complaints();
             self.pass_over();

@@ -115,8 +115,14 @@ impl Requests {
         let shares = 4 * members.len() + 1;
         let for_relays = (max_requests / shares).max(1).min(max_requests / 2);
 
+        // A relay that led each batch with a request of over half its size would keep out all such requests of members.
+        let mut leading = relays.clone();
+        leading.retain(|source| {
+            self.lanes.get_mut(source).is_some_and(|lane| lane.next_size() <= max_bytes / 2)
+        });
+
         let mut batch = Vec::new();
-        let mut bytes = self.fill(&mut batch, relays.clone(), for_relays, max_bytes / shares);
+        let mut bytes = self.fill(&mut batch, leading, for_relays, max_bytes / shares);
         for lanes in [members, relays] {
             bytes += self.fill(&mut batch, lanes, max_requests, max_bytes.saturating_sub(bytes));
         }
@@ -276,6 +282,18 @@ mod tests {
         for own in [16, 2, 0] {
             let batch = requests.take(20, 400);
             assert_eq!((batch.len(), (0..18).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
+        }
+    }
+
+    #[test]
+    fn the_large_requests_of_a_relay_do_not_keep_out_that_of_a_member() {
+        let mut requests = Requests::new(0);
+        for i in 0..3 {
+            let source = if i < 2 { Source::Relay(ReplicaId(0)) } else { Source::Member(ReplicaId(1)) };
+            requests.insert(source, digest(i), 201, 0);
+        }
+        for i in [2, 0, 1] {
+            assert_eq!(requests.take(20, 400), [digest(i)]);
         }
     }
 

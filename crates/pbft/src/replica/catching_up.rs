@@ -28,6 +28,8 @@ pub(super) struct Lag {
     pub(super) links: Vec<(EpochLink, Council)>,
     /// Requests for decisions, while other members are ahead.
     pub(super) fetching: Option<Fetching>,
+    /// Time that the application grants each answer at least, in milliseconds.
+    pub(super) min_patience: u64,
     /// Value of `delivered` at the last status. It distinguishes a lasting delay from a momentary one.
     pub(super) delivered_at_status: Sequence,
     /// Number of status intervals without new decisions while others are ahead.
@@ -197,11 +199,12 @@ impl Replica {
         soon
     }
 
-    /// Sends a member this replica's Checkpoints above `stable` again.
+    /// Sends a member this replica's Checkpoints above `stable` again. Only the latest extra one is worth that.
     fn resend_checkpoints(&mut self, to: ReplicaId, stable: Sequence) {
         let own: Vec<_> = self
             .checkpoints
             .range(stable.next()..)
+            .filter(|(sequence, _)| **sequence >= self.executed || self.is_regular(**sequence))
             .filter_map(|(_, members)| members.get(&self.voter.id).cloned())
             .collect();
         for checkpoint in own {

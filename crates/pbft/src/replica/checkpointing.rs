@@ -13,6 +13,7 @@ impl Replica {
             return self.refuse(Refusal::Unasked);
         }
         self.executed = sequence;
+        self.extra.latest = change.is_none().then_some(Checkpoint { sequence, state, next: None });
         self.requests.end_execution();
         self.note_execution(sequence);
         // After a restart, batches below a stable checkpoint may be executed again, including the last batch
@@ -21,7 +22,8 @@ impl Replica {
             if let Some(change) = change {
                 self.note_ending(sequence, change);
             }
-            if change.is_some() || sequence.0.is_multiple_of(self.config.checkpoint_interval) {
+            // The state of an extra checkpoint from before a restart is compared too.
+            if change.is_some() || self.is_regular(sequence) || self.states.contains_key(&sequence) {
                 self.reach_checkpoint(sequence, state, change);
             }
         }
@@ -36,7 +38,12 @@ impl Replica {
         }
     }
 
-    fn reach_checkpoint(&mut self, sequence: Sequence, state: StateDigest, change: Option<Change>) {
+    pub(super) fn reach_checkpoint(
+        &mut self,
+        sequence: Sequence,
+        state: StateDigest,
+        change: Option<Change>,
+    ) {
         // While decisions are executed again after a restart, the end of the epoch may be known in advance.
         let ending = self.epoch.ending.as_ref().filter(|ending| ending.sequence == sequence);
         let next = ending.map(|ending| *ending.next.digest());
@@ -74,9 +81,8 @@ impl Replica {
     }
 
     pub(super) fn on_checkpoint(&mut self, checkpoint: Signed<Checkpoint>) {
-        let Checkpoint { sequence, next, .. } = checkpoint.statement;
-        let is_due = next.is_some() || sequence.0.is_multiple_of(self.config.checkpoint_interval);
-        if sequence <= self.low() || !is_due {
+        let sequence = checkpoint.statement.sequence;
+        if sequence <= self.low() || !self.is_possible(&checkpoint.statement) {
             return self.refuse(Refusal::OutOfWindow);
         }
         if checkpoint.signer == self.voter.id {
@@ -165,7 +171,9 @@ impl Replica {
             return;
         }
         // A state from before a restart may be unknown here, but it was compared when it was computed.
-        if let Some(own) = self.states.get(&sequence).copied()
+        let continues_epoch = certificate.checkpoint.next.is_none();
+        let latest = self.extra.latest.filter(|latest| continues_epoch && latest.sequence == sequence);
+        if let Some(own) = self.states.get(&sequence).copied().or(latest)
             && own != certificate.checkpoint
         {
             return self.diverge(certificate.checkpoint, own);

@@ -174,6 +174,12 @@ impl Replica {
             .filter(|(_, executed)| *executed > self.delivered)
     }
 
+    /// Tells the replica how long an honest member's answer may take, in milliseconds. It takes nobody for slow before that.
+    #[doc(hidden)]
+    pub const fn expect_answers_within(&mut self, time: u64) {
+        self.lag.min_patience = time.saturating_mul(4);
+    }
+
     /// Starts to fetch decisions from other members, until none of them is ahead.
     pub(super) fn fetch_decisions(&mut self) {
         self.lag.fetching.get_or_insert_default();
@@ -195,6 +201,8 @@ impl Replica {
             }
         }
         fetching.set_patience(&ahead, self.council.max_faulty(), interval);
+        let longest = interval.saturating_mul(PATIENCE << MAX_DOUBLINGS);
+        fetching.patience = fetching.patience.max(self.lag.min_patience.min(longest));
         if let Some(member) = fetching.late(now) {
             fetching.fail(member, now, interval);
             fetching.paces.entry(member).or_default().doublings = (fetching.doublings + 1).min(MAX_DOUBLINGS);

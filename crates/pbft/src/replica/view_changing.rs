@@ -262,6 +262,12 @@ impl Replica {
     /// Begins a view with a verified NewView.
     fn begin(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         self.ready.records.push(Record::NewView(new_view.clone()));
+        // The primary's copies are probably still under way to the members whose statuses lack this view.
+        let arrived = self.now.elapsed.saturating_add(self.config.view_change_timeout / 2);
+        for member in &self.peers.connected {
+            let next = self.peers.next_repeat.entry(*member).or_default();
+            *next = arrived.max(*next);
+        }
         self.enter(new_view, start);
         let sequences: Vec<Sequence> = self.slots.keys().copied().collect();
         for sequence in sequences {

@@ -75,6 +75,12 @@ impl Lane {
         self.unproposed_bytes
     }
 
+    /// Returns the size of the oldest request that is not in any proposal, or 0 if there is none.
+    pub(super) fn next_size(&mut self) -> usize {
+        let next = self.queue.since(self.proposed_below).find(|(.., waiting)| !waiting.proposed);
+        next.map_or(0, |(.., waiting)| waiting.size)
+    }
+
     /// Adds the oldest requests that are not in any proposal to a batch, and returns their size. The first may exceed
     /// the `share`, but only a batch's only request may exceed the `room` in bytes.
     pub(super) fn take(&mut self, batch: &mut Vec<RequestDigest>, share: Amount, room: usize) -> usize {
