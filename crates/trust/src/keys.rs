@@ -228,6 +228,12 @@ impl Keys {
         core::iter::once(first).chain(self.successors.get(&first).into_iter().flatten().copied())
     }
 
+    /// Returns the key that replaced this one by one rotation.
+    pub(crate) fn successor(&self, key: Index<Key>) -> Option<Index<Key>> {
+        let successors = self.successors.get(&self.table.at(key).person)?;
+        successors.get(successors.partition_point(|other| *other <= key)).copied()
+    }
+
     pub(crate) fn standing(&self, key: &KeyBytes, at: OrderedTime) -> KeyStanding {
         match self.find(key).map(|index| self.table.at(index).revocation) {
             None => self

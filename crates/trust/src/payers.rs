@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Act, Action, BULLETIN_PRICE, CheckedOperation, FederationId, KeyBytes, Operation, OrderedTime,
-    ProposalId, Registry, Rejection, Revoker, SequenceDomain, Status,
+    ProposalId, Registry, Rejection, RevocationTerms, Revoker, SequenceDomain, Status,
     federation::Federation,
     keys::{Key, Role},
     membership::Roster,
@@ -157,6 +157,31 @@ impl Payers {
                 notice.at > self.as_of || registry.takes_date_back(&operation.operation, notice)
             })
             && (registry.keys.find(&key).is_some() || is_live_in_log())
+    }
+
+    /// Returns true if admins revoke a key in use of their federation, directly or as the last successor of another.
+    #[must_use]
+    pub fn is_first_revocation(&self, registry: &Registry, operation: &CheckedOperation) -> bool {
+        let Operation { federation, act: Act::RevokeKey { key, grace_until }, .. } = &operation.operation
+        else {
+            return false;
+        };
+        let (Ok(author), Some(mut key)) = (registry.find(federation), registry.keys.find(&key.into())) else {
+            return false;
+        };
+        if RevocationTerms::read(*grace_until).is_some_and(|terms| terms.with_successors) {
+            key = registry.keys.chain(key).next_back().unwrap_or(key);
+        }
+
+        let key = registry.keys.table.at(key);
+        let is_admin = |signer: KeyBytes| {
+            self.working(registry, &signer)
+                .is_some_and(|key| key.federation == author && key.role == Role::Admin)
+        };
+        key.federation == author
+            && key.revocation.is_none_or(|known| known.revoked_at > self.as_of)
+            && !operation.signers.is_empty()
+            && operation.signers().all(is_admin)
     }
 
     /// Returns the payer of an operation. Anyone can add signatures to a logged operation or remove some, so a

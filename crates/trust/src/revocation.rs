@@ -93,6 +93,17 @@ impl Operation {
     }
 }
 
+impl Act {
+    /// Returns true if acts like this one can change the records of a whole chain of keys again and again: with another
+    /// date of theft, or with an earlier end of grace. No other act can, unless a quorum has decided it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_chain_revocation(&self) -> bool {
+        let Self::RevokeKey { grace_until, .. } = self else { return false };
+        RevocationTerms::read(*grace_until).map_or(grace_until.0 > 0, |terms| terms.with_successors)
+    }
+}
+
 /// The author of a revocation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

@@ -219,7 +219,7 @@ impl Registry {
             retired: last.retired.or(report.revoked_by.map(|_| occasion.index)),
         };
 
-        let next = place.and_then(|place| self.keys.chain(place).find(|other| *other > place));
+        let next = place.and_then(|place| self.keys.successor(place));
         KeyRecord {
             key: *key,
             holder: report.federation.map(|federation| federation.id).zip(report.role),
