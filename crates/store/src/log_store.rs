@@ -293,6 +293,12 @@ impl LogStore {
         LogReader(Arc::clone(&self.shared))
     }
 
+    /// Lifts [`MAX_UNFLUSHED_BYTES`], for an owner that waits for flushes by itself and can't refuse a batch of any size.
+    #[doc(hidden)]
+    pub fn accept_any_batch(&mut self) {
+        self.shared.memory_mut().limit = usize::MAX;
+    }
+
     /// Appends a batch in memory and returns the new state of the log. After an error nothing was appended.
     ///
     /// The first batch of a log may have any number; each later one must have the next.

@@ -29,6 +29,8 @@ pub(super) struct Memory {
     pub(super) refreshed: Option<(TreeSize, Arc<str>)>,
     /// Number of checkpoints that were stored after a larger or equal one.
     pub(super) backfilled: u64,
+    /// Maximum number of bytes that wait for a flush.
+    pub(super) limit: usize,
 }
 
 /// Everything appended between two flushes.
@@ -99,7 +101,16 @@ impl Memory {
     /// Creates the state after opening a log, when everything is on disk.
     pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Bundle) -> Self {
         let growing = Generation::new(flushed, NewEntries::after(flushed.size.value(), open_bundle, 0));
-        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle, refreshed: None, backfilled: 0 }
+        Self {
+            edge,
+            flushed,
+            frozen: None,
+            growing,
+            flush: Flush::Idle,
+            refreshed: None,
+            backfilled: 0,
+            limit: MAX_UNFLUSHED_BYTES,
+        }
     }
 
     pub(super) fn head(&self) -> LogHead {
@@ -140,7 +151,7 @@ impl Memory {
 
     /// Counts bytes that wait for a flush; returns an error if the limit would be exceeded.
     pub(super) fn reserve(&mut self, bytes: usize) -> Result<(), LogError> {
-        if self.unflushed_bytes() + bytes > MAX_UNFLUSHED_BYTES {
+        if self.unflushed_bytes() + bytes > self.limit {
             return Err(LogError::NotFlushed);
         }
         self.growing.bytes += bytes;

@@ -205,6 +205,12 @@ fn appending_ends_when_nothing_is_flushed() {
     assert!(matches!(store.append(batch(fit as u64 + 1)), Err(LogError::NotFlushed)));
     assert!(matches!(store.reader().put_checkpoint(size(0), "note"), Err(LogError::NotFlushed)));
     assert_eq!(store.reader().head(), head);
+
+    store.accept_any_batch();
+    store.append(batch(fit as u64 + 1)).unwrap();
+    store.reader().put_checkpoint(size(0), "note").unwrap();
+    assert!(store.reader().unflushed_bytes() > jurat_store::MAX_UNFLUSHED_BYTES);
+
     let long = Arc::from(vec![0; jurat_store::MAX_SEQUENCE_RECORD_BYTES + 1]);
     let batch = Batch { sequence: 1, time: UnixMillis(1), record: long, entries: Vec::new() };
     assert!(matches!(store.append(batch), Err(LogError::TooLong { .. })));
