@@ -69,10 +69,12 @@ pub(crate) struct Bill {
     pub(crate) original: Option<Digest>,
     /// True if the entry is a known writer's envelope under another name.
     pub(crate) is_copy: bool,
+    /// True if the entry revokes a key in use, which a spent allowance must not prevent.
+    pub(crate) is_urgent: bool,
 }
 
 impl Bill {
-    pub(crate) const FREE: Self = Self { payer: None, original: None, is_copy: false };
+    pub(crate) const FREE: Self = Self { payer: None, original: None, is_copy: false, is_urgent: false };
     const COPY: Self = Self { is_copy: true, ..Self::to(Payer::Strangers) };
 
     const fn to(payer: Payer) -> Self {
@@ -127,9 +129,16 @@ impl Terms {
         }
     }
 
+    /// Finds the payer of any operation but a key's revocation of itself.
+    pub(crate) fn bill_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Bill {
+        let payer = self.payers.of_operation(registry, operation);
+        let is_urgent = payer == Payer::Guests || self.payers.is_first_revocation(registry, operation);
+        Bill { is_urgent, ..Bill::to(payer) }
+    }
+
     fn bill_operation(&self, operation: &CheckedOperation, records: Records<'_>) -> Bill {
         let Some((key, _)) = operation.operation().as_self_revocation() else {
-            return Bill::to(self.payers.of_operation(records.registry, operation));
+            return self.bill_federation(operation, records.registry);
         };
 
         let original = revocation_mark(&key.into());

@@ -16,6 +16,7 @@ mod limits;
 mod member;
 mod member_address;
 mod neighbours;
+mod pace;
 mod pool;
 mod protocol;
 mod record;
@@ -73,6 +74,7 @@ pub mod internal {
         member::{
             dates::{Checkpoints, Sizes},
             disaster::Muster,
+            pausing::Pause,
             rejoin::Absence,
             renewal::Renewal,
             roll_call::RollCall,

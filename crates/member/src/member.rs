@@ -3,6 +3,7 @@
 mod admitting;
 mod arrival;
 mod certifying;
+mod chain_revocations;
 mod changing;
 mod copying;
 pub(crate) mod dates;
@@ -14,6 +15,7 @@ mod housekeeping;
 mod intake;
 mod metering;
 mod ordering;
+pub(crate) mod pausing;
 mod rations;
 mod refresh;
 pub(crate) mod rejoin;
@@ -31,7 +33,7 @@ use std::{
 use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
 use jurat_log::{BatchStamp, TreeSize};
 use jurat_pbft::{Decision, EpochLink, Input, Now, Recipient, Replica, ReplicaId, Sequence};
-use jurat_trust::Registry;
+use jurat_trust::{Registry, internal::Standing as StandingRecord};
 
 use super::{
     BulletinMessage, CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
@@ -42,6 +44,7 @@ use super::{
     cosigning::{Cosigning, Mark},
     electorate::Electorate,
     internal::Extension as _,
+    pace::Pace,
     pool::{Account, Pool},
     recovery::{Executed, Position, StateToStore},
     window::Window,
@@ -142,6 +145,9 @@ pub struct Core<L> {
     window: Window,
     meter: metering::Meter,
     admitting: admitting::Admitting,
+    places: chain_revocations::Places,
+    /// The record with which those of standing start, once the log was seen to have it.
+    start_record: Option<StandingRecord>,
     /// Keys of the attestors of entries that are copied or recovered.
     pub(super) attestors: KeyCache,
     pub(super) cosigning: Cosigning,
@@ -160,6 +166,8 @@ pub struct Core<L> {
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
     /// First sequence of the missed batches whose entries seem to be in the pool already.
     pooled_from: Option<Sequence>,
+    pauses: pausing::Pauses,
+    pace: Pace,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -185,6 +193,8 @@ pub struct Core<L> {
     dates: dates::Dates,
     /// True once this node has had all that its neighbours had, since its start or the loss of its journal.
     has_caught_up: bool,
+    /// The answer of [`is_current`](Self::is_current).
+    is_current: bool,
     next_certification: Option<u64>,
     pub(super) now: Now,
     counters: Counters,
@@ -204,6 +214,8 @@ impl<L: Ledger> Core<L> {
         Self {
             meter: metering::Meter::new(&registry, &history, &limits, Usage::default()),
             admitting: admitting::Admitting::default(),
+            places: chain_revocations::Places::default(),
+            start_record: None,
             dates: dates::Dates::new(ledger.certified()),
             history,
             electorate,
@@ -225,6 +237,8 @@ impl<L: Ledger> Core<L> {
             fetches: Vec::new(),
             requested: BTreeMap::new(),
             pooled_from: None,
+            pauses: pausing::Pauses::default(),
+            pace: Pace::default(),
             slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
@@ -241,6 +255,7 @@ impl<L: Ledger> Core<L> {
             roll: roll_call::Roll::default(),
             rosters: disaster::Rosters::default(),
             has_caught_up: false,
+            is_current: false,
             next_certification: None,
             now: Now::default(),
             counters: Counters::default(),
@@ -275,6 +290,8 @@ impl<L: Ledger> Core<L> {
         self.keep_house();
         self.certify();
         self.note_progress();
+        self.review_currency();
+        self.review_pause();
         self.ask_for_dates();
     }
 
@@ -371,6 +388,9 @@ impl<L: Ledger> Core<L> {
         if let Some(muster) = disaster::Muster::unwrap_from(message) {
             self.on_muster(from, muster);
         }
+        if let Some(pause) = pausing::Pause::unwrap_from(message) {
+            self.on_pause(from, pause);
+        }
         if let Some(renewal) = renewal::Renewal::unwrap_from(message) {
             self.on_renewal(from, &renewal);
         }
@@ -383,6 +403,8 @@ impl<L: Ledger> Core<L> {
         // The member's last known time must not be compared with later times of the others.
         self.clocks.retain(|other| other != member);
         self.rosters.forget(member);
+        self.pauses.forget(member);
+        self.is_current = false;
         self.consensus(Input::Disconnected(member));
     }
 
@@ -397,12 +419,11 @@ impl<L: Ledger> Core<L> {
         self.repeat_refresh(member);
         self.rosters.forget(member);
         self.call_roll(member);
-        let now = self.now.elapsed;
-        // Only members order waiting entries. A member that reconnects often receives them from the primary
-        // instead.
-        if self.history.council().contains(member) && self.allowance(member).may_be_greeted(now) {
-            self.pass_on(member, self.pool.with_changes(self.own_account()));
-        }
+        self.is_current = false;
+        self.pace.forget(member);
+        self.pauses.forget(member);
+        self.repeat_pause(Recipient::One(member));
+        self.send_waiting(member);
         self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
             Input::ConnectedWithComplaints(member)
         } else {

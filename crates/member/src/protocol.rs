@@ -11,6 +11,7 @@
 //! | 3 | `Message::Complaint` |
 //! | 4 | extensions |
 //! | 5 | extensions for stand-ins, renewed changes and copied checkpoints |
+//! | 6 | an extension that pauses new entries |
 //!
 //! # Adding a frame
 //!
@@ -37,7 +38,7 @@ use jurat_trust::RulesVersion;
 
 use super::{
     BulletinMessage, Frame,
-    internal::{Checkpoints, Extension as _, Muster, Renewal},
+    internal::{Checkpoints, Extension as _, Muster, Pause, Renewal},
 };
 
 /// A version of the protocol between members.
@@ -48,7 +49,7 @@ impl ProtocolVersion {
     /// The oldest version that this program speaks.
     pub const OLDEST: Self = Self(1);
     /// The newest version that this program speaks.
-    pub const NEWEST: Self = Self(5);
+    pub const NEWEST: Self = Self(6);
     /// The first version in which decided batches are sent with their entries.
     pub(super) const COPIES: Self = Self(2);
     /// The first version in which members complain about a primary before they call for a new view.
@@ -59,6 +60,8 @@ impl ProtocolVersion {
     /// The first version in which survivors journal the stand-ins, and members copy checkpoints.
     #[doc(hidden)]
     pub const FIFTH: Self = Self(5);
+    /// The first version in which a node that copies the log can ask for no new entries.
+    pub(super) const PAUSES: Self = Self(6);
 
     /// Number of the version.
     #[must_use]
@@ -110,6 +113,9 @@ impl Frame {
                 ) =>
             {
                 ProtocolVersion::FIFTH
+            }
+            Self::Bulletins(message) if matches!(message.extension_kind(), Some(Pause::KIND)) => {
+                ProtocolVersion::PAUSES
             }
             Self::Bulletins(message) if message.extension_kind().is_some() => ProtocolVersion::EXTENSIONS,
             Self::Bulletins(message) => match message {
@@ -331,6 +337,7 @@ mod tests {
         assert_eq!(messages.map(|message| Frame::Bulletins(message).since().number()), [4; 3]);
         let later = [Number::<1>(7).wrap(), Number::<2>(7).wrap(), Number::<65>(7).wrap()];
         assert_eq!(later.map(|message| Frame::Bulletins(message).since().number()), [5; 3]);
+        assert_eq!(Frame::Bulletins(Pause(true).wrap()).since().number(), 6);
     }
 
     #[test]

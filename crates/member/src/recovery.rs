@@ -25,6 +25,7 @@ use super::{
     member::{Ending, renewal::Overtaken},
     pool::Account,
     record::Labelled,
+    state_digest,
 };
 use jurat_codec as codec;
 
@@ -344,6 +345,8 @@ impl<L: Ledger> Core<L> {
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
         replica.limit_proposals();
+        let (size, root) = ledger.head();
+        replica.allow_extra_checkpoints((!is_ending).then(|| state_digest(size, &root, &registry.digest())));
         let ready = replica.take_ready();
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
@@ -382,10 +385,10 @@ impl<L: Ledger> Core<L> {
 
     /// Passes the pool's entries to the replica. Those of other members wait apart, since they may be a flood.
     fn resume_waiting(&mut self) {
-        let waiting =
-            self.pool.iter().filter(|(leaf, _)| !self.is_held_back(leaf) && !self.is_suspended(leaf));
+        let waiting = self.pool.entries().map(|entry| (entry.leaf(), entry));
+        let waiting = waiting.filter(|(leaf, _)| !self.is_held_back(leaf) && !self.is_suspended(leaf));
         let requests = waiting.filter_map(|(leaf, entry)| {
-            Some((self.pool.account_of(leaf)?.source(), RequestDigest(*leaf), entry.0.len()))
+            Some((self.pool.account_of(leaf)?.source(), RequestDigest(*leaf), self.weight_of(entry)))
         });
         let requests: Vec<_> = requests.collect();
         self.replica.submit(self.now, &requests);

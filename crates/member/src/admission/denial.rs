@@ -62,12 +62,36 @@ pub enum Denial {
     /// The registry has no room for the operation's records.
     #[error(transparent)]
     Growth(Box<Rejection>),
+    /// The place of a revocation that may change a chain of keys is taken.
+    #[error(
+        "another revocation with successors or with a grace period waits at this node: submit again in a second, or \
+         revoke only the key in use, at once"
+    )]
+    RevocationWaits,
+    /// The node would refuse the entry, but may lack batches that the council has.
+    #[error(
+        "this node may lack the council's latest decisions, so it can't judge the entry: submit again in a moment, or \
+         to another member"
+    )]
+    Behind,
     /// The node keeps the rest of its disk for known writers.
     #[error("this node keeps the rest of its disk for known writers: submit to another member, or later")]
     DiskLow,
     /// The node has no room for any entry.
     #[error("this node's disk is almost full: submit to another member, or once its operator has made room")]
     DiskFull,
+}
+
+impl Denial {
+    /// Returns the answer of a node that may lack the council's latest batches.
+    #[must_use]
+    pub fn while_behind(self) -> Self {
+        match self {
+            // These ask for another try anyway.
+            Self::Unpaid(_) | Self::RevocationWaits | Self::DiskLow | Self::DiskFull => self,
+            _ => Self::Behind,
+        }
+    }
 }
 
 const fn advice_for(payer: Payer) -> &'static str {

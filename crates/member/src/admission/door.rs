@@ -8,7 +8,7 @@ use jurat_trust::{
     internal::{Payer, Payers},
 };
 
-use super::{Denial, Envelope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
+use super::{Bill, Denial, Envelope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
 use crate::EntryBytes;
 
 /// Time in which a member's ration grows by several revocations.
@@ -44,13 +44,14 @@ impl Door {
     }
 
     /// Checks that an entry fits its allowance, behind others of `ahead` bytes.
-    pub(crate) fn require_room(&self, payer: Payer, ahead: u64, bytes: u64, wall: u64) -> Result<(), Denial> {
+    pub(crate) fn require_room(&self, bill: Bill, ahead: u64, bytes: u64, wall: u64) -> Result<(), Denial> {
+        let Some(payer) = bill.payer else { return Ok(()) };
         let allowance = self.payers().allowance(payer);
         if bytes > allowance {
             return Err(Denial::AboveAllowance);
         }
-        // Beyond their allowance, the core pays for revocations from its ration.
-        if payer != Payer::Guests && self.taken(payer, wall) + ahead + bytes > allowance {
+        // Beyond their allowance, the core pays for first revocations from its ration.
+        if !bill.is_urgent && self.taken(payer, wall) + ahead + bytes > allowance {
             Err(self.spent(payer, wall))
         } else {
             Ok(())
@@ -91,16 +92,17 @@ impl Door {
         let records = Records { registry, search, has_rival: &|_| false };
         let mut ahead = BTreeMap::new();
         let screen = |entry: &EntryBytes| {
-            let Some(payer) = self.payer_of(entry, records)? else { return Ok(None) };
+            let bill = self.bill(entry, records)?;
+            let Some(payer) = bill.payer else { return Ok(None) };
             let ahead = ahead.entry(payer).or_default();
-            self.require_room(payer, *ahead, entry.0.len() as u64, wall)?;
+            self.require_room(bill, *ahead, entry.0.len() as u64, wall)?;
             *ahead += entry.0.len() as u64;
             Ok(Some(payer))
         };
         entries.iter().map(screen).collect()
     }
 
-    fn payer_of(&self, entry: &EntryBytes, records: Records<'_>) -> Screened {
+    fn bill(&self, entry: &EntryBytes, records: Records<'_>) -> Result<Bill, Denial> {
         let operation;
         let writing = if let Some(envelope) = Envelope::read(&entry.0) {
             Writing::Attestation(envelope)
@@ -111,7 +113,7 @@ impl Door {
             Writing::Operation(&operation)
         } else {
             // The later checks settle all other entries.
-            return Ok(None);
+            return Ok(Bill::FREE);
         };
 
         let bill = self.terms.bill(&writing, records);
@@ -124,6 +126,6 @@ impl Door {
         {
             return Err(Denial::TooLongToKeep(excess));
         }
-        Ok(bill.payer)
+        Ok(bill)
     }
 }

@@ -109,6 +109,12 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if an entry may enter the pool.
     pub(super) fn admit(&mut self, origin: Origin, entry: &CheckedEntry) -> bool {
+        if origin == Origin::Client
+            && let Err(denial) = self.take_place(entry)
+        {
+            self.deny(entry, denial);
+            return false;
+        }
         if (self.admits_all() && self.require_readable(entry).is_ok())
             || self.pool.get(entry.leaf()).is_some()
         {
@@ -138,8 +144,8 @@ impl<L: Ledger> Core<L> {
             self.take_ration(self.replica.id(), entry, Purpose::Await).then_some(Bill::FREE).ok_or(denial)
         })?;
         // A commitment needs no margin, since its holders submit it until it is logged.
-        if let Some(payer) = bill.payer.filter(|payer| *payer != Payer::Commitments) {
-            self.meter.door.require_room(payer, 0, entry.bytes().0.len() as u64, self.now.wall.0)?;
+        if bill.payer != Some(Payer::Commitments) {
+            self.meter.door.require_room(bill, 0, entry.bytes().0.len() as u64, self.now.wall.0)?;
         }
         self.note_waiting(entry, bill);
         Ok(())

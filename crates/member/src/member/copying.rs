@@ -3,8 +3,8 @@
 //!
 //! The replica decides which ranges to request from which member, as it does for decisions without entries. A
 //! node that is only slightly behind requests only the decisions, because it already has most entries. So does
-//! one that has reached the batches since its links came back: with every entry arriving twice, it would never catch up
-//! on a line that is half full.
+//! one that has reached the batches whose entries the members have sent it: with every entry arriving twice, it would
+//! never catch up on a line that is half full.
 
 use std::collections::BTreeSet;
 
@@ -13,16 +13,44 @@ use jurat_log::internal::StandingEntry;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pool::Account};
+use crate::{
+    DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pace::Pace, pool::Account,
+};
 
 /// Number of sequences behind a member above which a node requests the entries too.
-const FAR: u64 = 32;
+pub(super) const FAR: u64 = 32;
 /// Size of the entries in one answer, in bytes, above which no further batch is added.
 const ANSWER_BYTES: usize = 1 << 20;
 /// Maximum size of the entries sent with one batch, in bytes. Honest primaries propose smaller batches.
 const BATCH_BYTES: usize = 8 << 20;
 
 impl<L: Ledger> Core<L> {
+    /// Returns false while the council may have batches that this node lacks, so that its refusals may be outdated. The
+    /// usual lag of a member that votes doesn't count.
+    #[doc(hidden)]
+    pub const fn is_current(&self) -> bool {
+        self.is_current
+    }
+
+    /// A node is current from the moment at which it has all that a quorum reports, until it has to fetch decisions or
+    /// its links change.
+    pub(super) fn review_currency(&mut self) {
+        if self.is_current {
+            self.is_current = !self.is_catching_up();
+            return;
+        }
+        // A member's status precedes its answer to the roll call, so neither is from an earlier link.
+        let council = self.replica.council();
+        let informed = council.members().filter(|id| self.survivor(*id).is_some()).count();
+        self.is_current =
+            informed + 1 >= council.quorum() && self.replica.reached() <= self.replica.executed();
+        if self.is_current && !self.replica.is_following() {
+            // The line may be another by the time that this node is behind again.
+            self.pace = Pace::default();
+            self.replica.expect_answers_within(0);
+        }
+    }
+
     /// Returns true while this node lacks so much of the log that it can't tell what the log contains.
     #[doc(hidden)]
     pub fn is_copying(&self) -> bool {
@@ -49,17 +77,19 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Requests the entries together with the decisions if this node is far behind.
-    pub(super) fn with_entries(&self, (to, frame): (Recipient, Frame)) -> (Recipient, Frame) {
-        match (to, frame) {
-            (Recipient::One(member), Frame::Consensus(Message::FetchDecided(first, last)))
-                if self.is_far_behind(member)
-                    && self.pooled_from.is_none_or(|pooled| first < pooled)
-                    && self.version_of(member) >= ProtocolVersion::COPIES =>
-            {
-                (to, Frame::FetchBatches(first, last))
-            }
-            asked => asked,
-        }
+    pub(super) fn with_entries(&mut self, (to, frame): (Recipient, Frame)) -> (Recipient, Frame) {
+        let (Recipient::One(member), &Frame::Consensus(Message::FetchDecided(first, last))) = (to, &frame)
+        else {
+            return (to, frame);
+        };
+        let last = match &self.pauses.skipped {
+            _ if self.version_of(member) < ProtocolVersion::COPIES => return (to, frame),
+            Some(skipped) if first <= *skipped.end() && last >= *skipped.start() => last.min(*skipped.end()),
+            _ if self.is_far_behind(member) && self.pooled_from.is_none_or(|pooled| first < pooled) => last,
+            _ => return (to, frame),
+        };
+        let batches = self.pace.ask(member, self.now.elapsed);
+        (to, Frame::FetchBatches(first, last.min(first.plus(batches - 1))))
     }
 
     fn is_far_behind(&self, member: ReplicaId) -> bool {
@@ -138,6 +168,12 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
         let first = batches.first().map(|decided| decided.proof.sequence);
+        if first.is_some() {
+            self.pace.note_answer(from, self.now.elapsed);
+            self.replica.expect_answers_within(self.pace.slow_answer(self.replica.council().max_faulty()));
+        } else {
+            self.pace.forget(from);
+        }
         // One frame must not keep this member busy for seconds. No honest answer has more batches or entries.
         for (DecidedBatch { batch, proof, mut entries }, _) in
             batches.into_iter().zip(0..self.limits.consensus.window)

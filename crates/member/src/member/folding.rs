@@ -32,6 +32,8 @@ pub(super) struct Folded {
     pub(super) refused: Vec<(Digest, OrderRefusal)>,
     /// Operations that the registry accepted.
     pub(super) operations: Vec<Arc<CheckedOperation>>,
+    /// The leaf hash of each accepted operation, with the size of its records of standing in bytes.
+    pub(super) records: Vec<(Digest, usize)>,
 }
 
 impl CheckedEntry {
@@ -125,6 +127,9 @@ impl<L: Ledger> Core<L> {
     ) -> Vec<CheckedEntry> {
         let failure = Cell::new(None);
         let entries = derive(&mut self.registry, &|topic| {
+            if *topic == Topic::Start && self.start_record.is_some() {
+                return self.start_record.clone();
+            }
             let last = self.ledger.last_about(&standing_subject(topic));
             standing_in(&last.map_err(|error| failure.set(Some(error))).ok()??.0)
         });
@@ -135,10 +140,13 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Checks that the ledger finds the records of standing once they have started. Otherwise they would start again.
-    pub(super) fn require_records(&self) -> Result<(), LedgerError> {
-        if self.registry.version() >= RulesVersion::FIFTH
-            && self.ledger.last_about(&standing_subject(&Topic::Start))?.is_none()
-        {
+    pub(super) fn require_records(&mut self) -> Result<(), LedgerError> {
+        if self.registry.version() < RulesVersion::FIFTH || self.start_record.is_some() {
+            return Ok(());
+        }
+        let start = self.ledger.last_about(&standing_subject(&Topic::Start))?;
+        self.start_record = start.and_then(|entry| standing_in(&entry.0));
+        if self.start_record.is_none() {
             return Err(LedgerError("this ledger can't find entries by subject, which rules 5 need".into()));
         }
         Ok(())
@@ -173,7 +181,7 @@ impl<L: Ledger> Core<L> {
 
         // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = !folded.logged.is_empty();
-        let mut standings = Vec::new();
+        let mut standings: Vec<CheckedEntry> = Vec::new();
         let mut decisions = Vec::new();
         for entry in entries {
             let verdict = match entry.content() {
@@ -187,6 +195,8 @@ impl<L: Ledger> Core<L> {
                             recorder.after_operation(registry, operation.operation(), occasion, earlier)
                         });
                         folded.operations.push(operation);
+                        let bytes = standings.iter().map(|record| record.bytes().0.len()).sum();
+                        folded.records.push((*entry.leaf(), bytes));
                     })
                 }
                 Content::PrivateCommitment

@@ -59,6 +59,8 @@ impl<L: Ledger> Core<L> {
         self.effects.frames.push((Recipient::All, Frame::Clock(self.now.wall.0)));
         self.compare_clocks();
         self.repeat_roll_call();
+        self.repeat_pause(Recipient::All);
+        self.expire_pauses();
         self.watch_quorum();
         self.pursue_rejoin();
         self.renew_changes();
@@ -77,7 +79,19 @@ impl<L: Ledger> Core<L> {
             self.effects
                 .frames
                 .extend(last.map(|signatures| (Recipient::All, Frame::Signatures(signatures))));
-            self.effects.frames.push((Recipient::All, Frame::FetchCheckpoint(size.value())));
+            self.effects.frames.push((self.source_of_checkpoints(), Frame::FetchCheckpoint(size.value())));
         }
+    }
+
+    /// Returns the members to ask for a certified checkpoint. All of them would answer a node that catches up, and take a
+    /// large part of its line, so it asks them in turn.
+    fn source_of_checkpoints(&self) -> Recipient {
+        let members = self.history.council().members().filter(|id| self.replica.is_connected(*id));
+        let members: Vec<_> = members.collect();
+        if members.is_empty() || !self.is_catching_up() {
+            return Recipient::All;
+        }
+        let turn = usize::try_from(self.now.elapsed / self.limits.housekeeping.max(1)).unwrap_or(0);
+        Recipient::One(members[turn % members.len()])
     }
 }

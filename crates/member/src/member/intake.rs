@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, internal::Source};
+use jurat_pbft::{Input, ReplicaId, RequestDigest, internal::Source};
 
 use super::{Core, Standing};
 use crate::{
@@ -29,7 +29,7 @@ pub(super) enum Origin {
 pub(super) struct Held {
     /// Entries that were new, or that a client submitted while they were waiting for another member.
     new: Vec<EntryBytes>,
-    /// New entries that may be ordered, each with its lane and its size in bytes.
+    /// New entries that may be ordered, each with its lane and its [weight](Core::weight_of).
     pub(super) requests: Vec<(Source, RequestDigest, usize)>,
     /// Entries that were waiting already, each with the account of its latest sender.
     repeated: Vec<(Account, Digest)>,
@@ -51,7 +51,7 @@ impl<L: Ledger> Core<L> {
         let entries = self.within_budget(self.own_account(), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
         let mut held = self.hold_new(Origin::Client, entries);
-        self.spread(Recipient::All, std::mem::take(&mut held.new));
+        self.spread_new(std::mem::take(&mut held.new));
         held
     }
 
@@ -192,10 +192,10 @@ impl<L: Ledger> Core<L> {
 
     /// Passes an entry of the pool to the replica. Returns false if the pool lacks it.
     pub(super) fn offer_waiting(&mut self, leaf: Digest) -> bool {
-        let Some((account, entry)) = self.pool.account_of(&leaf).zip(self.pool.get(&leaf)) else {
+        let Some((account, entry)) = self.pool.account_of(&leaf).zip(self.pool.find(&leaf)) else {
             return false;
         };
-        let requests = vec![(account.source(), RequestDigest(leaf), entry.0.len())];
+        let requests = vec![(account.source(), RequestDigest(leaf), self.weight_of(entry))];
         if !self.is_suspended(&leaf) || self.may_supply(&leaf) {
             self.offer(Held { requests, ..Held::default() });
         }
@@ -252,12 +252,13 @@ impl<L: Ledger> Core<L> {
     fn store(&mut self, origin: Origin, account: Account, entry: CheckedEntry, held: &mut Held) {
         let leaf = *entry.leaf();
         let bytes = entry.bytes().clone();
+        let weight = self.weight_of(&entry);
         let member = account.member();
         let sender = if let Origin::Member(sender) = origin { sender } else { account };
         if self.pool.insert(entry, account, self.now.elapsed) {
             held.repeated.extend((sender != account).then_some((sender, leaf)));
             if !self.is_held_back(&leaf) {
-                held.requests.push((account.source(), RequestDigest(leaf), bytes.0.len()));
+                held.requests.push((account.source(), RequestDigest(leaf), weight));
             }
             return held.new.push(bytes);
         }

@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, Epoch, Sequence};
 use jurat_trust::{
-    KeyBytes, OrderedTime, Registry,
+    KeyBytes, OrderedTime, Registry, SequenceDomain,
     internal::{Payer, Payers},
 };
 
@@ -83,6 +83,13 @@ fn spent(payers: &Payers, used: &BTreeMap<Payer, u64>, limits: &Limits) -> BTree
     used.iter().filter(|(payer, used)| **used >= limit(**payer)).map(|(payer, _)| *payer).collect()
 }
 
+/// Returns true for an operation about its author's own keys or settings. The records of any other follow from a
+/// decision, such as an adoption of rules, which must not spend the allowance of whoever casts the last vote.
+fn pays_for_records(entry: &CheckedEntry) -> bool {
+    let Content::Operation(checked) = entry.content() else { return false };
+    matches!(checked.operation().act.domain(), SequenceDomain::Federation | SequenceDomain::Keys)
+}
+
 impl<L: Ledger> Core<L> {
     /// The present terms for clients.
     #[doc(hidden)]
@@ -102,15 +109,22 @@ impl<L: Ledger> Core<L> {
         self.meter = Meter::new(&self.registry, &self.history, &self.limits, usage);
     }
 
-    /// Charges the new entries of a batch, before they are executed.
-    pub(super) fn charge(&mut self, batch: &Batch, time: UnixMillis, entries: &[CheckedEntry]) {
+    /// Charges the new entries of a batch, before they are executed. Returns those who pay for records, by the leaf
+    /// hashes of their operations.
+    pub(super) fn charge(
+        &mut self,
+        batch: &Batch,
+        time: UnixMillis,
+        entries: &[CheckedEntry],
+    ) -> BTreeMap<Digest, Payer> {
+        let mut payers = BTreeMap::new();
         self.follow_epoch();
         let terms = self.meter.door.terms.clone();
         if time.0 >= terms.end_of_day() {
             self.meter.door.used.clear();
         }
         if terms.is_open() {
-            return;
+            return payers;
         }
 
         let mut originals = BTreeSet::new();
@@ -131,12 +145,26 @@ impl<L: Ledger> Core<L> {
             originals.extend(bill.original);
             if let Some(payer) = bill.payer {
                 self.meter.charge(payer, entry.bytes().0.len());
+                if pays_for_records(entry) {
+                    payers.insert(*entry.leaf(), payer);
+                }
             }
         }
 
         let repeats = batch.requests.len() - entries.len();
         if repeats > 0 {
             self.meter.charge(Payer::Repeats, RECORD_BYTES + repeats * size_of::<Digest>());
+        }
+        payers
+    }
+
+    /// Charges the records of executed operations, given by leaf hash and size in bytes.
+    pub(super) fn charge_records(&mut self, payers: &BTreeMap<Digest, Payer>, records: &[(Digest, usize)]) {
+        for (operation, bytes) in records {
+            if let Some(payer) = payers.get(operation) {
+                // Records never waited, so the waiting bytes stay as they are.
+                *self.meter.door.used.entry(*payer).or_default() += *bytes as u64;
+            }
         }
     }
 

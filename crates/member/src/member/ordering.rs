@@ -136,14 +136,15 @@ impl<L: Ledger> Core<L> {
         self.window
             .widen(own.bytes, self.now.elapsed.saturating_add(self.limits.consensus.view_change_timeout));
 
-        self.charge(&batch, time, &entries);
+        let payers = self.charge(&batch, time, &entries);
         let bodies = NewEntries::of(&entries, &self.ledger);
-        let Folded { logged, refused, operations } =
+        let Folded { logged, refused, operations, records } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
         self.effects.halt.take().map_or(Ok(()), Err)?;
         if let Some(rules) = self.registry.later_rules() {
             return Err(Halt::Rules(rules));
         }
+        self.charge_records(&payers, &records);
         self.counters.executed_batches += 1;
         self.counters.executed_entries += logged.len() as u64;
         let executed = Executed { batch, proof, entries: bodies };

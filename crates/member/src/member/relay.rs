@@ -93,6 +93,16 @@ impl<L: Ledger> Core<L> {
         }
     }
 
+    /// Sends this node's waiting entries to a member that has got none for a while. One that returns often receives them
+    /// from the primary instead.
+    pub(super) fn send_waiting(&mut self, to: ReplicaId) {
+        let now = self.now.elapsed;
+        // Only members order waiting entries.
+        if self.history.council().contains(to) && self.allowance(to).may_be_greeted(now) {
+            self.pass_on(to, self.pool.with_changes(self.own_account()));
+        }
+    }
+
     /// Sends entries of the pool to a member, those of this node's clients first.
     pub(super) fn pass_on(&mut self, to: ReplicaId, entries: Vec<(Digest, EntryBytes)>) {
         let knows_relays = self.has_lanes(to);

@@ -1,6 +1,6 @@
 //! A hostile member or primary gets nothing past admission, and can't turn it against an honest primary.
 
-use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
+use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, SigningKey};
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
 use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits, State, check_entries, internal::Denial};
 use jurat_pbft::{Config, Epoch, Message, View};
@@ -36,8 +36,17 @@ fn admin() -> SigningKey {
     support::seed(2).signing_key(KeyUse::Link)
 }
 
-fn operation(net: &Net, by: &str, sequence: u64, act: Act, keys: &[SigningKey]) -> CheckedEntry {
-    let network = net.cores[&1].genesis().network();
+pub(crate) fn operation(net: &Net, by: &str, sequence: u64, act: Act, keys: &[SigningKey]) -> CheckedEntry {
+    operation_in(net.cores[&1].genesis().network(), by, sequence, act, keys)
+}
+
+pub(crate) fn operation_in(
+    network: NetworkId,
+    by: &str,
+    sequence: u64,
+    act: Act,
+    keys: &[SigningKey],
+) -> CheckedEntry {
     let mut signed =
         SignedOperation::new(Operation { federation: FederationId::new(by).unwrap(), sequence, act })
             .unwrap();

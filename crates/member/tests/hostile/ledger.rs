@@ -1,6 +1,6 @@
 //! A log in memory.
 
-use std::collections::BTreeMap;
+use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
@@ -12,6 +12,10 @@ pub(crate) struct MemoryLedger {
     tree: Tree,
     entries: BTreeMap<Digest, (LeafIndex, EntryBytes)>,
     records: Vec<Vec<u8>>,
+    /// The last entry about each subject.
+    latest: BTreeMap<Digest, EntryBytes>,
+    /// The number of times that each subject's last entry was read.
+    pub(crate) reads: RefCell<BTreeMap<Digest, usize>>,
     pub(crate) notes: BTreeMap<TreeSize, String>,
     pub(crate) refreshed: Option<String>,
     /// Number of sequences at which the log has no room until it is stored.
@@ -26,6 +30,8 @@ impl MemoryLedger {
             tree: Tree::new(),
             entries,
             records: Vec::new(),
+            latest: BTreeMap::new(),
+            reads: RefCell::default(),
             notes,
             refreshed: None,
             room: usize::MAX,
@@ -60,6 +66,11 @@ impl Ledger for MemoryLedger {
         found.cloned().collect::<BTreeMap<_, _>>().into_values().take(limit).collect()
     }
 
+    fn last_about(&self, subject: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
+        *self.reads.borrow_mut().entry(*subject).or_default() += 1;
+        Ok(self.latest.get(subject).cloned())
+    }
+
     fn finds_revocations(&self) -> bool {
         self.finds_revocations
     }
@@ -86,7 +97,12 @@ impl Ledger for MemoryLedger {
     ) -> Result<Appended, LedgerError> {
         self.records.push(record);
         assert_eq!(self.records.len() as u64, sequence);
-        for (leaf, bytes, _) in entries.into_iter().map(CheckedEntry::into_parts) {
+        for (leaf, bytes, terms) in entries.into_iter().map(CheckedEntry::into_parts) {
+            for term in terms.iter() {
+                if let SearchTerm::Subject(subject) = term {
+                    self.latest.insert(*subject, bytes.clone());
+                }
+            }
             let index = LeafIndex::new(self.tree.size().value()).unwrap();
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
             self.tree.append(leaf);

@@ -4,7 +4,7 @@ use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{
     EntryBytes, Event, Frame, Limits, ProtocolVersion, Record,
-    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Sizes},
+    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Pause, Sizes},
 };
 use jurat_pbft::{Now, ReplicaId, Sequence, internal::Roster};
 use jurat_trust::RulesVersion;
@@ -205,4 +205,44 @@ fn a_member_that_is_rejoining_declines_to_serve_at_once() {
     let mut core = net.stop(2);
     core.step(Now::default(), Event::Frame(ReplicaId(1), Frame::FetchBatches(Sequence(1), Sequence(1))));
     assert!(core.take_effects().frames.iter().any(|(_, frame)| *frame == Frame::Batches(Vec::new())));
+}
+
+#[test]
+fn a_member_is_current_only_with_a_quorum_and_all_that_it_reports() {
+    let mut net = council(NOBODY, 1);
+    assert!(net.cores.values().all(jurat_member::Core::is_current));
+    let away = net.stop(3);
+    assert!(orders(&mut net, 1, 1, 60) && net.cores[&1].is_current());
+
+    net.resume(3, away);
+    for _ in 0..1_000 {
+        net.run(1);
+        assert_eq!(net.cores[&3].is_current(), net.cores[&3].replica().executed() == Sequence(2));
+    }
+    assert!(net.cores[&3].is_current());
+
+    net.stop(0);
+    net.stop(1);
+    assert!(!net.cores[&3].is_current());
+}
+
+#[test]
+fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_afterwards() {
+    for is_end_lost in [false, true] {
+        let mut net = council(NOBODY, 0);
+        net.stop(0);
+        net.stop(2);
+        tell(&mut net, 3, 1, &Pause(true));
+        net.submit(1, &commitment(0));
+        net.run(1_000);
+        assert_eq!(net.cores[&3].view().waiting_entries, 0);
+
+        if is_end_lost {
+            net.run(2_600);
+        } else {
+            tell(&mut net, 3, 1, &Pause(false));
+        }
+        net.run(5);
+        assert_eq!(net.cores[&3].view().waiting_entries, 1);
+    }
 }
