@@ -132,7 +132,7 @@ impl Entrance {
             state.door = door;
         }
         for (leaf, denial) in denials {
-            state.denials.insert(leaf, denial, now);
+            state.denials.insert(leaf, if core.is_current() { denial } else { denial.while_behind() }, now);
         }
         if now >= state.next_measure {
             state.next_measure = now + MEASURE_INTERVAL;

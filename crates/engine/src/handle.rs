@@ -93,10 +93,46 @@ impl Handle {
     #[doc(hidden)]
     pub async fn has_whole_log(&self) -> bool {
         let is_over = |detail: &Arc<Detail>| !detail.is_copying || detail.status.uptime >= QUICK_REJOIN;
-        if !is_over(&self.detail.borrow()) {
-            let _ = tokio::time::timeout(QUICK_COPY, self.detail.clone().wait_for(is_over)).await;
-        }
+        self.wait_briefly(is_over).await;
         !self.detail.borrow().is_copying
+    }
+
+    /// Returns true if the member's refusals are the council's. Soon after its start it waits a moment for the statuses
+    /// of connected members.
+    #[doc(hidden)]
+    pub async fn is_current(&self) -> bool {
+        let is_over = |detail: &Arc<Detail>| {
+            detail.goal.is_none() || !detail.status.has_quorum || detail.status.uptime >= QUICK_REJOIN
+        };
+        self.wait_briefly(is_over).await;
+        self.detail.borrow().goal.is_none()
+    }
+
+    /// Returns false if the member lacks batches that the others have reported, and doesn't get them in a moment. Without
+    /// a quorum, or without room on its disk, it can only answer from what it has.
+    #[doc(hidden)]
+    pub async fn has_reported_batches(&self) -> bool {
+        if self.detail.borrow().goal.is_none() || self.entrance.is_paused() {
+            return true;
+        }
+        // The first reports take a moment after a start.
+        let is_informed =
+            |detail: &Arc<Detail>| detail.goal.is_none() || detail.status.uptime >= QUICK_COPY.as_secs();
+        self.wait_briefly(is_informed).await;
+
+        let Some(goal) = self.detail().goal else { return true };
+        let has_goal = |detail: &Arc<Detail>| {
+            detail.status.sequence >= goal || !detail.status.has_quorum || detail.is_former_member()
+        };
+        self.wait_briefly(has_goal).await;
+        has_goal(&self.detail())
+    }
+
+    /// Waits until the member's state meets a condition, for at most [`QUICK_COPY`].
+    async fn wait_briefly(&self, is_met: impl Fn(&Arc<Detail>) -> bool) {
+        if !is_met(&self.detail.borrow()) {
+            let _ = tokio::time::timeout(QUICK_COPY, self.detail.clone().wait_for(is_met)).await;
+        }
     }
 
     /// Returns the number of entries whose receipt a client waits for.

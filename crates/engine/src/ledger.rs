@@ -33,11 +33,15 @@ pub struct StoredLedger {
 /// that can't keep up slows the node down, but does not fill the memory or the journal that covers the
 /// entries.
 const MAX_UNSTORED: usize = 128 << 20;
+/// Maximum number of derived entries that are read in vain, to read a batch's own entries in one pass.
+const MAX_SKIPPED: u64 = 4096;
 
 impl StoredLedger {
     /// Creates a ledger over an open log.
     pub fn new(mut store: LogStore) -> Result<Self, LogError> {
         store.obey_erasures()?;
+        // A decided batch can't be refused, however many records it has. The core waits for room between batches.
+        store.accept_any_batch();
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
         Ok(Self { store, reader, certified, operations: None, revision: Revision::default() })
@@ -201,10 +205,14 @@ impl Ledger for StoredLedger {
         Ok(record.map(|record| record.record.to_vec()))
     }
 
-    fn entries_of(&self, sequence: u64, _: &[Digest]) -> Result<Vec<EntryBytes>, LedgerError> {
+    fn entries_of(&self, sequence: u64, leaves: &[Digest]) -> Result<Vec<EntryBytes>, LedgerError> {
         let Some(record) = self.reader.sequence_record(sequence).map_err(ledger_error)? else {
             return Ok(Vec::new());
         };
+        // Nobody asks for records of standing, and a batch may have gigabytes of them.
+        if record.count > leaves.len() as u64 + MAX_SKIPPED {
+            return leaves.iter().filter_map(|leaf| self.entry(leaf).transpose()).collect();
+        }
         let (mut next, end) = (record.first.value(), record.first.value() + record.count);
         let mut entries = Vec::new();
         while next < end {

@@ -114,6 +114,10 @@ impl RegistryView {
         let steps = std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner));
         seen.registry.forget_unlisted();
         for RegistryStep { time, operations, size, root } in steps {
+            // The copy began with the batches that a start executed again.
+            if size <= seen.size {
+                continue;
+            }
             let mut outcome = seen.registry.advance(time).map(drop);
             for operation in &operations {
                 outcome = outcome.and(seen.registry.apply(operation, time).map(drop));

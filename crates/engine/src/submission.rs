@@ -125,6 +125,9 @@ impl Handle {
             _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
         };
         let outcomes = self.submit_stamped(entries, wait, None, |_| ()).await?;
+        if outcomes.iter().any(|outcome| matches!(outcome, Err(Denial::Behind | Denial::RevocationWaits))) {
+            return Err(SubmitError::Overloaded);
+        }
         Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(futile)).collect())
     }
 
@@ -218,12 +221,14 @@ impl Handle {
         if let Some(reason) = self.detail().no_member() {
             return Err(SubmitError::NotAMember(reason));
         }
+        // This comes first, so that the entries are judged by a state that is at least as recent.
+        let is_current = self.is_current().await;
         let Passage { entries, denials, under_way: _under_way, turn } = self.screen(entries, paid).await?;
         if let Some(turn) = turn {
             delay(turn);
         }
         for (position, denial) in denials {
-            taken[places[position]] = Taken::Denied(denial);
+            taken[places[position]] = Taken::Denied(if is_current { denial } else { denial.while_behind() });
         }
         places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
         self.entrance.outdate_denials(taken.iter().filter_map(Taken::awaited));
@@ -236,7 +241,11 @@ impl Handle {
 
         let admitted = places.len() - refusals.len();
         for (position, refusal) in refusals {
-            taken[places[position]] = Taken::Done(refusal);
+            taken[places[position]] = match refusal {
+                // A later batch may make an operation valid. A revoked key never comes back.
+                Outcome::Futile(OrderRefusal::Operation(_)) if !is_current => Taken::Denied(Denial::Behind),
+                refusal => Taken::Done(refusal),
+            };
         }
         Ok(admitted > 0)
     }

@@ -32,7 +32,7 @@ pub use submission::{Destination, HttpStats, Wait, submit_one};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::reads::{IsDownload, Lane, Reads, Seat};
-    pub use crate::refusals::of_dropped;
+    pub use crate::refusals::{of_denial, of_dropped};
     pub use crate::server::{RequestHook, serve_with};
     pub use crate::startup::Routes;
 }

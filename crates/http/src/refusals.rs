@@ -11,7 +11,8 @@ use super::problem::Problem;
 const DISK_RETRY: u32 = 300;
 
 /// Describes an entry that admission turned away.
-pub(super) fn of_denial(denial: &Denial) -> Problem {
+#[must_use]
+pub fn of_denial(denial: &Denial) -> Problem {
     let problem = |status, title| Problem::new(status, title, denial.to_string());
     match denial {
         Denial::UnknownKey | Denial::UnknownFederation | Denial::Renamed => {
@@ -25,6 +26,8 @@ pub(super) fn of_denial(denial: &Denial) -> Problem {
             .retry_after(u32::try_from(wait.as_secs() + 1).unwrap_or(u32::MAX)),
         Denial::Unpaid(price) => problem(StatusCode::PAYMENT_REQUIRED, "stamp needed").price(*price),
         Denial::Growth(rejection) => of_order(&(**rejection).clone().into()),
+        Denial::RevocationWaits => problem(StatusCode::SERVICE_UNAVAILABLE, "overloaded").retry_after(1),
+        Denial::Behind => problem(StatusCode::SERVICE_UNAVAILABLE, "not ready").retry_after(1),
         Denial::DiskLow => {
             problem(StatusCode::SERVICE_UNAVAILABLE, "no room for strangers").retry_after(DISK_RETRY)
         }

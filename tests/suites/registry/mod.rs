@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod ordering;
+mod restarts;
 mod storage;
 
 use jurat_tests::{Answer, Http};

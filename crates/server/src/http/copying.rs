@@ -39,7 +39,13 @@ pub(super) async fn refuse_reads(
     request: Request,
     next: Next,
 ) -> Response {
-    if request.method() == Method::POST || shared.member.has_whole_log().await {
+    // Checkpoints and receipts show their own age, but the other answers of the interface claim to be the latest.
+    let path = request.uri().path();
+    let needs_latest = path.starts_with("/api/") && !path.starts_with("/api/v1/receipts");
+    let member = &shared.member;
+    if request.method() == Method::POST
+        || (member.has_whole_log().await && (!needs_latest || member.has_reported_batches().await))
+    {
         return next.run(request).await;
     }
     let detail = "this node is still copying the log: ask another member";

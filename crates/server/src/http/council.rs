@@ -12,9 +12,9 @@ use data_encoding::BASE64;
 use jurat_api::internal::SubmittedChange;
 use jurat_http::{
     Problem,
-    internal::{Lane, Reads},
+    internal::{Lane, Reads, of_denial},
 };
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory};
+use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, internal::Denial};
 
 use super::{
     read::{BRIEF, JSON},
@@ -42,6 +42,7 @@ pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<B
         let bytes = BASE64.decode(submitted.change.as_bytes()).map_err(|error| malformed(&error))?;
         let change = CouncilChange::decode(&bytes).map_err(|error| malformed(&error))?;
         let entry = change.to_entry().map_err(|error| malformed(&error))?;
+        let is_current = shared.member.is_current().await;
         let (history, registry) = (shared.member.history.borrow().clone(), shared.member.registry.clone());
         // Refuse changes that would be logged without effect. Reading the registry may wait for other
         // readers.
@@ -58,6 +59,9 @@ pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<B
             }
         });
         authorised.await.map_err(|error| Problem::internal(&error))?.map_err(|refusal| {
+            if !is_current {
+                return of_denial(&Denial::Behind);
+            }
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "not authorised", refusal.to_string())
                 .field("change")
         })?;
