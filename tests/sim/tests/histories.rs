@@ -228,3 +228,24 @@ fn the_load_of_a_flood_passes() {
     let report = under_load("load=0 flood=10 aim=1 padding=50000 seconds=50");
     assert!(report.longest_wait(0) < 15_000 && report.longest_wait(40) < 1_000, "{report}");
 }
+
+#[test]
+fn a_large_council_on_thin_lines_replaces_a_dead_primary_in_one_view() {
+    let report = under_load("members=13 kbit=2000 load=0 kill=1 at=3900 seconds=8");
+    assert!(report.views == 1 && report.longest_wait(0) < 3_000, "{report}");
+    assert!(report.bytes["views"] < 400_000, "{report}");
+}
+
+#[test]
+fn a_member_that_lost_its_disk_gets_each_entry_once_on_a_line_that_is_two_thirds_full() {
+    let report = under_load("kbit=2000 load=60 padding=20000 rejoin=1 at=4000 seconds=26");
+    assert!(report.back_after.is_some() && report.received_again < report.received / 20, "{report}");
+}
+
+#[test]
+fn drawn_councils_outlast_a_kill_or_a_rejoin() {
+    for seed in 0..4 {
+        let report = under_load(&format!("draw={seed}"));
+        assert!(report.back_after.is_some() && report.longest_wait(0) < 20_000, "draw={seed}: {report}");
+    }
+}

@@ -11,8 +11,6 @@ use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{CheckedEntry, EntryBytes, check_entries};
 use rand::{SeedableRng as _, rngs::StdRng};
 
-use super::setting::DISTURBED_AT;
-
 /// Length of the periods in a report, in milliseconds.
 const PERIOD: u64 = 10_000;
 
@@ -53,7 +51,12 @@ impl Stock {
     }
 
     pub(super) fn check(&self, entries: &[EntryBytes]) -> Vec<CheckedEntry> {
-        jurat_log::leaf_hashes(entries).iter().map(|leaf| self.by_leaf[leaf].clone()).collect()
+        let check = |(leaf, entry): (Digest, &EntryBytes)| match self.by_leaf.get(&leaf) {
+            Some(known) => known.clone(),
+            // Only a request to rejoin comes from elsewhere.
+            None => checked(vec![entry.clone()]).pop().expect("a valid entry"),
+        };
+        jurat_log::leaf_hashes(entries).into_iter().zip(entries).map(check).collect()
     }
 }
 
@@ -69,7 +72,11 @@ fn attest(numbers: Range<usize>, padding: u64) -> Vec<CheckedEntry> {
             Attestation::sign(&key, name.clone(), STATEMENT_PAYLOAD_TYPE, payload).expect("a short entry");
         EntryBytes(Entry::Attestation(signed).encode().into())
     });
-    check_entries(entries.collect(), NetworkId(Digest::of(b"")), StdRng::seed_from_u64(7))
+    checked(entries.collect())
+}
+
+fn checked(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
+    check_entries(entries, NetworkId(Digest::of(b"")), StdRng::seed_from_u64(7))
         .into_iter()
         .flatten()
         .collect()
@@ -80,7 +87,14 @@ fn attest(numbers: Range<usize>, padding: u64) -> Vec<CheckedEntry> {
 pub struct Report {
     /// The start of each single attestation, and its wait for the receipt or for the end of the history.
     pub(super) waits: Vec<(u64, u64)>,
+    pub(super) disturbed_at: u64,
     pub(super) end: u64,
+    /// Time from the end of the disturbance until the last member votes, and lacks only the batches in flight.
+    pub back_after: Option<u64>,
+    /// Number of distinct entries that have reached the last member since the disturbance began.
+    pub received: u64,
+    /// Number of further copies of these entries.
+    pub received_again: u64,
     /// The highest view of a member.
     pub views: u64,
     /// Number of requests that found no room in time.
@@ -102,7 +116,8 @@ impl Report {
     /// Returns the median wait before the disturbance, and in the last ten seconds.
     #[must_use]
     pub fn medians(&self) -> [u64; 2] {
-        [0..DISTURBED_AT - 1_000, self.end.saturating_sub(PERIOD)..self.end].map(|began| self.median(began))
+        [0..self.disturbed_at.saturating_sub(1_000), self.end.saturating_sub(PERIOD)..self.end]
+            .map(|began| self.median(began))
     }
 
     /// Returns the longest wait of a single attestation from some second on.
@@ -119,7 +134,7 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { views, refused, used, .. } = self;
+        let Self { views, refused, used, received, received_again, .. } = self;
         let medians: Vec<_> =
             (0..self.end / PERIOD).map(|at| self.median(at * PERIOD..(at + 1) * PERIOD)).collect();
         let ([first, _], longest) = (self.medians(), self.longest_wait(0));
@@ -127,6 +142,12 @@ impl fmt::Display for Report {
         writeln!(
             f,
             "median wait in ms: {first} at first, by ten seconds {medians:?}; longest {longest}, at last {last}"
+        )?;
+        let back =
+            self.back_after.map_or_else(|| "is not back".into(), |after| format!("is back after {after} ms"));
+        writeln!(
+            f,
+            "the last member {back}; it got {received} entries, and {received_again} further copies"
         )?;
         write!(f, "{views} view changes, {refused} refusals, {used} % of the lines' limit; kB:")?;
         self.bytes.iter().try_for_each(|(kind, bytes)| write!(f, " {kind} {}", bytes / 1_000))

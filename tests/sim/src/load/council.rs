@@ -1,22 +1,25 @@
 //! The nodes of a council under load, and the loop that advances them by a millisecond at a time.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, HashSet, VecDeque},
     iter::repeat_n,
     rc::Rc,
 };
 
 use jurat_crypto::{Digest, Seed};
 use jurat_log::{Origin, TreeSize};
-use jurat_member::{Core, Event, Frame, Genesis, Keys, Limits, Member, MemberName, Sealed};
+use jurat_member::{
+    Core, Event, Frame, Genesis, Keys, Limits, Member, MemberName, Sealed, Standing,
+    internal::{Incarnation, Start, entries_in},
+};
 use jurat_pbft::{BatchTime, Epoch, Message, Now, Recipient, ReplicaId};
+use jurat_trust::RulesVersion;
 
 use super::{
     Report, Setting,
     clients::{Client, Request, Stock},
     ledger::ChainLedger,
     lines::{Link, Links, Parcel, transmit},
-    setting::DISTURBED_AT,
 };
 use crate::{dice::Dice, links::SILENCE, process::EPOCH};
 
@@ -42,6 +45,24 @@ struct Node {
     executed: VecDeque<(TreeSize, Request)>,
 }
 
+impl Node {
+    fn new(core: Core<ChainLedger>) -> Self {
+        Self {
+            core,
+            deadline: 0,
+            syncs: [0; 2],
+            checked_at: 0,
+            lobby: Default::default(),
+            entered: BTreeMap::new(),
+            executed: VecDeque::new(),
+        }
+    }
+}
+
+fn keys_of(id: u16) -> Keys {
+    Keys { seed: Seed::from_bytes([u8::try_from(id + 1).expect("few members"); 32]) }
+}
+
 enum Happening {
     Arrives(u16, Rc<Parcel>),
     Synced(Vec<Sealed>),
@@ -59,50 +80,44 @@ pub(super) struct Council<'a> {
     stock: Stock,
     /// Size of a padded entry, in bytes.
     entry_bytes: usize,
+    /// The entries that have reached the last member since the disturbance began.
+    received: HashSet<Digest>,
     dice: Dice,
     report: Report,
 }
 
 impl<'a> Council<'a> {
     pub(super) fn new(setting: &'a Setting) -> Self {
-        let size = u8::try_from(setting.members).expect("few members");
+        let size = u16::try_from(setting.members).expect("few members");
         let origin = Origin::new("council.example/log").expect("an origin");
-        let seed = |id: u8| Seed::from_bytes([id + 1; 32]);
         let member = |id| {
             let name = MemberName::new(format!("m{id}")).expect("a name");
-            Member::of_seed(name, &origin, &seed(id)).expect("a member")
+            Member::of_seed(name, &origin, &keys_of(id).seed).expect("a member")
         };
         let genesis = Genesis::new(origin.clone(), (0..size).map(member).collect()).expect("a genesis");
+        let genesis = genesis.with_rules_version(RulesVersion::FOURTH);
 
         let limits = Limits::default().with_timeout(setting.timeout);
         let node = |id| {
-            let keys = Keys { seed: seed(id) };
+            let keys = keys_of(id);
             let core =
                 Core::recover(genesis.clone(), limits, &keys, ChainLedger::new(), None, [], Now::default());
-            let (lobby, entered, executed) = Default::default();
-            Node {
-                core: core.expect("a founder"),
-                deadline: 0,
-                syncs: [0; 2],
-                checked_at: 0,
-                lobby,
-                entered,
-                executed,
-            }
+            Node::new(core.expect("a founder"))
         };
 
         let mut stock = Stock::default();
         Self {
             setting,
-            size: size.into(),
+            size,
             now: 0,
-            nodes: (0..size).map(|id| (id.into(), node(id))).collect(),
+            nodes: (0..size).map(|id| (id, node(id))).collect(),
             links: Links::new(),
             agenda: BTreeMap::new(),
             entry_bytes: stock.take(setting.padding).bytes().0.len(),
             stock,
+            received: HashSet::new(),
             dice: Dice::new(setting.seed, "load", 0),
-            report: Report { end: setting.seconds * 1_000, ..Report::default() },
+            report: Report { disturbed_at: setting.at, end: setting.seconds * 1_000, ..Report::default() },
         }
     }
 
@@ -112,8 +127,12 @@ impl<'a> Council<'a> {
         }
 
         while self.now < self.report.end {
+            if self.now == self.setting.at {
+                self.disturb();
+            }
             if self.now.is_multiple_of(BEAT) {
                 self.update_links();
+                self.look_at_last_member();
                 self.submit();
             }
             while let Some(due) = self.agenda.remove(&self.now) {
@@ -156,7 +175,7 @@ impl<'a> Council<'a> {
 
     /// Returns true during a disturbance of this length.
     fn lasts(&self, seconds: u64) -> bool {
-        (DISTURBED_AT..DISTURBED_AT + seconds * 1_000).contains(&self.now)
+        (self.setting.at..self.setting.at + seconds * 1_000).contains(&self.now)
     }
 
     /// Returns the number of members, from the first on, whose lines work.
@@ -169,10 +188,64 @@ impl<'a> Council<'a> {
         time * self.dice.within(&(100 - self.setting.jitter..=100 + self.setting.jitter)) / 100
     }
 
+    /// Kills members, or takes the last one's disk.
+    fn disturb(&mut self) {
+        self.nodes.retain(|id, _| u64::from(*id) >= self.setting.kill);
+        let last = self.size - 1;
+        let lost = if self.setting.rejoin > 0 { self.nodes.remove(&last) } else { None };
+        self.update_links();
+        let Some(Node { core: lost, .. }) = lost else { return };
+
+        for due in self.agenda.values_mut() {
+            due.retain(|(to, happening)| {
+                *to != last && !matches!(happening, Happening::Arrives(from, _) if *from == last)
+            });
+        }
+        let journal = [Incarnation::new(Digest::of(b"nonce")).to_record()];
+        let now = Now { elapsed: self.now, wall: BatchTime(EPOCH + self.now) };
+        let start = Start { now, entropy: Some(Digest::of(b"entropy")) };
+        let genesis = lost.genesis().clone();
+        let core = Core::recover_with(
+            genesis,
+            *lost.limits(),
+            &keys_of(last),
+            ChainLedger::new(),
+            None,
+            journal,
+            start,
+        );
+        self.nodes.insert(last, Node::new(core.expect("a member without a disk")));
+    }
+
+    /// Notes the moment at which the last member is back.
+    fn look_at_last_member(&mut self) {
+        let Some(waited) = self.now.checked_sub(self.setting.at + self.setting.outage * 1_000) else {
+            return;
+        };
+        let Some(Node { core, .. }) = self.nodes.get(&(self.size - 1)) else { return };
+        let near = core.replica().executed().plus(core.limits().consensus.max_in_flight);
+        let is_near = self.nodes.values().all(|other| other.core.replica().executed() <= near);
+        if is_near && core.standing() == Standing::Member {
+            self.report.back_after.get_or_insert(waited);
+        }
+    }
+
+    /// Counts the entries in a frame for the last member.
+    fn count_entries(&mut self, frame: &Frame) {
+        let entries = match frame {
+            Frame::Batches(batches) => batches.iter().flat_map(|batch| batch.entries.clone()).collect(),
+            _ => entries_in(frame).unwrap_or_default(),
+        };
+        for leaf in jurat_log::leaf_hashes(&entries) {
+            let is_new = self.received.insert(leaf);
+            self.report.received += u64::from(is_new);
+            self.report.received_again += u64::from(!is_new);
+        }
+    }
+
     /// Opens and closes links, and tells the nodes which are slow.
     fn update_links(&mut self) {
-        self.nodes.retain(|id, _| self.now < DISTURBED_AT || u64::from(*id) >= self.setting.kill);
-        let heard = if self.now < DISTURBED_AT + SILENCE { self.size } else { self.working() };
+        let heard = if self.now < self.setting.at + SILENCE { self.size } else { self.working() };
         for from in 0..self.size {
             for to in (0..self.size).filter(|to| *to != from) {
                 let is_up = [from, to].iter().all(|end| *end < heard && self.nodes.contains_key(end));
@@ -198,6 +271,10 @@ impl<'a> Council<'a> {
         let due = self.capacity((self.now + BEAT) * load / 100) - self.capacity(self.now * load / 100);
         let single = self.dice.below(honest.into());
         for id in 0..honest {
+            // Clients go elsewhere while a node has no vote.
+            if self.nodes.get(&id).is_some_and(|node| node.core.standing() != Standing::Member) {
+                continue;
+            }
             self.ask(id, Client::Single, usize::from(usize::from(id) == single));
             self.ask(id, Client::Steady, due.try_into().expect("few entries"));
         }
@@ -258,10 +335,13 @@ impl<'a> Council<'a> {
     }
 
     fn send(&mut self, from: u16, to: Recipient, frame: Frame) {
-        let parcel = Parcel::new(to, frame);
+        self.queue(from, to, &Parcel::new(to, frame, false));
+    }
+
+    fn queue(&mut self, from: u16, to: Recipient, parcel: &Rc<Parcel>) {
         for ((_, other), link) in self.links.range_mut((from, 0)..(from + 1, 0)) {
             if [Recipient::All, Recipient::One(ReplicaId(*other))].contains(&to) {
-                link.push(&parcel, self.now);
+                link.push(parcel, self.now);
             }
         }
     }
@@ -280,6 +360,9 @@ impl<'a> Council<'a> {
     fn happen(&mut self, id: u16, happening: Happening) {
         match happening {
             Happening::Arrives(from, parcel) => {
+                if id == self.size - 1 && self.now >= self.setting.at {
+                    self.count_entries(&parcel.frame);
+                }
                 if self.links.get_mut(&(id, from)).is_some_and(|back| back.admits(&parcel.frame, self.now)) {
                     self.step(id, Event::Frame(ReplicaId(from), parcel.frame.clone()));
                 }
@@ -299,6 +382,7 @@ impl<'a> Council<'a> {
     fn step(&mut self, id: u16, event: Event) {
         let (now, sync) = (self.now, self.about(self.setting.sync));
         let Some(node) = self.nodes.get_mut(&id) else { return };
+        let is_submission = matches!(event, Event::Submitted(_));
         node.core.step(Now { elapsed: now, wall: BatchTime(EPOCH + now) }, event);
         node.deadline = node.core.next_deadline();
         let effects = node.core.take_effects();
@@ -328,7 +412,8 @@ impl<'a> Council<'a> {
             self.answer(id, request);
         }
         for (to, frame) in effects.frames {
-            self.send(id, to, frame);
+            let is_new = is_submission && matches!(frame, Frame::Entries(_));
+            self.queue(id, to, &Parcel::new(to, frame, is_new));
         }
     }
 }

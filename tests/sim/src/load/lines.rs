@@ -38,10 +38,11 @@ pub(super) struct Parcel {
 }
 
 impl Parcel {
-    pub(super) fn new(to: Recipient, frame: Frame) -> Rc<Self> {
+    /// `is_new` says that any entries in the frame were submitted just now.
+    pub(super) fn new(to: Recipient, frame: Frame, is_new: bool) -> Rc<Self> {
         let may_be_answer = Lane::of(&frame) == Lane::Bulk && to != Recipient::All;
         let kind = match &frame {
-            _ if may_be_answer => "copies",
+            _ if may_be_answer && !is_new => "copies",
             Frame::Entries(_) => "entries",
             Frame::Consensus(Message::PrePrepare(..)) => "proposals",
             Frame::Consensus(Message::ViewChange(_) | Message::NewView(_)) => "views",

@@ -2,10 +2,10 @@
 
 use std::str::FromStr;
 
-/// Time at which any disturbance begins, in milliseconds.
-pub(super) const DISTURBED_AT: u64 = 6_000;
+use crate::dice::Dice;
 
-/// A council, its clients and a disturbance. It is parsed from words such as `members=7 outage=4`.
+/// A council, its clients and a disturbance. It is parsed from words such as `members=7 outage=4`. The word
+/// `draw=SEED` chooses the council's size, the moment, and a kill or a rejoin.
 #[derive(Clone, Debug)]
 pub struct Setting {
     /// Seed of the random delays and arrivals.
@@ -34,6 +34,10 @@ pub struct Setting {
     pub(super) padding: u64,
     /// Number of requests of 512 entries that an import keeps open at the last member.
     pub(super) imports: u64,
+    /// Time at which the disturbance begins, in milliseconds.
+    pub(super) at: u64,
+    /// 1 if the last member loses its disk, and rejoins.
+    pub(super) rejoin: u64,
     /// Seconds for which lines stand still.
     pub(super) outage: u64,
     /// Number of members, from the last one down, whose lines the outage affects.
@@ -46,6 +50,22 @@ pub struct Setting {
     pub(super) flood: u64,
     /// 1 if the flood goes to the primary alone.
     pub(super) aim: u64,
+}
+
+impl Setting {
+    /// Draws a council on thin lines that loses its primary or a disk, at any moment between two checkpoints.
+    fn draw(&mut self, seed: u64) {
+        let mut dice = Dice::new(seed, "setting", 0);
+        self.seed = seed;
+        self.members = dice.within(&(4..=13));
+        self.kbit = 2_000;
+        self.padding = dice.within(&(4_000..=20_000));
+        self.load = dice.within(&(0..=30));
+        self.at = dice.within(&(3_000..=9_000));
+        self.rejoin = seed % 2;
+        self.kill = 1 - self.rejoin;
+        self.seconds = self.at / 1_000 + 30;
+    }
 }
 
 impl FromStr for Setting {
@@ -66,6 +86,8 @@ impl FromStr for Setting {
             load: 50,
             padding: 4_000,
             imports: 0,
+            at: 6_000,
+            rejoin: 0,
             outage: 0,
             cut: 100,
             burst: 0,
@@ -76,6 +98,10 @@ impl FromStr for Setting {
         for word in text.split_whitespace() {
             let (name, value) = word.split_once('=').unwrap_or((word, ""));
             let field = match name {
+                "draw" => {
+                    setting.draw(value.parse().map_err(|_| "draw takes a number")?);
+                    continue;
+                }
                 "seed" => &mut setting.seed,
                 "members" => &mut setting.members,
                 "seconds" => &mut setting.seconds,
@@ -89,6 +115,8 @@ impl FromStr for Setting {
                 "load" => &mut setting.load,
                 "padding" => &mut setting.padding,
                 "imports" => &mut setting.imports,
+                "at" => &mut setting.at,
+                "rejoin" => &mut setting.rejoin,
                 "outage" => &mut setting.outage,
                 "cut" => &mut setting.cut,
                 "burst" => &mut setting.burst,
