@@ -21,6 +21,7 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("histories", "some_hundred", Group::Histories),
     ("histories", "every_planted_bug", Group::Histories),
     ("histories", "the_same_seed", Group::Histories),
+    ("histories", "drawn_councils", Group::Histories),
     ("suites", "council::files_attested_through_any_node_verify", Group::Quick),
     ("suites", "fuzz_corpus::", Group::Quick),
     ("suites", "interop::tor::", Group::Overlays),

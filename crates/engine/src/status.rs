@@ -40,6 +40,8 @@ pub struct Detail {
     #[doc(hidden)]
     pub dropped_date_gaps: u64,
     pub(crate) is_copying: bool,
+    /// The sequence that the node has to reach, as far as it knows; `None` while it is [current](Core::is_current).
+    pub(crate) goal: Option<u64>,
     pub(crate) standing: Standing,
     pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
@@ -158,6 +160,7 @@ impl Detail {
             recovery,
             dropped_date_gaps: core.dropped_date_gaps(),
             is_copying: core.is_copying(),
+            goal: (!core.is_current()).then_some(furthest),
             standing,
             absence: core.absence(),
             clock,

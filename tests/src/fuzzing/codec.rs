@@ -5,7 +5,7 @@ use jurat::{
     core::{
         Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
         StateToStore, Versions,
-        internal::{Checkpoints, Echo, Extension as _, Muster, Renewal, RollCall, RoundTrips, Sizes},
+        internal::{Checkpoints, Echo, Extension as _, Muster, Pause, Renewal, RollCall, RoundTrips, Sizes},
     },
 };
 use jurat_crypto::{Digest, Signature};
@@ -49,6 +49,7 @@ pub(super) fn frame(input: &[u8]) -> Option<()> {
         let rewritten = [
             RollCall::unwrap_from(&message).map(|call| call.wrap()),
             Muster::unwrap_from(&message).map(|muster| muster.wrap()),
+            Pause::unwrap_from(&message).map(|pause| pause.wrap()),
             Renewal::unwrap_from(&message).map(|renewal| renewal.wrap()),
             Checkpoints::unwrap_from(&message).map(|checkpoints| checkpoints.wrap()),
         ];

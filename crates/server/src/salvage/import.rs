@@ -84,6 +84,7 @@ impl Salvage {
     ) -> Result<(), RunError> {
         let (mut store, state) = self.open_log()?;
         store.obey_erasures()?;
+        store.accept_any_batch();
         let head = store.reader().head();
         let last = copy.checkpoint();
         if last.size() <= head.size {
