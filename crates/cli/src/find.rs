@@ -1,24 +1,23 @@
 //! `jurat find`
 
-mod at_node;
 mod follow;
-mod in_log;
-mod redacted;
-mod row;
 
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
-use jurat_crypto::Vkey;
+use jurat_crypto::{Digest, Vkey};
 use jurat_log::SubjectProof;
 use jurat_server::ProvenSubject;
-use jurat_verify::{Anchor, internal::What};
+use jurat_verify::{Anchor, Extent, Found, Query};
 
-use super::{Failure, files, log_source, manifest::NOT_DISCOVERED, names, output::Output, signers};
+use super::{
+    Failure, advice::with_flags, files, log_source, manifest::NOT_DISCOVERED, names, output::Output, signers,
+};
 
 /// Find who attested a file, or what someone attested, and when
 #[derive(Debug, Args)]
@@ -55,10 +54,10 @@ pub(super) struct Arguments {
     position: Option<PathBuf>,
     /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
-    since: Option<String>,
+    since: Option<SystemTime>,
     /// Only attestations ordered before this time
     #[arg(long, value_name = "TIME", value_parser = time)]
-    until: Option<String>,
+    until: Option<SystemTime>,
     /// Maximum number of results
     #[arg(short = 'n', long, value_name = "N", default_value_t = 100, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..))]
     limit: usize,
@@ -78,26 +77,42 @@ const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
 const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
 const MAX_VKEY_FILE_BYTES: usize = 1024;
 
-fn time(text: &str) -> Result<String, String> {
-    let known = parse_rfc3339(text).map(|_| text.to_owned());
+fn time(text: &str) -> Result<SystemTime, String> {
+    let known = parse_rfc3339(text).and_then(|millis| UNIX_EPOCH.checked_add(Duration::from_millis(millis)));
     known.ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z".into())
 }
 
-/// The extent of a printed list.
-struct Listed {
-    shown: usize,
-    /// True if the search stopped at its limit.
-    is_cut: bool,
-    /// True if the source withholds an entry, which may match whatever its stand-in says.
-    has_gap: bool,
+/// The thing to look for.
+enum Term {
+    File(Digest),
+    Attestor(Vkey),
 }
 
 impl Arguments {
     /// Reads the required signers, if the user named any.
-    fn anchor(&self, log: &OsStr) -> Result<Option<Anchor>, Failure> {
-        let mut anchor = signers::read(self.policy.as_deref(), self.council.as_deref(), None)?;
-        anchor.iter_mut().try_for_each(|anchor| signers::update(anchor, log))?;
-        Ok(anchor)
+    fn anchor(&self) -> Result<Option<Anchor>, Failure> {
+        signers::read(self.policy.as_deref(), self.council.as_deref(), None)
+    }
+
+    fn query(&self, term: &Term) -> Result<Query, Failure> {
+        let query = match term {
+            Term::File(digest) => Query::file(*digest),
+            Term::Attestor(attestor) => Query::key(attestor.clone()),
+        };
+        let query = query.limit(self.limit).between(self.since, self.until);
+        Ok(self.anchor()?.into_iter().fold(query, Query::anchor))
+    }
+}
+
+fn print(found: &Found, output: Output) {
+    match found {
+        Found::Statement(listing) => output.result(listing, || with_flags(&listing.to_string())),
+        Found::Missing(missing) => output.result(missing, || missing.to_string()),
+        Found::Operation(index) => {
+            output.complain(&format!("the key signed a registry operation: see 'jurat log entry {index}'"));
+        }
+        Found::Warning(warning) => output.complain(&warning.to_string()),
+        _ => {}
     }
 }
 
@@ -117,14 +132,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     let what = read_term(&arguments.what)?;
-    let Listed { shown, is_cut, has_gap } = match node {
-        Some(node) => at_node::run(arguments, node, &what, output)?,
-        None => in_log::run(arguments, place, &what, output)?,
+    let query = arguments.query(&what)?;
+    let report = |found| print(&found, output);
+    let Extent { count, is_cut, has_gap, .. } = match node {
+        Some(node) => query.at_node(log_source::node_source(node)?, report)?,
+        None => query.in_log(log_source::source(place)?, report)?,
     };
     if is_cut {
-        output.complain(&format!("the list stops at the oldest {shown}; raise --limit for more"));
+        output.complain(&format!("the list stops at the oldest {count}; raise --limit for more"));
     }
-    if shown > 0 {
+    if count > 0 {
         return Ok(());
     }
     if has_gap {
@@ -138,9 +155,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
     }
     Err(Failure::False(match what {
-        What::Attestor(_) => "nothing found for this key".into(),
+        Term::Attestor(_) => "nothing found for this key".into(),
         // The source may have left something out.
-        What::File(_) => format!(
+        Term::File(_) => format!(
             "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
         ),
     }))
@@ -177,18 +194,18 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
     Ok(())
 }
 
-fn read_term(what: &OsStr) -> Result<What, Failure> {
+fn read_term(what: &OsStr) -> Result<Term, Failure> {
     let text = what.to_str().unwrap_or_default().trim();
     if let Ok(digest) = files::parse_digest(text) {
-        return Ok(What::File(digest));
+        return Ok(Term::File(digest));
     }
     if let Ok(attestor) = text.parse() {
-        return Ok(What::Attestor(attestor));
+        return Ok(Term::Attestor(attestor));
     }
     if !Path::new(what).exists() {
         let what = names::shown(Path::new(what));
         let message = format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
         return Err(Failure::Usage(message));
     }
-    files::digest(Path::new(what)).map(What::File)
+    files::digest(Path::new(what)).map(Term::File)
 }

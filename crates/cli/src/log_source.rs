@@ -19,7 +19,9 @@ use jurat_verify::{
 };
 
 use crate::{
-    Failure, files, names,
+    Failure, files,
+    history::read_history,
+    names,
     operation_arguments::now,
     output::Output,
     signers::{self, SignerArguments},
@@ -146,7 +148,8 @@ pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
     }
 
     let mut dir = PathBuf::from(log);
-    if dir.join("node.toml").exists() {
+    let is_of_node = dir.join("node.toml").exists();
+    if is_of_node {
         dir = Config::read(&dir).map_err(Failure::unreachable)?.data.join("log");
     }
     if matches!(dir.try_exists(), Ok(false)) {
@@ -155,7 +158,27 @@ pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
             "there is no checkpoint: the directory {dir} does not exist"
         )));
     }
-    Ok(Arc::new(Location::new(dir)?))
+    let tiles = Location::new(dir)?;
+    Ok(if is_of_node { Arc::new(NodeFiles { dir: log.into(), tiles }) } else { Arc::new(tiles) })
+}
+
+/// A node's directory, which has the council's history apart from the log.
+struct NodeFiles {
+    dir: PathBuf,
+    tiles: Location,
+}
+
+impl Source for NodeFiles {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        if path == "api/v1/council" {
+            return Ok(Some(read_history(&self.dir)?.to_json().into()));
+        }
+        self.tiles.get(path, limit)
+    }
+
+    fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.tiles.ask(path)
+    }
 }
 
 pub(crate) fn tiles(log: &OsStr) -> Result<Tiles, Failure> {

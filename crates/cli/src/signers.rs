@@ -72,8 +72,7 @@ pub(crate) fn read_file(path: &Path) -> Result<Anchor, Failure> {
 /// The two flags have different exit codes for a `malformed` file.
 fn parse_file(path: &Path, malformed: fn(String) -> Failure) -> Result<Anchor, Failure> {
     let content = files::read_bounded(path, MAX_HISTORY_BYTES, "history or policy")?;
-    Anchor::parse(content)
-        .map_err(|failure| malformed(failure.message().replacen("the anchor", &names::shown(path), 1)))
+    Anchor::of_file(&content, &names::shown(path)).map_err(|failure| malformed(failure.message().into()))
 }
 
 /// Returns the policy itself, or that of a history's last epoch.

@@ -1,8 +1,11 @@
 //! A log that a reader has asked.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, sync::Arc, time::SystemTime};
 
-use crate::{Failure, Source, Verifier, anchor::history_at, lookup::Lookup, source::SharedSource};
+use crate::{
+    Anchor, Failure, Source, Verifier, Warning, advice::Advice, anchor::history_at, lookup::Lookup,
+    source::SharedSource, statement::unix_millis,
+};
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
 /// hour after the time of its checkpoint.
@@ -11,17 +14,39 @@ use crate::{Failure, Source, Verifier, anchor::history_at, lookup::Lookup, sourc
 pub struct Log {
     pub(crate) lookup: Result<Lookup, Failure>,
     pub(crate) is_replay: bool,
+    is_in_conflict: bool,
 }
 
 impl Log {
     #[doc(hidden)]
     pub const fn new(lookup: Result<Lookup, Failure>, is_replay: bool) -> Self {
-        Self { lookup, is_replay }
+        Self { lookup, is_replay, is_in_conflict: false }
     }
 
     /// The reason why the log could not be opened, for a caller who wants to try another source.
     pub fn failure(&self) -> Option<&Failure> {
         self.lookup.as_ref().err()
+    }
+
+    /// The failure, if it is that the source's history of the council conflicts with the verifier's. Rely on neither then.
+    pub fn conflict(&self) -> Option<&Failure> {
+        self.failure().filter(|_| self.is_in_conflict)
+    }
+
+    /// Returns a warning if the checkpoint is so old at this time that the source may be holding entries back.
+    pub fn staleness(&self, now: SystemTime) -> Option<Warning> {
+        self.lookup.as_ref().ok()?.staleness(unix_millis(now)).map(Warning::Stale)
+    }
+}
+
+/// A shared source serves several logs, queries and watches.
+impl<S: Source + ?Sized> Source for Arc<S> {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        (**self).get(path, limit)
+    }
+
+    fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        (**self).ask(path)
     }
 }
 
@@ -36,12 +61,14 @@ impl Verifier {
     ///
     /// The verifier learns the council's later epochs from it, so call this before you verify files.
     pub fn replay(&mut self, source: impl Source) -> Log {
-        let source: SharedSource = Arc::new(source);
-        let lookup = self.anchor.update(&*source).and_then(|()| {
-            let history = self.anchor.history().cloned().map_or_else(|| history_at(&*source), Ok)?;
-            Lookup::replay(source, &self.anchor, &history)
-        });
-        Log::new(lookup, true)
+        self.open(Arc::new(source), true, |source, anchor| {
+            let advice = |message| format!("{message}; {}", Advice::UseHistory);
+            let history = match anchor.history() {
+                Some(history) => history.clone(),
+                None => history_at(&*source).map_err(|failure| failure.map(advice))?,
+            };
+            Lookup::replay(source, anchor, &history)
+        })
     }
 
     /// Like [`replay`](Self::replay), but asks for a few proofs about each file, and so tells the source its digest.
@@ -50,8 +77,18 @@ impl Verifier {
     /// can't prove that a key was *not* reported stolen, so a file without bad news is unchecked, with
     /// [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
     pub fn ask(&mut self, source: impl Source) -> Log {
-        let lookup =
-            self.anchor.update(&source).and_then(|()| Lookup::open(Arc::new(source), Some(&self.anchor)));
-        Log::new(lookup, false)
+        self.open(Arc::new(source), false, |source, anchor| Lookup::open(source, Some(anchor)))
+    }
+
+    fn open(
+        &mut self,
+        source: SharedSource,
+        is_replay: bool,
+        open: impl FnOnce(SharedSource, &Anchor) -> Result<Lookup, Failure>,
+    ) -> Log {
+        match self.anchor.update(&*source) {
+            Ok(()) => Log::new(open(source, &self.anchor), is_replay),
+            Err(conflict) => Log { lookup: Err(conflict), is_replay, is_in_conflict: true },
+        }
     }
 }

@@ -1,23 +1,40 @@
 //! A monitor of one key. It reads every entry, so that no source can leave one out.
 
-use std::{fmt, sync::Arc, time::SystemTime};
+mod position;
 
-use jurat_crypto::VerifyingKey;
-use jurat_log::{Checkpoint, internal::Redaction};
-
-use crate::{
-    Anchor, Failure, Source, Statement, lookup::Lookup, source::SharedSource, statement::system_time,
-    tiles::scan,
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::SystemTime,
 };
 
-/// Reports everything that a key signs in a log, under any name.
+use jurat_api::time::rfc3339;
+use jurat_council::internal::standing_in;
+use jurat_crypto::VerifyingKey;
+use jurat_log::internal::Redaction;
+use jurat_trust::{KeyBytes, OrderedTime, Revoker, internal::Standing};
+
+use self::position::Position;
+use crate::{
+    Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning, lookup::Lookup, names::printable,
+    query::warn_if_stale, source::SharedSource, statement::system_time, tiles::scan,
+};
+
+/// Number of entries after which a long pass saves its position.
+const SAVE_EVERY: u64 = 1 << 17;
+
+/// Reports everything that a key signs in a log, under any name, and the key's revocation. This is `jurat find --follow`.
 pub struct Watch {
     anchor: Anchor,
     key: VerifyingKey,
     source: SharedSource,
-    next: u64,
-    /// The latest checkpoint, which every later one must extend.
-    known: Option<Checkpoint>,
+    position: Position,
+    /// The file that keeps the position. It may be a directory until the log has named its origin.
+    file: Option<PathBuf>,
+    is_restored: bool,
+    /// The revocation that [`poll`](Self::poll) reported last.
+    reported: Option<String>,
 }
 
 /// An entry that a watched key signed, or may have signed. The numbers are indexes in the log.
@@ -32,23 +49,44 @@ pub enum Sighting {
     Erased(u64),
     /// An entry that the source withholds. Nothing proves whose it is, so look for it in another copy of the log.
     Withheld(u64),
+    /// The key was rotated, revoked or reported stolen, as these words say. A watch reports it once, and again if it changes.
+    Revoked(String),
 }
 
 impl Watch {
     /// Creates a watch that begins with the log's first entry.
     pub fn new(anchor: Anchor, key: &VerifyingKey, source: impl Source) -> Self {
-        Self { anchor, key: *key, source: Arc::new(source), next: 0, known: None }
+        Self {
+            anchor,
+            key: *key,
+            source: Arc::new(source),
+            position: Position::new(key),
+            file: None,
+            is_restored: false,
+            reported: None,
+        }
     }
 
-    /// Continues from the [position](Self::position) of an earlier watch. A fork before that position goes unnoticed.
+    /// Keeps the position and the latest checkpoint in a file, and continues from there if it exists. So a fork is noticed
+    /// across a restart. After a crash, an entry may be reported twice, but none is skipped.
+    ///
+    /// In a directory, the file is named after the key and the log, so all sources of a log share it.
     #[must_use]
-    pub fn starting_at(self, position: u64) -> Self {
-        Self { next: position, ..self }
+    pub fn remembering(self, file_or_directory: impl Into<PathBuf>) -> Self {
+        Self { file: Some(file_or_directory.into()), is_restored: false, ..self }
+    }
+
+    /// Continues from the [position](Self::position) of an earlier watch. A fork before that position goes unnoticed,
+    /// so prefer [`remembering`](Self::remembering).
+    #[must_use]
+    pub fn starting_at(mut self, position: u64) -> Self {
+        self.position.next = position;
+        self
     }
 
     /// Index of the first unread entry.
     pub const fn position(&self) -> u64 {
-        self.next
+        self.position.next
     }
 
     /// Reads the new entries, and reports the key's in order. Returns the time up to which the log is then known, if the
@@ -57,46 +95,134 @@ impl Watch {
     /// After [`Failure::Unreachable`], the next call continues where this one stopped. [`Failure::False`] means a fork
     /// or an altered entry.
     pub fn poll(&mut self, mut report: impl FnMut(Sighting)) -> Result<Option<SystemTime>, Failure> {
+        let mut reported = self.reported.take();
+        let as_of = self.read(
+            |found| match Sighting::of(found) {
+                Some(Sighting::Revoked(words)) if reported.as_ref() == Some(&words) => {}
+                Some(Sighting::Revoked(words)) => report(Sighting::Revoked(reported.insert(words).clone())),
+                Some(sighting) => report(sighting),
+                None => {}
+            },
+            |_| Ok(()),
+        );
+        self.reported = reported;
+        as_of
+    }
+
+    /// Like [`poll`](Self::poll), with the results of a [`Query`](crate::Query), and with every warning that still applies.
+    ///
+    /// `flush` is called with the path of the [remembered](Self::remembering) position before that is saved. It should
+    /// make the reported entries safe, and fail if it can't.
+    pub fn read(
+        &mut self,
+        mut report: impl FnMut(Found),
+        mut flush: impl FnMut(&Path) -> Result<(), Failure>,
+    ) -> Result<Option<SystemTime>, Failure> {
         self.anchor.update(&*self.source)?;
         let mut lookup = Lookup::of_log(self.source.clone(), Some(&self.anchor))?;
-        let seen = self.known.as_ref().map_or(self.next, |known| known.size().value());
-        if lookup.size() < seen {
-            return Err(Failure::Unreachable(format!(
-                "the source has {} of {seen} known entries",
-                lookup.size()
-            )));
-        }
-        self.known.iter().try_for_each(|known| lookup.log.confirm(known))?;
-        self.known = Some(lookup.log.checkpoint.clone());
+        self.restore(&lookup)?;
+        let is_news = self.position.advance(&lookup, self.anchor.network(), self.file.as_deref())?;
 
-        if self.next < lookup.size() {
-            scan::each_entry(&mut lookup.log, self.next, |index, entry| {
-                Sighting::of(&self.key, index, entry).into_iter().for_each(&mut report);
-                self.next = index + 1;
-                Ok(())
-            })?;
+        let (key, file, position) = (&self.key, &self.file, &mut self.position);
+        let mut save = |position: &mut Position| match file {
+            Some(file) if !position.is_saved => flush(file).and_then(|()| position.save(file)),
+            _ => Ok(()),
+        };
+        // A place that can't be written is better found before the pass than after it.
+        save(position)?;
+        if is_news {
+            let scanned = scan::each_entry(&mut lookup.log, position.next, |index, entry| {
+                if let Some(found) = by_key(key, index, entry) {
+                    report(found);
+                } else if let Some(words) = recorded_revocation(key, index, entry) {
+                    position.revocation = Some(words);
+                }
+                position.next = index + 1;
+                position.is_saved = false;
+                if position.next.is_multiple_of(SAVE_EVERY) { save(position) } else { Ok(()) }
+            });
+            scanned.and(save(position))?;
+        }
+
+        warn_if_stale(&lookup, &mut report);
+        if lookup.as_of.is_none() {
+            report(Found::Warning(Warning::Undated));
+        }
+        // No source can hide a record. Logs under earlier rules have none, and only their nodes can tell.
+        let told = || lookup.key(key)?.answer.revocation_in_words();
+        if let Some(words) = position.revocation.clone().or_else(told) {
+            report(Found::Warning(Warning::Revoked(printable(&format!("the key was {words}")))));
         }
         Ok(lookup.as_of.and_then(system_time))
     }
+
+    /// Reads the remembered position, once.
+    fn restore(&mut self, lookup: &Lookup) -> Result<(), Failure> {
+        let Some(file) = &mut self.file else { return Ok(()) };
+        if self.is_restored {
+            return Ok(());
+        }
+        let origin = lookup.log.checkpoint.origin();
+        if file.is_dir() {
+            file.push(Position::file_name(&self.key, origin));
+        }
+        if file.exists() {
+            self.position = Position::read(file, &self.key, origin)?;
+        }
+        self.is_restored = true;
+        Ok(())
+    }
+}
+
+/// Describes an entry if the key signed it, or may have.
+fn by_key(key: &VerifyingKey, index: u64, entry: &[u8]) -> Option<Found> {
+    if let Some(attestation) = scan::signed_by(key, entry) {
+        return Some(Listing::of_entry(index, &attestation).into());
+    }
+    match Redaction::decode(entry) {
+        Some(erased) if erased.decision().is_some() && erased.tombstone.signer != *key.as_bytes() => None,
+        Some(redaction) => Some(Found::Missing(Missing::of(&redaction))),
+        None => scan::is_operation_by(key, entry).then_some(Found::Operation(index)),
+    }
+}
+
+/// Describes the key's revocation, if an entry is the council's record of one.
+fn recorded_revocation(key: &VerifyingKey, index: u64, entry: &[u8]) -> Option<String> {
+    let Standing::Key(record) = standing_in(entry)? else { return None };
+    if record.key != KeyBytes::from(key) || record.revocation.is_none() {
+        return None;
+    }
+    let report = record.report(None, None, OrderedTime(0));
+    let what = match report.revoked_by {
+        None => "replaced by a newer key",
+        Some(Revoker::Federation) => "revoked by its federation",
+        Some(_) => "revoked by a holder of the key",
+    };
+    let claim = report
+        .stolen_since
+        .map(|since| format!("; the revoker claims that it was stolen since {}", rfc3339(since.0)));
+    Some(format!("{what}, as entry {index} records{}", claim.unwrap_or_default()))
 }
 
 impl fmt::Debug for Watch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Watch").field("key", &self.key).field("next", &self.next).finish_non_exhaustive()
+        f.debug_struct("Watch")
+            .field("key", &self.key)
+            .field("next", &self.position.next)
+            .finish_non_exhaustive()
     }
 }
 
 impl Sighting {
-    #[doc(hidden)]
-    pub fn of(key: &VerifyingKey, index: u64, entry: &[u8]) -> Option<Self> {
-        if let Some(attestation) = scan::signed_by(key, entry) {
-            return Some(Self::Statement(Box::new(Statement::of_entry(index, attestation))));
-        }
-        match Redaction::decode(entry) {
-            Some(withheld) if withheld.decision().is_none() => Some(Self::Withheld(index)),
-            Some(erased) => (erased.tombstone.signer == *key.as_bytes()).then_some(Self::Erased(index)),
-            None => scan::is_operation_by(key, entry).then_some(Self::Operation(index)),
-        }
+    fn of(found: Found) -> Option<Self> {
+        Some(match found {
+            Found::Statement(listing) => Self::Statement(Box::new(listing.statement()?)),
+            Found::Missing(missing) if missing.is_erased() => Self::Erased(missing.index()),
+            Found::Missing(missing) => Self::Withheld(missing.index()),
+            Found::Operation(index) => Self::Operation(index),
+            Found::Warning(Warning::Revoked(words)) => Self::Revoked(words),
+            Found::Warning(_) => return None,
+        })
     }
 }
 
@@ -107,6 +233,7 @@ impl fmt::Display for Sighting {
             Self::Operation(index) => write!(f, "entry {index} is an operation on the registry"),
             Self::Erased(index) => write!(f, "entry {index} was erased"),
             Self::Withheld(index) => write!(f, "entry {index} is withheld, and could be anyone's"),
+            Self::Revoked(words) => f.write_str(words),
         }
     }
 }

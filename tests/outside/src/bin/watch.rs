@@ -1,4 +1,4 @@
-//! Prints everything that a key signs, and each withheld entry: `watch VKEY LOG`
+//! Prints everything that a key signs, its revocation, and each withheld entry: `watch VKEY LOG`
 
 use std::{env, error::Error, fs, thread, time::Duration};
 
@@ -7,7 +7,8 @@ use jurat_verify::{Anchor, Failure, Location, Vkey, Watch};
 pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give VKEY LOG")? };
     let anchor = Anchor::parse(fs::read("council.json")?)?;
-    let mut watch = Watch::new(anchor, key.parse::<Vkey>()?.key(), Location::new(log)?);
+    let watch = Watch::new(anchor, key.parse::<Vkey>()?.key(), Location::new(log)?);
+    let mut watch = watch.remembering("watch.position"); // resumes, and notices a fork across a restart
     loop {
         match watch.poll(|sighting| println!("{sighting}")) {
             Ok(Some(as_of)) if as_of.elapsed().unwrap_or_default() < Duration::from_hours(1) => {}

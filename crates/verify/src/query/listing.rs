@@ -1,30 +1,31 @@
 //! One result of a search: who signed, what they said, and what became of it.
 
-use jurat_client::time::parse_rfc3339;
-use jurat_crypto::Vkey;
-use jurat_log::{
-    Attestation, Entry, Statement, Subject, UnixMillis, internal::fingerprint, validate_attestation,
+use std::fmt;
+
+use jurat_api::{
+    log_json::{FoundAttestation, FoundSubject},
+    time::parse_rfc3339,
 };
-use jurat_server::{FoundAttestation, FoundSubject};
-use jurat_verify::internal::{AttestorKey, Lookup, Status, Withdrawal};
+use jurat_crypto::Vkey;
+use jurat_log::{Attestation, Entry, Subject, UnixMillis, internal::fingerprint, validate_attestation};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use super::Found;
 use crate::{
-    Failure,
-    advice::with_flags,
-    attest::DEFAULT_PREDICATE_TYPE,
+    Failure, PLAIN_TYPE, Statement,
+    lookup::{AttestorKey, Lookup},
     names::printable,
-    output::Output,
     statement::{claim, predicate_json},
+    withdrawal::{Status, Withdrawal},
 };
 
 /// Time by which a primary can backdate a batch, in milliseconds: the allowed skew and the longest default timeout.
 const MAX_BACKDATING: u64 = 90_000;
 
-/// An attestation, as `--json` prints it.
-#[derive(Serialize)]
-pub(super) struct Row {
+/// A statement that a search found. It is serialised as `jurat find --json` prints it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Listing {
     /// The entry's place in the log.
     index: u64,
     /// Its leaf hash, which names its receipt at `/api/v1/receipts/`.
@@ -54,15 +55,36 @@ pub(super) struct Row {
     /// True if the entry could not be read from the log, so that the node may have invented it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     unconfirmed: bool,
+    #[serde(skip)]
+    attestation: Option<Attestation>,
 }
 
 fn as_text<S: serde::Serializer>(vkey: &Vkey, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(vkey)
 }
 
-impl Row {
+impl Listing {
+    /// Its place in the log.
+    pub const fn index(&self) -> u64 {
+        self.index
+    }
+
+    /// The statement, unless only a node says that the entry exists.
+    pub fn statement(&self) -> Option<Statement> {
+        Some(Statement::of_entry(self.index, self.attestation.clone()?))
+    }
+
+    /// Whether the statement was withdrawn, if that is known. A [`Watch`](crate::Watch) doesn't look.
+    pub fn is_withdrawn(&self) -> Option<bool> {
+        match self.withdrawal.as_ref()?.status {
+            Status::Withdrawn => Some(true),
+            Status::NotWithdrawn => Some(false),
+            Status::Unknown => None,
+        }
+    }
+
     /// Describes an entry by itself.
-    pub(super) fn of_entry(index: u64, attestation: &Attestation) -> Self {
+    pub(crate) fn of_entry(index: u64, attestation: &Attestation) -> Self {
         let statement = validate_attestation(attestation).ok();
         let subject = |subject: &Subject| FoundSubject {
             name: subject.name().map(Into::into),
@@ -76,11 +98,12 @@ impl Row {
             fingerprint: fingerprint(attestation.attestor().key()),
             batch_time: None,
             predicate_type: statement.as_ref().map(|statement| statement.predicate_type().into()),
-            predicate: statement.as_ref().and_then(Statement::predicate).and_then(predicate_json),
-            subjects: statement.iter().flat_map(Statement::subjects).map(subject).collect(),
+            predicate: statement.as_ref().and_then(jurat_log::Statement::predicate).and_then(predicate_json),
+            subjects: statement.iter().flat_map(jurat_log::Statement::subjects).map(subject).collect(),
             attestor_key: None,
             withdrawal: None,
             unconfirmed: false,
+            attestation: Some(attestation.clone()),
         }
     }
 
@@ -100,6 +123,7 @@ impl Row {
             attestor_key: None,
             withdrawal: Some(Withdrawal::unknown(reason)),
             unconfirmed: true,
+            attestation: None,
         })
     }
 
@@ -119,13 +143,18 @@ impl Row {
             ..Self::of_entry(index, attestation)
         }
     }
+}
 
-    pub(super) fn print(&self, output: Output) {
-        output.result(self, || printable(&with_flags(&self.describe())));
+impl From<Listing> for Found {
+    fn from(listing: Listing) -> Self {
+        Self::Statement(Box::new(listing))
     }
+}
 
-    /// Puts the program's findings before all text that the signer chose, which therefore can't imitate them.
-    fn describe(&self) -> String {
+/// Describes the statement on one line, with control characters escaped. The log's facts come before all text that the
+/// signer chose, which therefore can't imitate them.
+impl fmt::Display for Listing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let withdrawal = self
             .withdrawal
             .iter()
@@ -145,8 +174,8 @@ impl Row {
         cells.extend(notes.map(|note| format!("[{}]", note.replace('[', "(").replace(']', ")"))));
         cells.push(format!("\"{}\"", self.attestor.name()));
         cells.push(names.join(", "));
-        cells.extend(self.predicate_type.clone().filter(|kind| kind != DEFAULT_PREDICATE_TYPE));
+        cells.extend(self.predicate_type.clone().filter(|kind| kind != PLAIN_TYPE));
         cells.extend(self.predicate.as_ref().and_then(|predicate| claim(predicate.get(), &self.attestor)));
-        cells.join("  ")
+        f.write_str(&printable(&cells.join("  ")))
     }
 }

@@ -2,19 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_client::url::escape;
+use jurat_api::{internal::RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::internal::Redaction;
-use jurat_server::{FoundAttestation, internal::RedactedEntry};
-use jurat_verify::internal::{Claims, Hit, Lookup, Node, Seen, by_attestor, each_entry, signed_by};
 
-use super::{Arguments, Listed, What, redacted, row::Row};
+use super::{Extent, Found, Listing, Missing, Query, Warning, missing, warn_if_stale};
 use crate::{
     Failure,
-    log_source::{self, lookup_at_node, warn_if_stale},
+    advice::Advice,
+    lookup::{Claims, Hit, Lookup, Node, by_attestor},
     names::printable,
-    output::Output,
+    search::What,
+    source::SharedSource,
+    statement::unix_millis,
+    tiles::scan::{each_entry, signed_by},
+    withdrawal::Seen,
 };
+
+const NOT_PROVEN: &str = "this list is not proven complete: entries may be missing";
 
 /// The uses of a key in a log.
 #[derive(Default)]
@@ -27,64 +32,69 @@ struct Uses {
     redacted: BTreeMap<u64, Redaction>,
 }
 
-/// Prints the results of a node.
-pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output) -> Result<Listed, Failure> {
-    let node = log_source::node(url)?;
+/// Reports the results of a node.
+pub(super) fn search(
+    query: &Query,
+    source: SharedSource,
+    report: &mut dyn FnMut(Found),
+) -> Result<Extent, Failure> {
+    let (what, node) = (&query.what, Node::new(source.clone()));
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
-    let anchor = arguments.anchor(url.as_ref())?;
+    let anchor = query.updated_anchor(&*source)?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
-    let mut lookup = match lookup_at_node(url, anchor.as_ref()) {
+    let mut lookup = match Lookup::open(source, anchor.as_ref()) {
         Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
         lookup => Ok(lookup?),
     };
     if let Ok(lookup) = &lookup {
-        warn_if_stale(lookup, output);
+        warn_if_stale(lookup, report);
     }
 
     let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
     let gap = match (what, &mut lookup) {
         (What::File(_), _) => None,
         (What::Attestor(_), Err(reason)) => Some(reason.clone()),
-        (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, arguments.limit) {
+        (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
             Err(Failure::Unreachable(reason)) => Some(reason),
             scanned => scanned.map(|()| None)?,
         },
     };
-    let mut found = uses.search(&node, arguments)?;
+    let mut found = uses.search(&node, query)?;
     for (index, redaction) in &uses.redacted {
         if !what.matches_redacted(redaction) {
-            redacted::report(redaction, false, output);
-        } else if arguments.since.is_none() && arguments.until.is_none() {
+            missing::warn_if_withheld(redaction, report);
+        } else if !query.has_range() {
             // The entry may have been signed under a name for which no query asks.
             found.entry(*index).or_insert_with(|| Hit::Redacted(redaction.into()));
         }
     }
     if let Some(gap) = gap {
-        output.complain(&format!("entries that this key signed under other names may be missing: {gap}"));
+        report(incomplete(&format!("entries that this key signed under other names may be missing: {gap}")));
     }
 
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
-    let listed =
-        Listed { shown: found.len().min(arguments.limit), is_cut: found.len() > arguments.limit, has_gap };
-    let looks_whole =
-        !found.is_empty() && !listed.is_cut && arguments.since.is_none() && arguments.until.is_none();
+    let extent = Extent { count: found.len().min(query.limit), is_cut: found.len() > query.limit, has_gap };
+    let looks_whole = !found.is_empty() && !extent.is_cut && !query.has_range();
     if looks_whole
         && let (What::File(digest), Ok(lookup)) = (what, &lookup)
         && !is_proven_whole(&found, digest, &node, lookup)
     {
-        output
-            .complain("this list is not proven complete: entries may be missing; try another node, or --log");
+        report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
     }
 
-    for found in found.into_values().take(arguments.limit) {
-        match (found, &lookup) {
-            (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.print(output),
-            (Hit::Served(found), Err(reason)) => Row::unconfirmed(found, reason)?.print(output),
-            (Hit::Redacted(entry), lookup) => show_redacted(&entry, what, lookup.as_ref().ok(), output)?,
-        }
+    for found in found.into_values().take(query.limit) {
+        report(match (found, &lookup) {
+            (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.into(),
+            (Hit::Served(found), Err(reason)) => Listing::unconfirmed(found, reason)?.into(),
+            (Hit::Redacted(entry), lookup) => unserved(&entry, what, lookup.as_ref().ok())?,
+        });
     }
-    Ok(listed)
+    Ok(extent)
+}
+
+fn incomplete(words: &str) -> Found {
+    Found::Warning(Warning::Incomplete(printable(words)))
 }
 
 /// Returns true if the subject map shows that the node left out no entry, such as one that debunks the file.
@@ -93,43 +103,36 @@ fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, loo
         .is_ok_and(|list| list.is_complete && list.indexes.iter().all(|index| found.contains_key(index)))
 }
 
-fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Row, Failure> {
+fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Listing, Failure> {
     let attestation = match lookup.attestation(found.index) {
-        Err(Failure::Unreachable(reason)) => return Row::unconfirmed(found, &reason),
+        Err(Failure::Unreachable(reason)) => return Listing::unconfirmed(found, &reason),
         attestation => attestation?,
     };
     if !what.matches(&attestation) {
         return Err(Failure::False(format!("the node lists entry {}, which does not match", found.index)));
     }
-    Ok(Row::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
+    Ok(Listing::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
 }
 
-/// Prints a result that the node does not serve, as the log shows it. Another server may have supplied the entry.
-fn show_redacted(
-    listed: &RedactedEntry,
-    what: &What,
-    lookup: Option<&Lookup>,
-    output: Output,
-) -> Result<(), Failure> {
+/// Returns a result that the node does not serve, as the log shows it. Another server may have supplied the entry.
+fn unserved(listed: &RedactedEntry, what: &What, lookup: Option<&Lookup>) -> Result<Found, Failure> {
     let index = listed.index;
     let Some(lookup) = lookup.filter(|lookup| index < lookup.size()) else {
-        output.complain(&printable(&format!(
+        return Ok(incomplete(&format!(
             "the node does not serve entry {index}, and says: {}",
             listed.reason
         )));
-        return Ok(());
     };
 
     let mismatch = || Failure::False(format!("the node lists entry {index}, which does not match"));
     match lookup.redaction(index)? {
-        Some(redaction) if what.matches_redacted(&redaction) => redacted::report(&redaction, true, output),
-        Some(_) => return Err(mismatch()),
+        Some(redaction) if what.matches_redacted(&redaction) => Ok(Found::Missing(Missing::of(&redaction))),
+        Some(_) => Err(mismatch()),
         None => {
             let attestation = Some(lookup.attestation(index)?).filter(|found| what.matches(found));
-            Row::looked_up(index, &attestation.ok_or_else(mismatch)?, None, lookup).print(output);
+            Ok(Listing::looked_up(index, &attestation.ok_or_else(mismatch)?, None, lookup).into())
         }
     }
-    Ok(())
 }
 
 impl Uses {
@@ -156,18 +159,18 @@ impl Uses {
     }
 
     /// Merges the results of all queries. It keeps one more than the limit, which shows that there are more.
-    fn search(&self, node: &Node, arguments: &Arguments) -> Result<BTreeMap<u64, Hit>, Failure> {
-        let times = [("since", &arguments.since), ("until", &arguments.until)];
+    fn search(&self, node: &Node, query: &Query) -> Result<BTreeMap<u64, Hit>, Failure> {
+        let times = [("since", query.since), ("until", query.until)];
         let times: String = times
             .iter()
-            .filter_map(|(name, time)| Some(format!("&{name}={}", escape(time.as_ref()?))))
+            .filter_map(|(name, time)| Some(format!("&{name}={}", escape(&rfc3339(unix_millis((*time)?).0)))))
             .collect();
-        let limit = arguments.limit.saturating_add(1);
+        let limit = query.limit.saturating_add(1);
 
         let mut found = BTreeMap::new();
-        for query in &self.queries {
+        for term in &self.queries {
             found.extend(
-                node.search(&format!("{query}{times}"), limit)?.into_iter().map(|one| (one.index(), one)),
+                node.search(&format!("{term}{times}"), limit)?.into_iter().map(|one| (one.index(), one)),
             );
             while found.len() > limit {
                 found.pop_last();
@@ -175,7 +178,8 @@ impl Uses {
         }
         match self.indexes.iter().find(|index| times.is_empty() && !found.contains_key(index)) {
             Some(index) => Err(Failure::False(format!(
-                "the node leaves out entry {index}, which this key signed: use --log instead of --node"
+                "the node leaves out entry {index}, which this key signed: {}",
+                Advice::ReadFiles
             ))),
             None => Ok(found),
         }

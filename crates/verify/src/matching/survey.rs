@@ -1,0 +1,268 @@
+//! Verdicts on many files, each in the log that its receipts choose.
+
+use std::{
+    collections::{HashMap, HashSet},
+    fmt, mem,
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+use jurat_crypto::Digest;
+use jurat_log::Check;
+
+use super::{Matcher, unchecked};
+use crate::{
+    Failure, Outcome, PinnedLog, Verdict,
+    assessment::Assessment,
+    evidence::{Claimed, Evidence},
+    files,
+    manifest::Endorsed,
+    targets::{Request, Target, Targets},
+};
+
+/// The files to verify, and the places of their evidence. Start from the default, and set the fields that you need.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Selection {
+    /// Files, their receipts, directories, or digests as `sha256:HEX`.
+    pub paths: Vec<PathBuf>,
+    /// A list such as `SHA256SUMS`, whose digests stand for files.
+    pub checksums: Option<PathBuf>,
+    /// Names such as `*.tmp`, or paths, to leave out.
+    pub exclude: Vec<String>,
+    /// The directory with the evidence, as `jurat attest -o` wrote it.
+    pub receipts: Option<PathBuf>,
+    /// The only receipt to use.
+    pub receipt: Option<PathBuf>,
+    /// The only manifest to use.
+    pub manifest: Option<PathBuf>,
+}
+
+/// The files and folders that a [`Selection`] means, ready to be verified. This is `jurat verify`.
+pub struct Survey {
+    targets: Targets,
+    receipt: Option<PathBuf>,
+}
+
+/// A matcher that serves several logs, so that each file is hashed once.
+struct Panel<'a> {
+    matcher: Matcher<'a>,
+    logs: &'a [PinnedLog<'a>],
+    /// The checked receipts of manifests, for each log.
+    endorsed: Vec<HashMap<PathBuf, Rc<Endorsed>>>,
+}
+
+/// A file's evidence, as one log sees it.
+struct View {
+    /// The log's place in the panel.
+    log: usize,
+    digest: Option<Digest>,
+    assessments: Vec<Assessment>,
+}
+
+impl Selection {
+    /// Returns true if a receipt or a manifest is selected for a path, or is named after it.
+    pub fn has_evidence(&self, path: &Path) -> bool {
+        self.manifest.is_some()
+            || self.receipt.is_some()
+            || !Evidence::new(self.receipts.as_deref()).named(path, Path::new("")).is_empty()
+    }
+
+    /// Returns true if a path looks like a pack, or like the directory into which one was unpacked.
+    #[cfg(feature = "pack")]
+    pub fn is_pack(&self, path: &Path) -> bool {
+        crate::pack::contents::Contents::is_pack(path).unwrap_or_else(|| !self.has_evidence(path))
+    }
+}
+
+impl Survey {
+    /// Lists the files and their evidence. A directory is one thing if it has a manifest, and otherwise stands for its files.
+    pub fn of(selection: &Selection) -> Result<Self, Failure> {
+        let targets = Targets::of(&Request {
+            paths: &selection.paths,
+            checksums: selection.checksums.as_deref(),
+            exclude: &selection.exclude,
+            store: selection.receipts.as_deref(),
+            receipt: selection.receipt.as_deref(),
+            manifest: selection.manifest.as_deref(),
+        })?;
+        Ok(Self { targets, receipt: selection.receipt.clone() })
+    }
+
+    /// The files and folders that will get a verdict.
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.targets.list.iter().map(|target| target.file.as_path())
+    }
+
+    /// Describes the skipped files for people, such as hidden ones and links, if there are any.
+    pub fn left_out(&self) -> Option<String> {
+        self.targets.left_out.describe()
+    }
+
+    /// Reports one verdict for each file, in the log of its receipts. If it has receipts in several logs, the gravest
+    /// outcome is reported. A file without any is judged in the first log, and no other learns its digest.
+    ///
+    /// `progress` is called after each hashed file of a folder, with the number of its files.
+    pub fn verify(
+        &mut self,
+        logs: &[PinnedLog<'_>],
+        progress: &(dyn Fn(usize) + Sync),
+        mut report: impl FnMut(Verdict),
+    ) -> Result<(), Failure> {
+        let Targets { list, walked, evidence, omissions, may_lack_files, .. } = &mut self.targets;
+        let first = logs.first().ok_or_else(|| Failure::Usage("no log is pinned".into()))?;
+        if logs.len() == 1 {
+            // Its later epochs are then known in time, and nothing is read twice.
+            first.open()?;
+        } else {
+            list.iter_mut().for_each(hash_if_stream);
+        }
+
+        let matcher = Matcher {
+            receipt: self.receipt.as_deref(),
+            ..Matcher::new(first.verifier(), evidence, progress)
+        };
+        let mut panel = Panel { matcher, logs, endorsed: vec![HashMap::new(); logs.len()] };
+        for target in &*list {
+            report(panel.verdict(target)?);
+        }
+        for dir in &*walked {
+            let compare = |log| {
+                let faults = panel.with(log, |matcher| matcher.subfolder(dir, omissions));
+                Some((log, faults.unwrap_or_else(|failure| Some(unread(dir, &failure)))?))
+            };
+            // As with a whole folder, it is enough to match the manifest in one log.
+            match (0..logs.len()).filter_map(compare).min_by_key(|(_, faults)| !faults.is_empty()) {
+                None => *may_lack_files = true,
+                Some((_, faults)) if faults.is_empty() => {}
+                Some((log, assessments)) => {
+                    report(panel.conclude(dir, View { log, digest: None, assessments })?);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// True if a directory was [verified](Self::verify) without a manifest. A file that was deleted with its receipt then
+    /// goes unnoticed.
+    pub const fn may_lack_files(&self) -> bool {
+        self.targets.may_lack_files
+    }
+
+    /// The exclusions that have matched nothing.
+    pub fn unused_exclusions(&self) -> impl Iterator<Item = &str> {
+        self.targets.omissions.unused().map(|(pattern, _)| pattern)
+    }
+}
+
+impl fmt::Debug for Survey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Survey").field("files", &self.targets.list.len()).finish_non_exhaustive()
+    }
+}
+
+impl<'a> Panel<'a> {
+    /// Uses the matcher for one log.
+    fn with<T>(&mut self, log: usize, assess: impl FnOnce(&mut Matcher<'a>) -> T) -> T {
+        self.matcher.verifier = self.logs[log].verifier();
+        mem::swap(&mut self.matcher.endorsed, &mut self.endorsed[log]);
+        let result = assess(&mut self.matcher);
+        mem::swap(&mut self.matcher.endorsed, &mut self.endorsed[log]);
+        result
+    }
+
+    fn verdict(&mut self, target: &Target) -> Result<Verdict, Failure> {
+        let mut views = self.views(target);
+        if self.open(&views)? {
+            views = self.views(target);
+        }
+        let verdicts = views.into_iter().map(|view| self.conclude(&target.file, view));
+        let verdicts = verdicts.collect::<Result<Vec<_>, _>>()?;
+        verdicts.into_iter().min_by_key(rank).ok_or_else(|| Failure::Usage("no log is pinned".into()))
+    }
+
+    /// Returns the views of the logs in which a receipt of the target holds, or else of the one that explains the failure.
+    fn views(&mut self, target: &Target) -> Vec<View> {
+        let logs = 0..self.logs.len();
+        let view = |log| {
+            let assessed = self.with(log, |matcher| matcher.assess(target));
+            let (digest, assessments) =
+                assessed.unwrap_or_else(|failure| (None, unread(&target.file, &failure)));
+            View { log, digest, assessments }
+        };
+        let mut views: Vec<View> = logs.map(view).collect();
+        if views.len() == 1 {
+            return views;
+        }
+
+        let all = views.iter().flat_map(|view| &view.assessments);
+        let genuine: HashSet<_> =
+            all.filter(|one| one.holds.is_some()).map(|one| one.source.clone()).collect();
+        if genuine.is_empty() {
+            let closest = views.into_iter().min_by_key(|view| {
+                let strange =
+                    view.assessments.iter().filter(|one| fails_on_checkpoint(one) && one.report.checked);
+                (!self.is_named_by(view), strange.count())
+            });
+            return closest.into_iter().collect();
+        }
+        // One log's good receipt must not count as a forgery in another, even if both have one origin.
+        for view in &mut views {
+            view.assessments.retain(|one| !(fails_on_checkpoint(one) && genuine.contains(&one.source)));
+        }
+        views.retain(|view| view.assessments.iter().any(|one| one.holds.is_some()));
+        views
+    }
+
+    /// Returns true if a receipt claims to be from the view's log.
+    fn is_named_by(&self, view: &View) -> bool {
+        let anchor = self.logs[view.log].verifier().anchor();
+        let receipts = view.assessments.iter().filter(|one| !one.report.is_absent);
+        receipts
+            .filter_map(|one| Claimed::by(&one.source))
+            .any(|claimed| anchor.has_origin(&claimed.position.origin))
+    }
+
+    /// Opens the logs of these views. Returns true if a history has grown, so that more receipts may hold.
+    fn open(&mut self, views: &[View]) -> Result<bool, Failure> {
+        let mut has_grown = false;
+        for view in views {
+            let log = &self.logs[view.log];
+            let known = log.verifier().anchor().epoch();
+            if log.open()?.0.anchor().epoch() > known {
+                self.endorsed[view.log].clear();
+                has_grown = true;
+            }
+        }
+        Ok(has_grown)
+    }
+
+    fn conclude(&self, file: &Path, view: View) -> Result<Verdict, Failure> {
+        let log = &self.logs[view.log];
+        log.confirm(log.verifier().conclude(file, view.digest, view.assessments))
+    }
+}
+
+/// Orders the verdicts of several logs on one file, the decisive one first. A log in which only strangers have spoken
+/// comes last, so that they can't cast doubt on a file by attesting it there.
+fn rank(verdict: &Verdict) -> (bool, u8) {
+    let is_of_strangers = verdict.statement().is_none() && verdict.outcome() != Outcome::Invalid;
+    (is_of_strangers, verdict.outcome() as u8)
+}
+
+/// Returns true if a receipt fails as one of another log does.
+fn fails_on_checkpoint(assessment: &Assessment) -> bool {
+    assessment.report.failed.is_some_and(|check| check == Check::LogSignature.as_str() || check == "epoch")
+}
+
+/// Hashes a pipe in advance, since it can't be read again for another log.
+fn hash_if_stream(target: &mut Target) {
+    let is_stream = target.file.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir());
+    if is_stream && target.digest.is_none() && !target.named.is_empty() {
+        target.digest = files::digest(&target.file).ok();
+    }
+}
+
+fn unread(file: &Path, failure: &Failure) -> Vec<Assessment> {
+    vec![unchecked(file, "file", failure.message().into(), file)]
+}

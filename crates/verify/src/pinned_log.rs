@@ -1,0 +1,106 @@
+//! One of the logs that a reader relies on, with the signers whom the reader trusts there.
+
+use std::{cell::OnceCell, fmt, time::SystemTime};
+
+use jurat_council::CouncilHistory;
+use jurat_log::Policy;
+
+use crate::{Anchor, Failure, Log, Verdict, Verifier, Vkey, anchor::Signers};
+
+type Open<'a> = Box<dyn Fn(&mut Verifier) -> Result<Log, Failure> + 'a>;
+
+/// A log that a reader relies on, for a [`Survey`](crate::Survey).
+///
+/// Each log has a verifier of its own. Trust a signer only in a log that they use: anybody can copy a statement into
+/// another log, where nobody has withdrawn it.
+pub struct PinnedLog<'a> {
+    verifier: Verifier,
+    open: Option<Open<'a>>,
+    opened: OnceCell<Result<(Verifier, Log), Failure>>,
+}
+
+impl<'a> PinnedLog<'a> {
+    /// Relies on the evidence at hand.
+    pub fn new(verifier: Verifier) -> Self {
+        Self { verifier, open: None, opened: OnceCell::new() }
+    }
+
+    /// Confirms each verdict with the log. `open` should call [`Verifier::ask`] or [`Verifier::replay`]. It runs at most
+    /// once, when a file needs this log. Its error ends the survey.
+    #[must_use]
+    pub fn asking(self, open: impl Fn(&mut Verifier) -> Result<Log, Failure> + 'a) -> Self {
+        Self { open: Some(Box::new(open)), ..self }
+    }
+
+    /// Opens the log if it is to be asked, and returns it with a verifier that knows its council's later epochs.
+    pub fn open(&self) -> Result<(&Verifier, Option<&Log>), Failure> {
+        let Some(open) = &self.open else { return Ok((&self.verifier, None)) };
+        let opened = self.opened.get_or_init(|| {
+            let mut verifier = self.verifier.clone();
+            let log = open(&mut verifier)?;
+            Ok((verifier, log))
+        });
+        let (verifier, log) = opened.as_ref().map_err(Failure::clone)?;
+        Ok((verifier, Some(log)))
+    }
+
+    /// Returns the log that a pack is from, if it is one of these.
+    #[cfg(feature = "pack")]
+    pub fn of_pack(logs: &[Self], pack: impl AsRef<std::path::Path>) -> Option<&Self> {
+        let contents = crate::pack::contents::Contents::read(pack.as_ref()).ok()?;
+        let anchor = Anchor::parse(&contents.history).ok()?;
+        logs.iter().find(|log| log.verifier.anchor().is_of_same_log(&anchor))
+    }
+
+    /// Returns the verifier with the longest history so far, without opening the log.
+    pub(crate) fn verifier(&self) -> &Verifier {
+        match self.opened.get() {
+            Some(Ok((verifier, _))) => verifier,
+            _ => &self.verifier,
+        }
+    }
+
+    pub(crate) fn confirm(&self, verdict: Verdict) -> Result<Verdict, Failure> {
+        Ok(match self.open()? {
+            (verifier, Some(log)) => verifier.confirm(verdict, log, SystemTime::now()),
+            (_, None) => verdict,
+        })
+    }
+}
+
+impl fmt::Debug for PinnedLog<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PinnedLog").field("verifier", self.verifier()).finish_non_exhaustive()
+    }
+}
+
+impl Anchor {
+    /// Returns true if both describe one log, and no other. Anyone can give a log any origin, so a policy must also list
+    /// the key of a member.
+    pub fn is_of_same_log(&self, other: &Self) -> bool {
+        match (self.signers(), other.signers()) {
+            (Signers::Council(ours), Signers::Council(theirs)) => ours.genesis() == theirs.genesis(),
+            (Signers::Council(history), Signers::Policy(policy))
+            | (Signers::Policy(policy), Signers::Council(history)) => is_policy_of(policy, history),
+            (Signers::Policy(ours), Signers::Policy(theirs)) => {
+                let is_shared = |key: &Vkey| theirs.logs().iter().any(|log| log.vkey == *key);
+                ours.origins().all(|origin| other.has_origin(origin.as_str()))
+                    && theirs.origins().all(|origin| self.has_origin(origin.as_str()))
+                    && ours.logs().iter().any(|log| is_shared(&log.vkey))
+            }
+        }
+    }
+
+    /// Returns true if this describes a log with an origin.
+    pub fn has_origin(&self, origin: &str) -> bool {
+        match self.signers() {
+            Signers::Council(history) => history.genesis().origin().as_str() == origin,
+            Signers::Policy(policy) => policy.origins().any(|own| own.as_str() == origin),
+        }
+    }
+}
+
+fn is_policy_of(policy: &Policy, history: &CouncilHistory) -> bool {
+    policy.origins().all(|origin| origin.as_str() == history.genesis().origin().as_str())
+        && policy.logs().iter().any(|log| history.seats().any(|seat| seat.member.log == log.vkey))
+}

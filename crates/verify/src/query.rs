@@ -1,0 +1,169 @@
+//! Searches for statements, at a node or in the files of a log.
+
+mod at_node;
+mod listing;
+mod missing;
+
+use std::{fmt, sync::Arc, time::SystemTime};
+
+use jurat_crypto::{Digest, Vkey};
+
+pub use self::{listing::Listing, missing::Missing};
+use crate::{
+    Anchor, Failure, Source, lookup::Lookup, search::What, source::SharedSource, statement::unix_millis,
+};
+
+/// Number of results at which a search stops, unless it has another limit.
+const DEFAULT_LIMIT: usize = 100;
+
+/// A search for the statements about a file, or by a key. This is `jurat find`.
+///
+/// It lists statements, whoever made them. To judge a file, use a [`Verifier`](crate::Verifier).
+pub struct Query {
+    what: What,
+    anchor: Option<Anchor>,
+    limit: usize,
+    since: Option<SystemTime>,
+    until: Option<SystemTime>,
+}
+
+/// One thing that a [`Query`] or a [`Watch`](crate::Watch) reports.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub enum Found {
+    /// A statement or a withdrawal.
+    Statement(Box<Listing>),
+    /// An entry that was erased, or that the source withholds.
+    Missing(Missing),
+    /// The index of an operation on the registry that a watched key signed, such as a thief's rotation.
+    Operation(u64),
+    /// A reason not to rely on the results alone.
+    Warning(Warning),
+}
+
+/// A reason not to rely on the results of a search alone. The texts are for people.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Warning {
+    /// The checkpoint is over an hour old, so the source may be holding entries back.
+    Stale(String),
+    /// The policy proves no time, so a stale checkpoint goes unnoticed.
+    Undated,
+    /// Results may be missing.
+    Incomplete(String),
+    /// The watched key was rotated, revoked or reported stolen.
+    Revoked(String),
+}
+
+/// The extent of a search's results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Extent {
+    /// The number of results.
+    pub count: usize,
+    /// True if the search stopped at its limit.
+    pub is_cut: bool,
+    /// True if the source withholds an entry, which may match whatever its stand-in says.
+    pub has_gap: bool,
+}
+
+impl Query {
+    /// Searches for the statements that name a file's SHA-256 digest. Files inside manifests are not found.
+    pub const fn file(digest: Digest) -> Self {
+        Self::new(What::File(digest))
+    }
+
+    /// Searches for the statements that a key signed, under any name. This reads the whole log.
+    pub const fn key(attestor: Vkey) -> Self {
+        Self::new(What::Attestor(attestor))
+    }
+
+    const fn new(what: What) -> Self {
+        Self { what, anchor: None, limit: DEFAULT_LIMIT, since: None, until: None }
+    }
+
+    /// Refuses a log that this council has not signed. Without an anchor, the checkpoint is the source's word.
+    #[must_use]
+    pub fn anchor(self, anchor: Anchor) -> Self {
+        Self { anchor: Some(anchor), ..self }
+    }
+
+    /// Stops at this number of results, the oldest first. The default is 100.
+    #[must_use]
+    pub fn limit(self, limit: usize) -> Self {
+        Self { limit, ..self }
+    }
+
+    /// Finds only statements that were ordered at `since` or later, and before `until`. Only nodes know these times.
+    #[must_use]
+    pub fn between(self, since: Option<SystemTime>, until: Option<SystemTime>) -> Self {
+        Self { since, until, ..self }
+    }
+
+    /// Asks a node's index, and compares each result with the log's entry. This tells the node what you look for.
+    pub fn at_node(&self, node: impl Source, mut report: impl FnMut(Found)) -> Result<Extent, Failure> {
+        at_node::search(self, Arc::new(node), &mut report)
+    }
+
+    /// Reads the files of a log, which needs no node.
+    pub fn in_log(&self, log: impl Source, mut report: impl FnMut(Found)) -> Result<Extent, Failure> {
+        if self.has_range() {
+            return Err(Failure::Usage("only a node knows when an entry was ordered".into()));
+        }
+        let source: SharedSource = Arc::new(log);
+        let anchor = self.updated_anchor(&*source)?;
+        let mut lookup = Lookup::of_log(source, anchor.as_ref())?;
+        warn_if_stale(&lookup, &mut report);
+
+        let matches = self.what.search(&mut lookup, self.limit)?;
+        for (index, attestation) in &matches.entries {
+            report(Listing::looked_up(*index, attestation, None, &lookup).into());
+        }
+        let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
+        let mut extent = Extent { count: matches.entries.len(), is_cut: matches.is_cut, has_gap };
+        for redaction in &matches.redacted {
+            if !self.what.matches_redacted(redaction) {
+                missing::warn_if_withheld(redaction, &mut report);
+            } else if extent.count == self.limit {
+                extent.is_cut = true;
+            } else {
+                report(Found::Missing(Missing::of(redaction)));
+                extent.count += 1;
+            }
+        }
+        Ok(extent)
+    }
+
+    const fn has_range(&self) -> bool {
+        self.since.is_some() || self.until.is_some()
+    }
+
+    fn updated_anchor(&self, source: &dyn Source) -> Result<Option<Anchor>, Failure> {
+        let mut anchor = self.anchor.clone();
+        if let Some(anchor) = &mut anchor {
+            anchor.update(source)?;
+        }
+        Ok(anchor)
+    }
+}
+
+pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) {
+    if let Some(words) = lookup.staleness(unix_millis(SystemTime::now())) {
+        report(Found::Warning(Warning::Stale(words)));
+    }
+}
+
+impl fmt::Debug for Query {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Query").field("what", &self.what.query()).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Stale(words) | Self::Incomplete(words) | Self::Revoked(words) => words,
+            Self::Undated => "this policy proves no time, so a stale checkpoint goes unnoticed",
+        })
+    }
+}

@@ -1,0 +1,126 @@
+//! The parts of a verdict that a short answer for people needs.
+
+use std::path::Path;
+
+use jurat_log::{Check, internal::fingerprint};
+use serde_json::Value;
+
+use super::Verdict;
+use crate::{
+    Outcome, Statement, names,
+    statement::{claim, shortened},
+    withdrawal::Status,
+};
+
+impl Verdict {
+    /// The statements in the genuine receipts at hand, whoever signed them. They are no sign of trust.
+    pub fn statements_at_hand(&self) -> Vec<Statement> {
+        self.lines.iter().filter_map(Statement::of_receipt).collect()
+    }
+
+    /// The origin of the log that certified the receipts, if one of them is genuine.
+    pub fn origin(&self) -> Option<&str> {
+        let holds = self.lines.iter().find_map(|line| line.holds.as_ref())?;
+        Some(holds.verified.endorsement.checkpoint.origin().as_str())
+    }
+
+    /// True if all receipts are from logs that the verifier doesn't know. The outcome is invalid, although they may be genuine.
+    pub fn is_of_unknown_log(&self) -> bool {
+        let is_foreign = |check| check == Check::LogSignature.as_str();
+        self.outcome() == Outcome::Invalid
+            && self.lines.iter().all(|line| line.is_unwanted && line.report.failed.is_some_and(is_foreign))
+    }
+
+    /// The paths in which a folder differs from its manifest, each with the word `missing`, `added` or `changed`.
+    pub fn differences(&self) -> Vec<(&'static str, &Path)> {
+        let mut found = Vec::new();
+        for manifest in self.lines.iter().filter_map(|line| line.report.manifest.as_ref()) {
+            let all = &manifest.differences;
+            for (kind, paths) in [("missing", &all.missing), ("added", &all.added), ("changed", &all.changed)]
+            {
+                found.extend(paths.iter().map(|path| (kind, Path::new(path))));
+            }
+        }
+        found
+    }
+
+    /// Says for people who withdrew a receipt's statement, and why, if that is the outcome.
+    pub fn withdrawal(&self) -> Option<String> {
+        let index = self.statement().filter(|_| self.outcome() == Outcome::Withdrawn)?.index();
+        let line = self.lines.iter().find(|line| line.report.index == Some(index))?;
+        let withdrawal = line.report.withdrawal.as_ref().filter(|found| found.status == Status::Withdrawn)?;
+        Some(withdrawal.describe())
+    }
+
+    /// The facts that a reader should know beside the outcome, for people.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let shown = self.facts.voucher().cloned().or_else(|| self.statements_at_hand().into_iter().next());
+        if let Some(renamed) = shown.filter(|statement| statement.is_renamed) {
+            let name = shortened(renamed.name().unwrap_or_default());
+            warnings.push(format!("the file was attested under another name: {name}"));
+        }
+        if let Some(finding) = self.finding().filter(|_| self.outcome() != Outcome::Disputed) {
+            warnings.push(format!("its signer logged a finding: {finding}"));
+        }
+
+        for line in &self.lines {
+            let report = &line.report;
+            warnings.extend(report.notes.iter().map(|(_, note)| note.clone()));
+            if let Some(reason) = report.reason.as_ref().filter(|_| self.outcome() == Outcome::Trusted) {
+                warnings.push(format!("{}: {reason}", names::shown(&line.source)));
+            }
+            if let Some(decision) = report.erased_by {
+                warnings.push(format!(
+                    "the council erased the entry by decision {decision}; the receipt stays genuine"
+                ));
+            }
+            if report
+                .manifest
+                .as_ref()
+                .is_some_and(|manifest| !manifest.differences.uncovered_links.is_empty())
+            {
+                warnings.push(
+                    "links lead out of the folder, and the manifest doesn't cover their content".into(),
+                );
+            }
+        }
+        warnings.dedup();
+        warnings
+    }
+
+    /// Makes the receipts that don't fit their file unchecked, if `explain` knows what they are for. It gets the file and
+    /// the receipt.
+    #[doc(hidden)]
+    pub fn explain_mismatches(&mut self, explain: impl Fn(&Path, &Path) -> Option<String>) -> Option<String> {
+        let mut explanation = None;
+        for line in &mut self.lines {
+            if matches!(line.report.failed, Some("subject" | "attestation"))
+                && let Some(reason) = explain(&line.report.file, &line.source)
+            {
+                line.report.fail("receipt", reason.clone(), false);
+                explanation = Some(reason);
+            }
+        }
+        explanation
+    }
+}
+
+impl Statement {
+    /// The fingerprint of the key that signed, as `jurat keygen` prints it. Unlike a name, nobody can imitate it.
+    pub fn fingerprint(&self) -> String {
+        fingerprint(self.attestor().key())
+    }
+
+    /// The signer's words for people, on one line: the caption of a plain statement, or else the whole claim.
+    pub fn words(&self) -> Option<String> {
+        let predicate = self.predicate()?;
+        if self.is_plain()
+            && let Ok(members) = serde_json::from_str::<Value>(predicate)
+            && let Some(caption) = members["caption"].as_str()
+        {
+            return (!caption.trim().is_empty()).then(|| format!("\"{}\"", shortened(caption)));
+        }
+        claim(predicate, self.attestor())
+    }
+}
