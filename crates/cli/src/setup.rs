@@ -1,10 +1,10 @@
 //! `jurat use`
 
+mod forget;
 mod settings;
 
 use std::{
     ffi::OsString,
-    fs,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -23,9 +23,9 @@ use crate::{
     Failure,
     attest::Attestor,
     client::Client,
-    defaults::{ConfigText, Defaults, config_path},
+    defaults::{ConfigText, Defaults, List, Pin, config_path, places},
     files,
-    history::{TypedNetwork, anchor, read_history, read_pinned_history},
+    history::{TypedNetwork, anchor, read_pinned_history},
     names,
     node_dir::NodeDir,
     operation_arguments::federation_id,
@@ -38,28 +38,40 @@ use crate::{
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Remember a council, your key and the signers that you trust; alone, show them
+const CHANGED: &str = "this log is now the default for writing, and the former one stays pinned";
+const OWN_SIGNERS: &str =
+    "each log has its own signers, so name those of this one with --key, --attestor or --federation";
+const NODES_WORD: &str =
+    "the network is pinned on the node's word: compare its id or its words with a member's";
+
+/// Remember logs, your key and the signers that you trust; alone, show them
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat use https://log.example --key ana.key --attestor desk.pub\n\
     pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\n\
-    The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names. To stop\n\
-    trusting a signer, delete its line there. --proxy is not remembered: set ALL_PROXY for that.")]
+    Example: jurat use https://log.other.example --network ID --attestor lab.pub\n\
+    pins a second log, which becomes the default for writing. Receipts of both verify, and each log has\n\
+    its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
+    The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names.\n\
+    --proxy is not remembered: set ALL_PROXY for that.")]
 pub(super) struct Arguments {
-    /// The URLs or directories of the nodes, in the order in which to ask them, members first; or council.json, to stay offline
-    #[arg(value_name = "URL|DIR|FILE")]
+    /// The URLs or directories of the nodes, in the order in which to ask them, members first; or council.json, to stay offline; or a pinned log's origin
+    #[arg(value_name = "URL|DIR|FILE|LOG")]
     sources: Vec<OsString>,
-    /// Refuse any network but this one: its id, or its words in quotes. Required to change to another network
+    /// Refuse any network but this one: its id, or its words in quotes. Required to pin a further log
     #[arg(long, value_name = "ID", requires = "sources", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Attest with the key in this file, and trust it
+    /// Attest with the key in this file, and trust it in the default log
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Also trust this vkey, or the one in a file; repeatable
+    /// Also trust this vkey, or the one in a file, in the default log; repeatable
     #[arg(long, value_name = "VKEY")]
     attestor: Vec<OsString>,
     /// Also trust the attestors of this federation, whom 'jurat verify --online' looks up; repeatable
     #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
+    /// Stop trusting this key or federation in all logs, or unpin this log; by its name, id or file; repeatable
+    #[arg(long, value_name = "SIGNER|LOG")]
+    forget: Vec<OsString>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -67,8 +79,13 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let (path, _) = config_path()
         .ok_or_else(|| Failure::Usage("there is no home directory: name a file with JURAT_CONFIG".into()))?;
-    let Arguments { sources, key, attestor, federation, .. } = arguments;
-    if !(sources.is_empty() && key.is_none() && attestor.is_empty() && federation.is_empty()) {
+    let Arguments { sources, key, attestor, federation, forget, .. } = arguments;
+    if !(sources.is_empty()
+        && key.is_none()
+        && attestor.is_empty()
+        && federation.is_empty()
+        && forget.is_empty())
+    {
         remember(arguments, &path, output)?;
     }
     settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)
@@ -85,34 +102,35 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
     let own = arguments.key.as_deref().map(|key| own_key(key, &arguments.passphrase)).transpose()?;
     let trusted = arguments.attestor.iter().map(|key| public_key("--attestor", key).map(written_out));
     let trusted: Vec<String> = trusted.collect::<Result<_, _>>()?;
-    let sources = arguments.sources.iter().map(|source| Source::read(source, arguments.network));
+    let sources = arguments.sources.iter().map(|source| Source::read(source, arguments.network, path));
     let sources: Vec<Source> = sources.collect::<Result<_, _>>()?;
 
-    fs::create_dir_all(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
+    places::create_directory(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
     let _lock = files::lock_directory_of(path);
-    let known = Defaults::read_if_present(path)?;
-    let mut text = if path.exists() { ConfigText::read(path)? } else { ConfigText::new() };
+    let mut text = if places::is_absent(path) { ConfigText::new() } else { ConfigText::read(path)? };
+    let known = text.parse_to_edit(path)?;
     if sources.is_empty() && known.council.is_none() && !arguments.federation.is_empty() {
         return Err(Failure::Usage("a federation belongs to one network: name a node's URL too".into()));
     }
 
-    let node = if sources.is_empty() {
-        known.node.as_deref()
-    } else {
-        sources.iter().find_map(|source| source.url.as_deref())
-    };
-    let mut notes: Vec<String> =
-        arguments.federation.iter().map(|id| look_up(id, node)).collect::<Result<_, _>>()?;
-    notes.extend(pin(&sources, arguments.network.is_some(), path, &known, &mut text)?);
+    let mut notes = Vec::new();
+    notes.extend(pin(&sources, arguments.network.is_some(), &known, &mut text)?);
+    for typed in &arguments.forget {
+        notes.push(forget::run(typed, path, &mut text)?);
+    }
+    let changed = text.parse(path)?;
+    for id in &arguments.federation {
+        notes.push(look_up(id, changed.node.as_deref())?);
+        text.add(List::Federations, &id.to_string())?;
+    }
     if let Some((file, vkey)) = &own {
         if known.attestor_key.as_deref().is_some_and(|former| former != Path::new(file)) {
-            notes.push("the keys that you trusted stay trusted: if your former key was stolen, delete its line in the settings".into());
+            notes.push("the keys that you trusted stay trusted: if your former key was stolen, remove it with --forget".into());
         }
-        text.set("attestor_key", Some(file))?;
-        text.add("trusted_keys", &vkey.to_string())?;
+        text.set("attestor_key", file)?;
+        text.add(List::Keys, &vkey.to_string())?;
     }
-    trusted.iter().try_for_each(|key| text.add("trusted_keys", key))?;
-    arguments.federation.iter().try_for_each(|id| text.add("trusted_federations", &id.to_string()))?;
+    trusted.iter().try_for_each(|key| text.add(List::Keys, key))?;
     text.write(path)?;
     output.complain_of(notes);
     Ok(())
@@ -146,13 +164,16 @@ struct Source {
 }
 
 impl Source {
-    fn read(typed: &OsString, network: Option<TypedNetwork>) -> Result<Self, Failure> {
+    fn read(typed: &OsString, network: Option<TypedNetwork>, config: &Path) -> Result<Self, Failure> {
         let Some(dir) = NodeDir::at(Path::new(typed)) else {
             let url = typed.to_str().filter(|text| is_url(text)).map(Into::into);
             if url.is_none() && !Path::new(typed).exists() {
-                let advice =
-                    "name a URL that begins with https:// or http://, a node's directory, or council.json";
-                return Err(Failure::Usage(advice.into()));
+                let known = Defaults::read_if_present(config)?;
+                let pinned =
+                    forget::find_log(typed, &known)?.and_then(|place| known.pins[place].council.as_ref());
+                let advice = "name a URL that begins with https:// or http://, a node's directory, council.json, or a pinned log";
+                let file = pinned.ok_or_else(|| Failure::Usage(advice.into()))?;
+                return Ok(Self { history: read_pinned_history(file, network)?, url, federation: None });
             }
             return Ok(Self { history: read_pinned_history(typed, network)?, url, federation: None });
         };
@@ -165,11 +186,10 @@ impl Source {
     }
 }
 
-/// Stores the sources' history beside the configuration, and names it there with their nodes. Returns a note for the user.
+/// Stores the sources' history beside the configuration, and makes their log the default. Returns a note for the user.
 fn pin(
     sources: &[Source],
     is_network_named: bool,
-    path: &Path,
     known: &Defaults,
     text: &mut ConfigText,
 ) -> Result<Option<String>, Failure> {
@@ -183,53 +203,52 @@ fn pin(
 
     // Each network has its own file, so a user who returns to one still has its longest history.
     let name = format!("council-{:.16}.json", network.to_string());
-    let (mut file, mut note) = (files::directory_of(path).join(&name), None);
-    let pinned =
-        known.council.as_ref().map(|file| (file, read_history(file).map(|ours| ours.genesis().network())));
-    match pinned {
-        Some((pinned, Ok(ours))) if ours == network => file.clone_from(pinned),
-        Some((_, ours)) if !is_network_named => {
-            let advice = format!("if you mean to use network {network}, add --network with that id");
-            return Err(match ours {
-                Ok(ours) => Failure::False(format!("you have pinned another network, {ours}: {advice}")),
-                Err(failure) => failure.map(|reason| format!("{reason}; {advice}")),
-            });
+    let own_file = files::directory_of(&known.file).join(&name);
+    let network_of = |pin: &Pin| Ok::<_, Failure>(pin.history()?.map(|history| history.genesis().network()));
+    let pinned = known.pins.iter().position(|pin| network_of(pin) == Ok(Some(network)));
+    if pinned.is_none() && !is_network_named {
+        let advice = format!("if you mean to use network {network}, add --network with that id");
+        let ours = network_of(&known.pins[0])
+            .map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
+        if let Some(ours) = ours {
+            return Err(Failure::False(format!("you have pinned another network, {ours}: {advice}")));
         }
-        // The history of this network was lost.
-        Some((pinned, _)) if *pinned == file => {}
-        Some(_) => {
-            let copy = files::aside_path(path, &files::digest(path)?);
-            text.write(&copy)?;
-            // Anyone could register a trusted federation's id in the other network.
-            for key in ["node", "federation", "team", "trusted_federations"] {
-                text.set(key, None)?;
-            }
-            note = Some(format!(
-                "your keys stay, but the nodes and federations of the former network don't; to go back, restore the settings from {}",
-                names::shown(&copy)
-            ));
-        }
-        None if !is_network_named && sources.iter().any(|source| source.url.is_some()) => {
-            note = Some(
-                "the network is pinned on the node's word: compare its id or its words with a member's"
-                    .into(),
-            );
-        }
-        None => {}
     }
 
+    // The history of this network may have been lost.
+    let place = pinned.or_else(|| known.pins.iter().position(|pin| pin.council.as_ref() == Some(&own_file)));
+    let anchor = sources[0].history.clone().into();
+    let is_top_free =
+        known.council.is_none() && (known.policy.is_none() || known.pins[0].is_log_of(&anchor)?);
+    let note = match place {
+        Some(0) => None,
+        Some(_) => {
+            text.change_default(place)?;
+            Some(CHANGED.into())
+        }
+        None if !is_top_free => {
+            text.change_default(None)?;
+            Some(format!("{CHANGED}; {OWN_SIGNERS}"))
+        }
+        None if !is_network_named && sources.iter().any(|source| source.url.is_some()) => {
+            Some(NODES_WORD.into())
+        }
+        None => None,
+    };
+
+    let file = place.and_then(|place| known.pins[place].council.as_ref());
     for source in sources {
-        anchor::extend(&file, &source.history)?;
+        anchor::extend(file.unwrap_or(&own_file), &source.history)?;
     }
-    if known.council.as_ref() != Some(&file) {
-        text.set("council", Some(&name))?;
+    if file.is_none() {
+        text.set("council", &name)?;
     }
     let nodes: Vec<&str> = sources.iter().filter_map(|source| source.url.as_deref()).collect();
     if !nodes.is_empty() {
-        text.set("node", Some(&nodes.join(",")))?;
+        text.set("node", &nodes.join(","))?;
     }
     if let Some(federation) = sources.iter().find_map(|source| source.federation.as_deref()) {
-        text.set("federation", Some(federation))?;
+        text.set("federation", federation)?;
     }
     Ok(note)
 }

@@ -11,6 +11,8 @@ pub(crate) struct Typed<'a> {
     /// The command's name, such as `log tail`.
     pub(crate) path: String,
     pub(crate) words: Vec<OsString>,
+    /// The flags that came from the defaults.
+    pub(crate) added: Vec<&'static str>,
 }
 
 impl<'a> Typed<'a> {
@@ -21,7 +23,7 @@ impl<'a> Typed<'a> {
             command = below;
             path.push(below.get_name());
         }
-        Self { command, path: path.join(" "), words }
+        Self { command, path: path.join(" "), words, added: Vec::new() }
     }
 
     /// Returns the command's argument with this long name or alias.
@@ -37,6 +39,11 @@ impl<'a> Typed<'a> {
 
     pub(super) fn has(&self, flag: &str) -> bool {
         !self.values(flag).is_empty()
+    }
+
+    /// Returns true if the command will only print its help.
+    pub(super) fn asks_for_help(&self) -> bool {
+        self.words[..self.end()].iter().any(|word| word == "--help" || word == "-h")
     }
 
     pub(super) fn has_any(&self, flags: &[&str]) -> bool {
@@ -56,10 +63,11 @@ impl<'a> Typed<'a> {
     }
 
     /// Adds a flag, unless the command doesn't take it or the user gave it.
-    pub(super) fn add(&mut self, flag: &str, value: Option<impl AsRef<OsStr>>) {
+    pub(super) fn add(&mut self, flag: &'static str, value: Option<impl AsRef<OsStr>>) {
         if let Some(value) = value.filter(|_| self.takes(flag) && !self.has(flag)) {
             let end = self.end();
             drop(self.words.splice(end..end, [format!("--{flag}").into(), value.as_ref().into()]));
+            self.added.push(flag);
         }
     }
 

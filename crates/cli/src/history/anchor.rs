@@ -10,7 +10,13 @@ use jurat_server::internal::policy_for_epoch;
 use jurat_verify::internal::first_conflict;
 
 use super::{fetch_history, read_history};
-use crate::{Failure, client::Client, files, names, output::Output};
+use crate::{
+    Failure,
+    client::Client,
+    defaults::places::{self, Readers},
+    files, names,
+    output::Output,
+};
 
 /// Advice for a policy that knows a log, but too few of a checkpoint's signers.
 pub(crate) const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' prints the present one, and council.json is right for all";
@@ -91,7 +97,14 @@ pub(crate) fn extend(file: &Path, offered: &CouncilHistory) -> Result<Option<Cou
             return Ok(Some(known));
         }
     }
-    files::write_whole(file, offered.to_json().as_bytes()).map(|()| None)
+    // A pipe or a device is written to as it is.
+    let json = offered.to_json();
+    if file.exists() && !file.is_file() {
+        files::write_whole(file, json.as_bytes())?;
+    } else {
+        places::replace(file, json.as_bytes(), Readers::Usual)?;
+    }
+    Ok(None)
 }
 
 fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory) -> Result<(), Failure> {

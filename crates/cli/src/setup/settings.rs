@@ -9,12 +9,11 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    defaults::Defaults,
-    history::{read_history, spoken_id::spoken},
+    defaults::{Defaults, Pin},
+    history::spoken_id::spoken,
     names,
     output::Output,
     public_key::PublicKey,
-    verify::public_key,
 };
 
 /// The settings, as `--json` prints them.
@@ -23,6 +22,18 @@ struct Settings {
     /// The file with the settings, which may not exist yet.
     #[serde(serialize_with = "names::serialize")]
     config: PathBuf,
+    /// The file with the key that attests.
+    #[serde(serialize_with = "names::serialize_optional")]
+    key: Option<PathBuf>,
+    #[serde(flatten)]
+    default_log: LogSettings,
+    /// The logs that are pinned beside the default one.
+    other_logs: Vec<LogSettings>,
+}
+
+/// The settings of one log.
+#[derive(Serialize)]
+struct LogSettings {
     /// The file with the pinned history.
     #[serde(serialize_with = "names::serialize_optional")]
     council: Option<PathBuf>,
@@ -37,41 +48,72 @@ struct Settings {
     policy: Option<PathBuf>,
     /// The URLs of the nodes, without passwords.
     nodes: Vec<String>,
-    /// The file with the key that attests.
-    #[serde(serialize_with = "names::serialize_optional")]
-    key: Option<PathBuf>,
     /// The federation that you act for.
     federation: Option<String>,
     /// The keys that you trust, as vkeys or in hex.
     trusted_keys: Vec<String>,
     /// The federations whose attestors you trust.
     trusted_federations: Vec<FederationId>,
+    #[serde(skip)]
+    words: Vec<&'static str>,
+    #[serde(skip)]
+    signers: Vec<String>,
 }
 
-pub(super) fn print(path: &Path, defaults: &Defaults, output: Output) -> Result<(), Failure> {
-    let history = defaults.council.as_ref().map(read_history).transpose()?;
-    let genesis = history.as_ref().map(jurat_member::CouncilHistory::genesis);
-    let trusted = defaults.trusted_keys.iter().map(|key| public_key("trusted_keys", key.as_ref()));
-    let trusted: Vec<PublicKey> = trusted.collect::<Result<_, _>>()?;
-    let signers: Vec<String> = trusted.iter().map(describe_key).collect();
-    let nodes = defaults.node_of_environment.as_deref().or(defaults.node.as_deref()).map(without_passwords);
+/// A label, its lines, and the text that stands for none.
+type Row = (&'static str, Vec<String>, &'static str);
 
+pub(super) fn print(path: &Path, defaults: &Defaults, output: Output) -> Result<(), Failure> {
+    let other_logs = defaults.pins.iter().skip(1).map(|pin| LogSettings::read(pin, path));
     let settings = Settings {
         config: path.into(),
-        council: defaults.council.clone(),
-        origin: genesis.map(|genesis| genesis.origin().to_string()),
-        network: genesis.map(|genesis| genesis.network().to_string()),
-        epoch: history.as_ref().map(|history| history.epoch().0),
-        policy: defaults.policy.clone(),
-        nodes: nodes.iter().flat_map(|nodes| nodes.split(',')).map(Into::into).collect(),
         key: defaults.attestor_key.clone(),
-        federation: defaults.federation.clone(),
-        trusted_keys: trusted.into_iter().map(super::written_out).collect(),
-        trusted_federations: defaults.trusted_federations.clone(),
+        default_log: LogSettings::read(&defaults.default_pin(), path)?,
+        other_logs: other_logs.collect::<Result<_, _>>()?,
     };
-    let words = genesis.map(|genesis| spoken(genesis.network())).unwrap_or_default();
-    output.result(&settings, || describe(&settings, &words, signers));
+    output.result(&settings, || describe(&settings));
     Ok(())
+}
+
+impl LogSettings {
+    fn read(pin: &Pin, config: &Path) -> Result<Self, Failure> {
+        let advice =
+            "'jurat use URL --network ID' restores a history, and 'jurat use --forget FILE' unpins it";
+        let history = pin.history().map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
+        let genesis = history.as_ref().map(jurat_member::CouncilHistory::genesis);
+        let trusted = pin.read_keys(config)?;
+        let federations = pin.trusted_federations.iter().map(|id| format!("the attestors of {id}"));
+        let nodes = pin.node.as_deref().map(without_passwords);
+        Ok(Self {
+            council: pin.council.clone(),
+            origin: genesis.map(|genesis| genesis.origin().to_string()),
+            network: genesis.map(|genesis| genesis.network().to_string()),
+            epoch: history.as_ref().map(|history| history.epoch().0),
+            policy: pin.policy.clone(),
+            nodes: nodes.iter().flat_map(|nodes| nodes.split(',')).map(Into::into).collect(),
+            federation: pin.federation.clone(),
+            words: genesis.map(|genesis| spoken(genesis.network())).unwrap_or_default(),
+            signers: trusted.iter().map(describe_key).chain(federations).collect(),
+            trusted_keys: trusted.into_iter().map(super::written_out).collect(),
+            trusted_federations: pin.trusted_federations.clone(),
+        })
+    }
+
+    fn rows(&self, [no_log, no_signer]: [&'static str; 2]) -> [Row; 7] {
+        let [council, policy] = [&self.council, &self.policy].map(|path| path.as_deref().map(names::shown));
+        let network = self.network.iter().cloned().chain(self.words.chunks(8).map(|line| line.join(" ")));
+        let history = council.zip(self.epoch).map(|(file, epoch)| format!("{file}, up to epoch {epoch}"));
+        let policy = policy.map(|file| format!("{file}, which 'jurat verify' uses in place of a history"));
+        [
+            ("log", Vec::from_iter(self.origin.clone()), no_log),
+            ("network", network.collect(), ""),
+            ("history", Vec::from_iter(history), ""),
+            ("policy", Vec::from_iter(policy), ""),
+            ("nodes", self.nodes.clone(), ""),
+            ("you act as", Vec::from_iter(self.federation.clone()), ""),
+            ("you trust", self.signers.clone(), no_signer),
+        ]
+    }
 }
 
 fn describe_key(public: &PublicKey) -> String {
@@ -79,25 +121,24 @@ fn describe_key(public: &PublicKey) -> String {
     format!("{}  {name}", fingerprint(&public.key))
 }
 
-fn describe(settings: &Settings, words: &[&str], mut signers: Vec<String>) -> String {
-    let [council, policy, key] =
-        [&settings.council, &settings.policy, &settings.key].map(|path| path.as_deref().map(names::shown));
-    let network = settings.network.iter().cloned().chain(words.chunks(8).map(|line| line.join(" ")));
-    let history = council.zip(settings.epoch).map(|(file, epoch)| format!("{file}, up to epoch {epoch}"));
-    let policy = policy.map(|file| format!("{file}, which 'jurat verify' uses in place of a history"));
-    signers.extend(settings.trusted_federations.iter().map(|id| format!("the attestors of {id}")));
-
-    let rows = [
-        ("log", Vec::from_iter(settings.origin.clone()), "none: 'jurat use URL' pins one"),
-        ("network", network.collect(), ""),
-        ("history", Vec::from_iter(history), ""),
-        ("policy", Vec::from_iter(policy), ""),
-        ("nodes", settings.nodes.clone(), ""),
-        ("your key", Vec::from_iter(key), "none: 'jurat use --key FILE' sets one"),
-        ("you act as", Vec::from_iter(settings.federation.clone()), ""),
-        ("you trust", signers, "nobody: 'jurat use --attestor VKEY' adds a signer"),
-    ];
+fn describe(settings: &Settings) -> String {
+    let key = Vec::from_iter(settings.key.as_deref().map(names::shown));
     let mut text = format!("settings in {}", names::shown(&settings.config));
+    text += &describe_rows([("your key", key, "none: 'jurat use --key FILE' sets one")]);
+    text += &describe_rows(
+        settings
+            .default_log
+            .rows(["none: 'jurat use URL' pins one", "nobody: 'jurat use --attestor VKEY' adds a signer"]),
+    );
+    for log in &settings.other_logs {
+        let rows = log.rows(["", "nobody"]);
+        text += &format!("\nalso pinned, for verifying{}", describe_rows(rows));
+    }
+    text
+}
+
+fn describe_rows(rows: impl IntoIterator<Item = Row>) -> String {
+    let mut text = String::new();
     for (label, lines, otherwise) in rows {
         let value = if lines.is_empty() { otherwise.into() } else { lines.join("\n              ") };
         if !value.is_empty() {
