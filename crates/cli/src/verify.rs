@@ -1,16 +1,17 @@
 //! `jurat verify`
 
 mod absence;
+mod answer;
+mod checkpoints;
 mod indirect;
 mod leaf;
 mod lines;
 mod manifest_report;
-mod named_signers;
 mod pack;
 mod paths;
-pub(crate) mod printing;
+mod printing;
 mod subject;
-mod tally;
+mod trust;
 mod words;
 
 use std::{
@@ -22,19 +23,11 @@ use clap::Args;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Failed, MAX_RECEIPT_BYTES, Policy, Verified, verify_receipt};
 use jurat_trust::FederationId;
-use jurat_verify::{Anchor, Verifier};
 
 use super::{
-    Failure, files,
-    history::{TypedNetwork, read_history},
-    network::tell_once,
-    operation_arguments::federation_id,
-    output::Output,
+    Failure, files, history::TypedNetwork, operation_arguments::federation_id, output::Output,
     public_key::PublicKey,
 };
-
-const SIGNERS_UNUSED: &str = "the signers in your settings were not used, because you named another history or policy; \
-    leave that flag out, or add --attestor";
 
 /// Flags that make sense only with receipts, and not with a proof.
 const RECEIPT_FLAGS: [&str; 14] = [
@@ -137,48 +130,20 @@ pub(super) struct Arguments {
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
-    /// Like --node, with the nodes that 'jurat use' remembers
+    /// Like --node, with the nodes that 'jurat use' remembers for the receipt's log
     #[arg(long, group = "asked")]
     online: bool,
+    /// On a terminal, report every check of each receipt, as in a pipe
+    #[arg(long)]
+    details: bool,
     #[arg(skip)]
-    has_remembered_signers: bool,
+    settings: trust::Settings,
 }
 
 impl Arguments {
-    /// Adds the signers that the user remembered, unless the command names its own signers or another council.
-    pub(super) fn trust_by_default(&mut self, defaults: crate::defaults::Defaults) {
-        let has_none = defaults.trusted_keys.is_empty() && defaults.trusted_federations.is_empty();
-        let names_own = !self.attestor.is_empty() || !self.federation.is_empty();
-        if has_none || names_own || self.leaf.is_some() || self.proof.is_some() {
-            return;
-        }
-
-        let named = self.council.as_ref().or(self.policy.as_ref());
-        let is_pinned = named.zip(defaults.council.as_ref()).is_some_and(|(a, b)| is_same_network(a, b));
-        if !is_pinned && named != defaults.policy.as_ref() {
-            return tell_once(SIGNERS_UNUSED);
-        }
-        self.has_remembered_signers = true;
-        self.attestor = defaults.trusted_keys.into_iter().map(Into::into).collect();
-        // A federation's id holds in one network only, and a policy may describe another.
-        self.federation = if is_pinned { defaults.trusted_federations } else { Vec::new() };
-    }
-
-    fn pins(&self) -> Result<Vec<VerifyingKey>, Failure> {
+    fn keys(&self) -> Result<Vec<VerifyingKey>, Failure> {
         self.attestor.iter().map(|key| public_key("--attestor", key).map(|read| read.key)).collect()
     }
-
-    fn verifier(&self, anchor: Anchor, pins: &[VerifyingKey]) -> Verifier {
-        let verifier = pins.iter().fold(Verifier::new(anchor), Verifier::trust);
-        let verifier = self.federation.iter().cloned().fold(verifier, Verifier::trust_federation);
-        self.predicate_type.iter().fold(verifier, Verifier::require_type)
-    }
-}
-
-/// Returns true if two files hold histories with one genesis. A pipe is left unread, since it can be read only once.
-fn is_same_network(named: &Path, pinned: &Path) -> bool {
-    let network = |file| read_history(file).ok().map(|history| history.genesis().network());
-    named == pinned || (named.is_file() && network(named).is_some_and(|id| Some(id) == network(pinned)))
 }
 
 /// Checks one receipt under a policy. The outer error means that a file can't be read.
@@ -193,9 +158,6 @@ pub(super) fn verify(
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    if arguments.online && arguments.node.is_none() && arguments.registry.is_none() {
-        return Err(Failure::Usage("--online needs a node: run 'jurat use URL', or give --node".into()));
-    }
     if arguments.receipt.is_some() && arguments.files.len() > 1 {
         return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
     }

@@ -8,9 +8,8 @@ use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
 use serde::Serialize;
 
 use super::{
-    Arguments,
+    Arguments, checkpoints,
     lines::{complaint, cosigned_by, name, no_later_than, ordered},
-    named_signers,
 };
 use crate::{Failure, files, names, output::Output, signers};
 
@@ -55,7 +54,7 @@ pub(super) fn run(
     let parsed = Receipt::parse(&text).ok();
     let checkpoint = parsed.and_then(|receipt| signers::checkpoint(receipt.checkpoint()));
     let verified =
-        named_signers::check(arguments, checkpoint.as_ref(), |policy| verify_leaf(&text, leaf, policy))?;
+        checkpoints::check(arguments, checkpoint.as_ref(), |policy| verify_leaf(&text, leaf, policy))?;
     let mut verdict = LeafVerdict {
         leaf_hash: leaf.to_string(),
         valid: verified.is_ok(),

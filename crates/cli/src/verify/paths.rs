@@ -1,10 +1,10 @@
 //! `jurat verify` of files, folders and packs.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use jurat_verify::internal::{Evidence, Report, Request, Targets, pack::contents::Contents};
+use jurat_verify::{PinnedLog, Selection, Survey};
 
-use super::{Arguments, named_signers, pack, printing::Printer};
+use super::{Arguments, pack, printing::Printer};
 use crate::{Failure, names, output::Output};
 
 /// The limit of checking a folder file by file.
@@ -12,52 +12,55 @@ const INCOMPLETE: &str = "receipts of single files can't show that a folder is c
     receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let pins = arguments.pins()?;
-    let (packs, paths) = find_packs(arguments, output);
-    let mut targets = Targets::of(&Request {
-        paths: &paths,
-        checksums: arguments.checksums.as_deref(),
-        exclude: &arguments.exclude,
-        store: arguments.receipts.as_deref(),
-        receipt: arguments.receipt.as_deref(),
-        manifest: arguments.manifest.as_deref(),
-    })?;
-    output.complain_of(targets.left_out.describe());
+    let keys = arguments.keys()?;
+    let mut selection = Selection::default();
+    selection.checksums.clone_from(&arguments.checksums);
+    selection.exclude.clone_from(&arguments.exclude);
+    selection.receipts.clone_from(&arguments.receipts);
+    selection.receipt.clone_from(&arguments.receipt);
+    selection.manifest.clone_from(&arguments.manifest);
+    let (packs, paths) = find_packs(arguments, &selection, output);
+    selection.paths = paths;
+    let mut survey = Survey::of(&selection)?;
+    output.complain_of(survey.left_out());
+
+    // A history or a policy that can't be used makes every file unverifiable.
+    let give_up = |failure: &Failure| {
+        let mut printer = Printer::new(arguments, output);
+        for file in packs.iter().map(PathBuf::as_path).chain(survey.paths()) {
+            printer.unverifiable(file, failure);
+        }
+        printer.finish()
+    };
+    let logs = match arguments.logs(&keys, output) {
+        Ok(logs) => logs,
+        Err(failure @ Failure::Usage(_)) => return Err(failure),
+        Err(failure) => return give_up(&failure),
+    };
+    if let [only] = logs.as_slice()
+        && let Err(failure @ Failure::Unreachable(_)) = only.open()
+    {
+        return give_up(&failure);
+    }
 
     let mut printer = Printer::new(arguments, output);
-    let anchor = match named_signers::read(arguments) {
-        Ok(anchor) => anchor,
-        Err(failure @ Failure::Usage(_)) => return Err(failure),
-        // A policy that can't be read makes every file unverifiable.
-        Err(failure) => {
-            for file in packs.iter().chain(targets.list.iter().map(|target| &target.file)) {
-                printer.report(Report::unchecked(file, "policy", failure.message().into()), None);
-            }
-            return printer.finish();
-        }
-    };
-    printer.ask_log(&anchor)?;
-
-    let verifier = arguments.verifier(anchor, &pins);
     for path in &packs {
-        pack::judge(path, &verifier, &mut printer);
+        let own = if logs.len() > 1 { PinnedLog::of_pack(&logs, path) } else { None };
+        let (verifier, log) = own.unwrap_or(&logs[0]).open()?;
+        printer.confirm_with(log);
+        pack::judge(path, verifier, &mut printer);
     }
-    targets.judge(&verifier, arguments.receipt.as_deref(), &output.hashing(), |verdict| {
-        printer.verdict(&verifier, verdict);
-    });
+    survey.verify(&logs, &output.hashing(), |verdict| printer.print(verdict))?;
 
-    state_limits(arguments, &targets, output);
+    state_limits(arguments, &survey, output);
     printer.finish()
 }
 
 /// Returns the packs to open, and the paths to check as they are. A pack that was attested itself is both.
-fn find_packs(arguments: &Arguments, output: Output) -> (Vec<PathBuf>, Vec<PathBuf>) {
-    let mut evidence = Evidence::new(arguments.receipts.as_deref());
-    let is_selected = arguments.manifest.is_some() || arguments.receipt.is_some();
+fn find_packs(arguments: &Arguments, selection: &Selection, output: Output) -> (Vec<PathBuf>, Vec<PathBuf>) {
     let (mut packs, mut paths) = (Vec::new(), Vec::new());
     for path in &arguments.files {
-        let mut is_bare = || !is_selected && evidence.named(path, Path::new("")).is_empty();
-        let is_pack = Contents::is_pack(path).unwrap_or_else(&mut is_bare);
+        let is_pack = selection.is_pack(path);
         // Anyone can make a pack of true files, so it must not pass in place of a download that has no receipt.
         if is_pack && !arguments.pack {
             output.complain(&format!(
@@ -67,7 +70,7 @@ fn find_packs(arguments: &Arguments, output: Output) -> (Vec<PathBuf>, Vec<PathB
         }
         let is_opened = is_pack && arguments.pack;
         packs.extend(is_opened.then(|| path.clone()));
-        paths.extend((!is_opened || !is_bare()).then(|| path.clone()));
+        paths.extend((!is_opened || selection.has_evidence(path)).then(|| path.clone()));
     }
 
     if arguments.pack && packs.is_empty() {
@@ -79,14 +82,14 @@ fn find_packs(arguments: &Arguments, output: Output) -> (Vec<PathBuf>, Vec<PathB
 }
 
 /// Says what was not checked, and which flags had no effect.
-fn state_limits(arguments: &Arguments, targets: &Targets, output: Output) {
-    for (pattern, _) in targets.omissions.unused() {
+fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
+    for pattern in survey.unused_exclusions() {
         output.complain(&format!("--exclude {pattern} has no effect: it matches no single file here, and manifests and packs are checked whole"));
     }
     if arguments.recursive && !arguments.files.iter().any(|path| path.is_dir()) {
         output.complain("-r has no effect: none of these is a directory");
     }
-    if targets.may_lack_files {
+    if survey.may_lack_files() {
         output.complain(INCOMPLETE);
         if arguments.receipts.is_some() && arguments.files.len() > 1 {
             output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");

@@ -1,31 +1,17 @@
-//! Output of verdicts, after the log that the user named has confirmed them.
+//! Output of verdicts, and the exit code that follows from them.
 
-use std::time::SystemTime;
-
-use jurat_verify::{
-    Anchor, Doubt, Log, Outcome, Verdict, Verifier,
-    internal::{Assessment, Report},
+use std::{
+    io::{self, IsTerminal as _},
+    path::Path,
+    time::SystemTime,
 };
 
-pub(crate) use super::words::refusal;
-use super::{
-    Arguments, indirect,
-    tally::{Refused, Tally},
-    words,
-};
-use crate::{
-    Failure,
-    advice::with_flags,
-    log_source::{lookup_at_node, warn_if_stale},
-    names,
-    network::tell_once,
-    output::Output,
-    registry::replay_all,
-};
+use jurat_verify::{Doubt, Log, Outcome, Tally, Verdict, Verifier, internal::Report};
+
+use super::{Arguments, answer, indirect, words};
+use crate::{Failure, advice::with_flags, names, network::tell_once, output::Output};
 
 const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json";
-
-const NOT_REMEMBERED: &str = "the receipt is genuine, but your settings don't trust its signer; if you know the key from its owner, add it with 'jurat use --attestor'";
 
 const REPLACED: &str = "a statement was withdrawn, but another one vouches for its file; --strict judges the file instead of each receipt";
 
@@ -33,67 +19,72 @@ const REPLACED: &str = "a statement was withdrawn, but another one vouches for i
 pub(super) struct Printer<'a> {
     arguments: &'a Arguments,
     output: Output,
-    log: Option<Log>,
+    /// True if each file gets one short answer, and not a report on each receipt.
+    is_brief: bool,
+    /// The log that confirms the verdicts of a pack.
+    log: Option<&'a Log>,
     tally: Tally,
-    refused: Refused,
+    /// The number of answers and reports so far.
+    printed: usize,
+    /// True if the last answer has said why its file fails.
+    is_explained: bool,
 }
 
 impl<'a> Printer<'a> {
     pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
-        Self { arguments, output, log: None, tally: Tally::default(), refused: Refused::default() }
+        let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
+        let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
+        Self { arguments, output, is_brief, log: None, tally, printed: 0, is_explained: false }
     }
 
-    /// Opens the log, if the user named one.
-    pub(super) fn ask_log(&mut self, anchor: &Anchor) -> Result<(), Failure> {
-        let lookup = match (&self.arguments.registry, &self.arguments.node) {
-            (Some(log), _) => replay_all(log, anchor),
-            (None, Some(node)) => lookup_at_node(node, Some(anchor)),
-            (None, None) => return Ok(()),
-        };
-        match &lookup {
-            Ok(lookup) => warn_if_stale(lookup, self.output),
-            Err(failure @ Failure::Usage(_)) => return Err(failure.clone()),
-            Err(_) => {}
-        }
-        self.log = Some(Log::new(lookup, self.arguments.registry.is_some()));
-        Ok(())
+    pub(super) const fn confirm_with(&mut self, log: Option<&'a Log>) {
+        self.log = log;
     }
 
-    pub(super) fn verdict(&mut self, verifier: &Verifier, mut verdict: Verdict) {
-        if let Some(log) = &self.log {
-            verdict = verifier.confirm(verdict, log, SystemTime::now());
-        }
+    /// Prints a verdict of a pack, after the log has confirmed it if the user asked for that.
+    pub(super) fn verdict(&mut self, verifier: &Verifier, verdict: Verdict) {
+        self.print(match self.log {
+            Some(log) => verifier.confirm(verdict, log, SystemTime::now()),
+            None => verdict,
+        });
+    }
+
+    pub(super) fn print(&mut self, mut verdict: Verdict) {
         for other in verdict.left_out() {
             let [other, file] = [other, verdict.path()].map(names::shown);
             self.output.complain(&format!("left out: {other} (about other content than {file} has)"));
         }
-        let refused = verdict.trusted().err().filter(|_| self.arguments.strict);
-        if refused.is_some() {
-            self.refused.count(verdict.outcome());
-        }
+        let explanation = verdict.explain_mismatches(indirect::explain);
+        self.tally.count(&verdict);
+        self.printed += 1;
 
-        let mut lines = verdict.lines();
-        if self.log.is_none() && !self.arguments.federation.is_empty() {
-            leave_unpinned_open(&mut lines);
-        }
-        for Assessment { report, source, .. } in &mut lines {
-            if matches!(report.failed, Some("subject" | "attestation"))
-                && let Some(reason) = indirect::explain(&report.file, source)
+        let (is_strict, advice) = (self.arguments.strict, self.arguments.advice_on_signer());
+        let mut lines = verdict.counted_lines();
+        for line in &mut lines {
+            if let Some(advice) = advice.filter(|_| line.report.failed == Some("attestor") && !self.is_brief)
             {
-                report.fail("receipt", reason, false);
+                tell_once(&format!("the receipt is genuine, but {advice}"));
             }
-            if report.failed == Some("attestor") && self.arguments.has_remembered_signers {
-                tell_once(NOT_REMEMBERED);
-            }
-            if report.failed == Some("withdrawn") && verdict.trusted().is_ok() && !self.arguments.strict {
+            if line.report.failed == Some("withdrawn") && verdict.trusted().is_ok() && !is_strict {
                 tell_once(REPLACED);
             }
-            add_advice(report);
+            add_advice(&mut line.report);
         }
+
+        if self.is_brief {
+            self.is_explained = is_strict || verdict.outcome() != Outcome::Trusted;
+            let context = answer::Context { is_strict, explanation: explanation.as_deref(), advice };
+            return self.output.say(&answer::describe(&verdict, &context));
+        }
+        let refused = verdict.trusted().err().filter(|_| is_strict);
         for (line, text) in lines.iter().zip(words::texts(&verdict, &lines, refused.as_ref())) {
-            self.tally.count(&line.report);
             self.output.result(&line.report, || text);
         }
+    }
+
+    /// Reports a file that can't be checked, because the history or the policy can't be used.
+    pub(super) fn unverifiable(&mut self, file: &Path, failure: &Failure) {
+        self.report(Report::unchecked(file, "policy", failure.message().into()), None);
     }
 
     /// Prints a report that belongs to no verdict: on a pack as a whole, or on a file without a usable policy.
@@ -103,31 +94,22 @@ impl<'a> Printer<'a> {
             report.conclusion.outcome = Some(outcome);
             report.conclusion.doubt = (!report.checked).then_some(Doubt::NoEvidence);
             report.conclusion.outcome_reason.clone_from(&report.reason);
-            self.refused.count(outcome);
         }
         add_advice(&mut report);
-        self.tally.count(&report);
-        self.output.result(&report, || text.unwrap_or_else(|| refusal(&report)));
+        self.tally.count_report(&report);
+        self.printed += 1;
+        self.output.result(&report, || text.unwrap_or_else(|| words::refusal(&report)));
     }
 
     pub(super) fn finish(&self) -> Result<(), Failure> {
-        if self.tally.all == 0 {
-            return Err(Failure::Unreachable("there is no file to check".into()));
-        }
-        if self.arguments.strict { self.refused.outcome() } else { self.tally.outcome() }
-    }
-}
-
-/// Keeps the receipts of unpinned keys from passing. Offline, a trusted federation's attestor looks like any stranger.
-fn leave_unpinned_open(lines: &mut Vec<Assessment>) {
-    let is_open = |line: &Assessment| line.report.valid && !line.report.pinned;
-    if lines.iter().any(|line| line.report.valid && line.report.pinned) {
-        lines.retain(|line| !is_open(line));
-    }
-    for line in lines.iter_mut().filter(|line| is_open(line)) {
-        let reason =
-            "only the log can tell whether its signer belongs to a federation that you trust: add --online";
-        line.report.fail("registry", reason.into(), false);
+        let reword = |message| match self.tally.refused() {
+            // One answer needs no summary.
+            _ if self.printed == 1 && self.is_explained => String::new(),
+            1 if self.arguments.strict => "--strict refuses 1 file".into(),
+            all @ 2.. if self.arguments.strict => format!("--strict refuses {all} files"),
+            _ => message,
+        };
+        self.tally.result().map_err(|failure| failure.map(reword))
     }
 }
 

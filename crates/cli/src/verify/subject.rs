@@ -8,9 +8,8 @@ use jurat_verify::internal::is_proof;
 use serde::Serialize;
 
 use super::{
-    Arguments, absence,
+    Arguments, absence, checkpoints,
     lines::{as_of, complaint, cosigned_by, name},
-    named_signers,
 };
 use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output, signers};
 
@@ -55,9 +54,8 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     let text = files::restore_signed(text, is_proof);
     let checkpoint =
         SubjectProof::parse(&text).ok().and_then(|proof| signers::checkpoint(proof.checkpoint()?));
-    let verified = named_signers::check(arguments, checkpoint.as_ref(), |policy| {
-        verify_subject(&text, &sha256, policy)
-    })?;
+    let verified =
+        checkpoints::check(arguments, checkpoint.as_ref(), |policy| verify_subject(&text, &sha256, policy))?;
     let mut verdict = SubjectVerdict {
         sha256: sha256.to_string(),
         valid: verified.is_ok(),

@@ -67,7 +67,7 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
 }
 
 /// Returns the reason why a file's receipt proves nothing.
-pub(crate) fn refusal(report: &Report) -> String {
+pub(super) fn refusal(report: &Report) -> String {
     let (check, reason) = (report.failed.unwrap_or_default(), report.reason.as_deref().unwrap_or_default());
     let receipt = report.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
     let file = names::shown(&report.file) + &receipt.unwrap_or_default();
