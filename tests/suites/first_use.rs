@@ -4,12 +4,12 @@
 
 use std::{
     fs::{self, File},
-    os::unix::fs::PermissionsExt,
+    os::unix::fs::{MetadataExt, PermissionsExt, chown},
     path::{Path, PathBuf},
     process::Command,
 };
 
-use jurat_tests::{Council, Finished, Place, Ports, Process, Relay, command, finish, path, until_true};
+use jurat_tests::{Council, Finished, Place, Ports, Process, Relay, command, finish, path, skip, until_true};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -67,6 +67,28 @@ impl User {
     }
 }
 
+/// Runs a command on a terminal, which Python provides. Both of its streams come back as standard output.
+pub(crate) fn on_terminal(command: &Command) -> Option<Finished> {
+    if Command::new("python3").arg("--version").output().is_err() {
+        skip("python3 is not installed");
+        return None;
+    }
+    let mut python = Command::new("python3");
+    python.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("interop/terminal.py")).arg("");
+    python
+        .arg(command.get_program())
+        .args(command.get_args())
+        .current_dir(command.get_current_dir().unwrap());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => python.env(name, value),
+            None => python.env_remove(name),
+        };
+    }
+    let shown = finish(python);
+    Some(Finished { stdout: shown.stdout.replace('\r', "").trim().into(), ..shown })
+}
+
 fn solo() -> Council {
     let council = Council::found_at(vec![Place::default()]);
     council.run(0);
@@ -103,10 +125,14 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     }
 
     assert!(verdict.contains("outcome      trusted"), "{verdict}");
-    for line in blocks("Try it", "text").concat() {
-        // Keys and times differ in each run.
-        let fixed = if line.contains(char::is_numeric) { &line[..15] } else { line };
-        assert!(verdict.contains(fixed), "{line} in {verdict}");
+    if let Some(shown) = on_terminal(&user.command(&typed(second[3], "target/debug/jurat "))) {
+        let promised = blocks("Try it", "text").concat();
+        assert_eq!(shown.success().stdout.lines().count(), promised.len(), "{shown:?}");
+        for (line, promised) in shown.stdout.lines().zip(promised) {
+            // Keys and times differ in each run.
+            let fixed = if promised.contains(char::is_numeric) { &promised[..26] } else { promised };
+            assert!(line.starts_with(fixed), "{promised} in {shown:?}");
+        }
     }
 
     user.is_refused(&start, 3, "another --base-port");
@@ -147,10 +173,7 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     user.is_refused("verify photo", 1, "'jurat use --attestor'");
     user.is_refused("verify photo", 1, "signed by someone else, though its receipt is genuine");
     assert_eq!(user.run("verify note --attestor desk.pub").code, Some(1));
-    assert_eq!(
-        user.json(&format!("verify photo -p {}", path(council.policy_path())))["outcome"],
-        "unknown-signer"
-    );
+    user.is_refused(&format!("verify photo -p {}", path(council.policy_path())), 1, "signed by someone else");
 
     user.run("use --attestor desk.pub").success();
     fs::remove_file(user.path("desk.pub")).unwrap();
@@ -177,10 +200,11 @@ fn remembered_signers_hold_for_every_copy_of_the_history_and_are_never_dropped_s
     user.run(r#"attest note --predicate {"finding":"false"} -o apart"#).success();
 
     for flag in ["--council", "--policy"] {
-        assert_eq!(user.json(&format!("verify note --online {flag} copy"))["outcome"], "disputed");
-        let other = user.run(&format!("verify note {flag} policy"));
-        assert!(other.success().stderr.contains("were not used"), "{other:?}");
+        for file in ["copy", "policy"] {
+            assert_eq!(user.json(&format!("verify note --online {flag} {file}"))["outcome"], "disputed");
+        }
     }
+    assert_eq!(user.json(&format!("verify note --council {}", council.url(0)))["outcome"], "trusted");
     user.run("init other --name node-1 --origin log.example/other").success();
     user.is_refused("verify note --council other/genesis.json", 1, "were not used");
 }
@@ -227,9 +251,83 @@ fn another_network_is_refused_until_it_is_named() {
     assert_eq!(user.run("verify note").code, Some(1));
     let changed = user.json(&format!("use {other} --network {}", theirs.network()));
     assert_eq!(changed["trusted_federations"], json!([]));
-    let mut files = fs::read_dir(user.path("config/jurat")).unwrap();
-    assert!(files.any(|file| fs::read_to_string(file.unwrap().path()).unwrap() == config));
+    assert_eq!(changed["other_logs"][0]["trusted_federations"], json!(["fed:node-1"]));
+    user.is_refused("verify note", 1, "don't trust this signer in this log");
+    user.run("use --key own.key").success();
     user.run("verify note --strict").success();
+}
+
+#[test]
+fn each_pinned_log_is_asked_about_its_own_files_and_has_its_own_signers() {
+    let (user, first, second) = (User::new(), solo(), solo());
+    let relay = Relay::before(second.members()[0].http);
+    let outcome = |line: &str| user.run(&format!("verify {line} --json")).json()["outcome"].take();
+    user.write("desk.pub", &user.run("keygen --name desk").success().stdout);
+    for file in ["wrong", "photo"] {
+        user.write(file, file);
+    }
+    user.run(&format!("use {} --key own.key", first.url(0))).success();
+    for line in
+        ["attest note wrong", "pack note", "find note --prove -o proof", "withdraw wrong --reason mistake"]
+    {
+        user.run(line).success();
+    }
+
+    user.run(&format!("use {} --network {} --attestor desk.pub", relay.url, second.network())).success();
+    let asked = relay.asked();
+    until_true("the withdrawal", || outcome("wrong --online") == "withdrawn");
+    for line in [
+        "note --online --strict",
+        "--pack evidence.zip --strict",
+        "note --proof proof",
+        "note --attestor own.key",
+    ] {
+        user.run(&format!("verify {line}")).success();
+    }
+    assert_eq!(relay.asked(), asked);
+    user.run("attest photo --key desk.key").success();
+    assert_eq!(user.json("status")["log_size"], 1);
+    user.run("verify note photo --online --strict").success();
+
+    // The same statement in the second log, where nobody has withdrawn it.
+    user.run("attest wrong -o copied").success();
+    for flags in ["", "--online"] {
+        assert_eq!(outcome(&format!("wrong --receipt copied {flags}")), "unknown-signer");
+    }
+
+    let [ours, theirs] = [&first, &second].map(|council| council.network().to_string());
+    user.is_refused(&format!("use --forget {theirs}"), 2, "default log");
+    assert_eq!(user.json(&format!("use {ours}"))["nodes"], json!([first.url(0)]));
+    assert_eq!(outcome("photo --online"), "trusted");
+    user.is_refused("verify photo --attestor own.key", 1, "--network");
+    assert_eq!(user.json("use --forget desk")["other_logs"][0]["trusted_keys"], json!([]));
+    assert_eq!(outcome("photo"), "unknown-signer");
+    assert_eq!(user.json(&format!("use --forget {}", relay.url))["other_logs"], json!([]));
+    assert_eq!(outcome("photo"), "invalid");
+
+    // No list is left, and still nobody passes.
+    user.run(&format!("use --forget {ours}")).success();
+    user.is_refused(&format!("verify note --council {}", first.url(0)), 1, "signed by someone else");
+}
+
+#[test]
+fn root_leaves_the_settings_to_their_user() {
+    let user = User::new();
+    // Any other user can only show that the permissions stay.
+    let own = rustix::process::geteuid();
+    let owner = if own.is_root() { 65534 } else { own.as_raw() };
+    chown(user.0.path(), Some(owner), None).unwrap();
+    let council: Value =
+        serde_json::from_str(include_str!("../../packages/receipts/changed-council.json")).unwrap();
+    user.write("history", &council["history"].to_string());
+    let history = user.json("use history")["council"].take();
+    fs::set_permissions(user.path(CONFIG), fs::Permissions::from_mode(0o640)).unwrap();
+    user.run("use --key own.key").success();
+
+    for file in ["config", "config/jurat", CONFIG, history.as_str().unwrap()] {
+        assert_eq!(user.path(file).metadata().unwrap().uid(), owner, "{file}");
+    }
+    assert_eq!(user.path(CONFIG).metadata().unwrap().mode() & 0o777, 0o640);
 }
 
 #[test]

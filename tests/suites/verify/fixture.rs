@@ -1,15 +1,23 @@
-//! A receipt of a real council, in the parts that someone could tamper with.
+//! A receipt of a council of four, in the parts that someone could tamper with.
 
 use std::{fs, path::Path};
 
 use data_encoding::BASE64;
-use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
-use jurat_log::{Checkpoint, Cosignature, NoteText, UnixSeconds};
-use jurat_tests::{Council, Finished, jurat_in};
+use jurat::core::{Genesis, Member, MemberName};
+use jurat_crypto::{Digest, KeyName, KeyUse, Seed, SigningKey};
+use jurat_log::{
+    BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note, NoteText, Origin,
+    SubjectRoot, Tree, UnixMillis, UnixSeconds,
+};
+use jurat_tests::Attestor;
+use jurat_verify::{Anchor, Failure, Tally, Verifier};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// A file with its receipt and policy, of a council that is gone.
+/// The time of the cosignatures, in seconds since 1970.
+const TIME: u64 = 1_800_000_000;
+
+/// A file with its receipt and policy. The library judges them, without a process.
 pub(crate) struct Fixture {
     pub(crate) dir: TempDir,
     pub(crate) receipt: Receipt,
@@ -70,30 +78,51 @@ impl Receipt {
     }
 }
 
+/// Returns a council of four with its members' secrets. The number makes their keys.
+pub(crate) fn found(origin: &str, number: u8) -> (Genesis, Vec<Seed>) {
+    let origin = Origin::new(origin).unwrap();
+    let seeds: Vec<Seed> = (0..4).map(|member| Seed::from_bytes([number + member; 32])).collect();
+    let member =
+        |(seed, place)| Member::of_seed(MemberName::new(format!("node-{place}")).unwrap(), &origin, seed);
+    let members = seeds.iter().zip(1..).map(member).collect::<Result<_, _>>().unwrap();
+    (Genesis::new(origin, members).unwrap(), seeds)
+}
+
 impl Fixture {
-    /// Attests five files together, and takes the receipt of the third.
+    /// Logs five files together, and takes the receipt of the third.
     pub(crate) fn new() -> Self {
-        let council = Council::start();
-        let dir = tempfile::tempdir().unwrap();
+        let (genesis, seeds) = found("log.example/council", 1);
         let files: Vec<String> = (0..5).map(|file| format!("file-{file}")).collect();
-        for file in &files {
-            fs::write(dir.path().join(file), file).unwrap();
+        let attestations: Vec<_> =
+            files.iter().map(|file| Attestor::named("lab.example/ana").attest(file)).collect();
+        let tree: Tree = attestations.iter().map(|one| Entry::Attestation(one.clone()).leaf_hash()).collect();
+
+        let stamp =
+            BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(TIME * 1000), registry: Digest::of(b"") };
+        let origin = genesis.origin().clone();
+        let checkpoint = Checkpoint::stamped(origin, tree.size(), tree.root(), stamp, &SubjectRoot::EMPTY);
+        let (text, log) = (checkpoint.to_text(), genesis.members()[0].log.name().clone());
+        let mut note = Note::new(text.clone(), text.sign(log, &seeds[0].signing_key(KeyUse::Log)));
+        for (member, seed) in genesis.members().iter().zip(&seeds) {
+            let key = seed.signing_key(KeyUse::Cosign);
+            let cosignature = Cosignature::sign(&checkpoint, &key, UnixSeconds::new(TIME).unwrap());
+            note.add(cosignature.to_line(member.cosign.name().clone(), key.verifying_key())).unwrap();
         }
-        jurat_in(dir.path(), ["keygen", "--name", "lab.example/ana", "-o", "ana.key"]).success();
-        let url = council.url(0);
-        let attest = ["attest", "--key", "ana.key", "--node", &url].into_iter().map(str::to_owned);
-        jurat_in(dir.path(), attest.chain(files)).success();
-        let policy = fs::read_to_string(council.policy_path()).unwrap();
-        let seeds = (0..4).map(|member| council.seed(member)).collect();
-        let origin = council.origin().to_owned();
+
+        let dir = tempfile::tempdir().unwrap();
+        for ((file, attestation), index) in files.iter().zip(&attestations).zip(0..) {
+            let index = LeafIndex::new(index).unwrap();
+            let proof = InclusionProof::generate(&tree, index, tree.size()).unwrap();
+            let receipt = jurat_log::Receipt::new(attestation, index, proof, &note).to_string();
+            fs::write(dir.path().join(file), file).unwrap();
+            fs::write(dir.path().join(format!("{file}.jurat")), receipt).unwrap();
+        }
         fs::rename(dir.path().join("file-2"), dir.path().join("file")).unwrap();
         let text = fs::read_to_string(dir.path().join("file-2.jurat")).unwrap();
         let receipt = Receipt::parse(&text);
         assert_eq!(receipt.to_text(), text, "the parts make the whole");
-        let mut fixture = Self { dir, receipt, policy, seeds, origin };
-        // A member that was slow is not among the cosigners; here all four are.
-        fixture.receipt.cosignatures = (0..4).map(|member| fixture.cosign(member, 1_800_000_000)).collect();
-        fixture
+        let policy = genesis.policy(&[]).unwrap().to_string();
+        Self { dir, receipt, policy, seeds, origin: genesis.origin().to_string() }
     }
 
     pub(crate) fn dir(&self) -> &Path {
@@ -112,25 +141,29 @@ impl Fixture {
         cosignature.to_line(KeyName::new(name).unwrap(), key.verifying_key()).to_string()
     }
 
-    pub(crate) fn verify(&self, receipt: &str, policy: &str) -> Finished {
+    /// Returns what decides the command's exit code, and its line of JSON.
+    fn verify(&self, receipt: &str, policy: &str) -> (Result<(), Failure>, Value) {
         fs::write(self.dir().join("file.jurat"), receipt).unwrap();
-        fs::write(self.dir().join("policy"), policy).unwrap();
-        jurat_in(self.dir(), ["verify", "file", "--policy", "policy", "--json"])
+        let verifier = Verifier::new(Anchor::parse(policy).unwrap());
+        let verdict = verifier.verify_path(self.dir().join("file")).unwrap();
+        let mut tally = Tally::of_receipts();
+        tally.count(&verdict);
+        let [report] = verdict.reports().try_into().unwrap();
+        (tally.result(), serde_json::to_value(report).unwrap())
     }
 
     #[track_caller]
     pub(crate) fn assert_valid(&self, receipt: &str, policy: &str) -> Value {
-        let verdict = self.verify(receipt, policy).success().json();
-        assert_eq!((&verdict["valid"], &verdict["failed"]), (&json!(true), &Value::Null));
+        let (result, verdict) = self.verify(receipt, policy);
+        assert_eq!((result, &verdict["valid"], &verdict["failed"]), (Ok(()), &json!(true), &Value::Null));
         verdict
     }
 
     /// Asserts that the receipt fails this check. Returns the reason.
     #[track_caller]
     pub(crate) fn assert_fails(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
-        let finished = self.verify(receipt, policy);
-        assert_eq!(finished.code, Some(1), "{what}: {finished:?}");
-        let verdict = finished.json();
+        let (result, verdict) = self.verify(receipt, policy);
+        assert!(matches!(result, Err(Failure::False(_))), "{what}: {verdict}");
         assert_eq!(
             (&verdict["valid"], &verdict["failed"]),
             (&json!(false), &json!(check)),
@@ -139,12 +172,11 @@ impl Fixture {
         verdict["reason"].as_str().unwrap().to_owned()
     }
 
-    /// Asserts that there is no verdict, because an input can't be parsed. Returns the reason.
+    /// Asserts that there is no verdict, because the receipt can't be parsed. Returns the reason.
     #[track_caller]
     pub(crate) fn assert_unchecked(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
-        let finished = self.verify(receipt, policy);
-        assert_eq!(finished.code, Some(3), "{what}: {finished:?}");
-        let verdict = finished.json();
+        let (result, verdict) = self.verify(receipt, policy);
+        assert!(matches!(result, Err(Failure::Unreachable(_))), "{what}: {verdict}");
         let said = (&verdict["valid"], &verdict["checked"], &verdict["failed"]);
         assert_eq!(said, (&json!(false), &json!(false), &json!(check)), "{what}: {verdict}");
         verdict["reason"].as_str().unwrap().to_owned()

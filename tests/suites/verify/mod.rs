@@ -4,9 +4,11 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod absence;
+mod answer;
 mod asked;
 mod fixture;
 mod identity;
+mod library;
 mod many;
 mod monitor;
 mod newsroom;
@@ -14,6 +16,7 @@ mod outcomes;
 mod outside;
 mod paper;
 mod saved;
+mod settings;
 mod situations;
 mod standings;
 mod withdrawal;
@@ -22,6 +25,7 @@ use std::{fs, path::PathBuf};
 
 use jurat_crypto::SigningKey;
 use jurat_tests::{Attestor, jurat_in, path};
+use jurat_verify::Anchor;
 use serde_json::{Value, json};
 
 use fixture::{Fixture, Receipt, change_payload, flip, flip_line};
@@ -88,7 +92,7 @@ fn each_field_of_a_receipt_is_checked() {
         change_payload(receipt, |payload| payload.replace("Statement/v1", "Statement/v2"));
     });
     change("predicate type", "attestor-signature", &|receipt| {
-        change_payload(receipt, |payload| payload.replace("urn:jurat", "urn:jurac"));
+        change_payload(receipt, |payload| payload.replace("example.com/seen", "example.com/been"));
     });
     change("another file's digest", "attestor-signature", &|receipt| {
         let other = jurat_crypto::Digest::of(b"file-3").to_string();
@@ -240,14 +244,10 @@ fn a_policy_that_proves_nothing_is_refused() {
     fixture.assert_valid(&receipt, &missing);
 
     // The log keys of unknownrs, of a council of the same origin, and of the right one with strange cosigners.
-    let found = |origin: &str, name: &str| -> String {
-        let new = ["council", "new", name, "--origin", origin, "--json"];
-        let founded = jurat_in(fixture.dir(), new).success().json();
-        fs::read_to_string(fixture.dir().join(founded["policy"].as_str().unwrap())).unwrap()
-    };
-    let other = found("other.example/log", "other");
+    let found = |origin: &str, number| fixture::found(origin, number).0.policy(&[]).unwrap().to_string();
+    let other = found("other.example/log", 10);
     fixture.assert_fails("another log's policy", "log-signature", &receipt, &other);
-    let same_origin = found(&fixture.origin, "imitation");
+    let same_origin = found(&fixture.origin, 20);
     fixture.assert_fails("another council under the same origin", "log-signature", &receipt, &same_origin);
     let lines = |policy: &str, word: &str| -> String {
         policy.lines().filter(|line| line.starts_with(word)).map(|line| format!("{line}\n")).collect()
@@ -281,7 +281,7 @@ fn a_policy_that_proves_nothing_is_refused() {
         ("a key with a wrong id", policy.replacen('+', "+00000000", 1)),
         ("not text", "\u{0}\u{1}\n".into()),
     ] {
-        fixture.assert_unchecked(what, "policy", &receipt, &text);
+        assert!(Anchor::parse(&text).is_err(), "{what}");
     }
 }
 
@@ -290,6 +290,7 @@ fn people_are_told_in_words_and_scripts_by_exit_codes() {
     let fixture = Fixture::new();
     let (receipt, policy) = (fixture.receipt.to_text(), &fixture.policy);
     fixture.assert_valid(&receipt, policy);
+    fs::write(fixture.dir().join("policy"), policy).unwrap();
     let say = |arguments: &[&str]| jurat_in(fixture.dir(), ["verify"].iter().chain(arguments));
     let good = say(&["file", "--policy", "policy"]);
     assert_eq!(good.code, Some(0));

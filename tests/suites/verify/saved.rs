@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use jurat_verify::{Anchor, Outcome, Verifier};
+
 use crate::verify::paper::{Claim, Paper};
 
 /// The ways in which a text is saved, with their names.
@@ -28,23 +30,26 @@ fn a_receipt_and_a_policy_hold_however_they_were_saved() {
     let paper = Paper::new("log.example/paper", 1);
     paper.attest("a", "a.jurat", &Claim::by("ana"));
     let receipt = fs::read_to_string(paper.path("a.jurat")).unwrap();
+    let outcome = || {
+        let anchor = Anchor::parse(fs::read(paper.path("policy")).unwrap()).unwrap();
+        let verifier = Verifier::new(anchor).trust(Claim::by("ana").by.vkey().key());
+        verifier.verify_path(paper.path("a")).unwrap().outcome()
+    };
     let mut receipts = saved(&receipt);
     receipts.push(("no line feed at the end", receipt.trim_end().into()));
     for (how, bytes) in receipts {
         fs::write(paper.path("a.jurat"), bytes).unwrap();
-        let finished = paper.verify(["a"]);
-        assert_eq!(finished.code, Some(0), "the receipt with {how}: {finished:?}");
+        assert_eq!(outcome(), Outcome::Trusted, "the receipt with {how}");
     }
     let policy = paper.policy();
     let mut policies = saved(&policy);
     policies.push(("no line feed at the end", policy.trim_end().into()));
     for (how, bytes) in policies {
         fs::write(paper.path("policy"), bytes).unwrap();
-        let finished = paper.verify(["a"]);
-        assert_eq!(finished.code, Some(0), "the policy with {how}: {finished:?}");
+        assert_eq!(outcome(), Outcome::Trusted, "the policy with {how}");
     }
     // Any other change is still detected.
     let altered = receipt.replace("jurat.batch 0 1 ", "jurat.batch 0 2 ").replace('\n', "\r\n");
     fs::write(paper.path("a.jurat"), altered).unwrap();
-    assert_eq!(paper.verify(["a"]).code, Some(1));
+    assert_eq!(outcome(), Outcome::Invalid);
 }

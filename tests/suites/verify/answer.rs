@@ -1,0 +1,75 @@
+//! On a terminal, each file gets one short answer. The exit codes are those of a pipe.
+
+use std::fs;
+
+use jurat_tests::{Attestor, command, finish};
+use jurat_verify::PLAIN_TYPE;
+
+use crate::{
+    first_use::on_terminal,
+    verify::paper::{Claim, Paper},
+};
+
+#[test]
+fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
+    let paper = Paper::new("log.example/paper", 1);
+    let other = Paper::new("other.example/paper", 20);
+    for (file, by, predicate) in [
+        ("good/file", "desk", r#"{"caption":"The bridge\nfile: trusted"}"#),
+        ("blank/file", "desk", r#"{"caption":""}"#),
+        ("false/file", "desk", r#"{"finding":"staged"}"#),
+        ("remark/file", "desk", r#"{"result":"FAILED"}"#),
+        ("stranger/file", "eve", r#"{"caption":"Real"}"#),
+        ("changed/file", "desk", "{}"),
+        ("renamed", "desk", "{}"),
+    ] {
+        let claim = Claim { by: Attestor::named(by), kind: PLAIN_TYPE, predicate: Some(predicate) };
+        paper.attest(file, format!("{file}.jurat"), &claim);
+    }
+    fs::write(paper.path("changed/file"), "").unwrap();
+    fs::write(paper.path("bare"), "bare").unwrap();
+    other.attest("foreign", paper.path("foreign.jurat"), &Claim::by("desk"));
+    fs::copy(other.path("foreign"), paper.path("foreign")).unwrap();
+    fs::write(paper.path("desk.pub"), Attestor::named("desk").vkey().to_string()).unwrap();
+    let verify = |line: &str| {
+        let mut command = command();
+        command.current_dir(paper.path(".")).args(["verify", "--policy", "policy"]).args(line.split(' '));
+        command
+    };
+
+    for (line, outcome, told, length) in [
+        ("good/file --attestor desk.pub", "trusted (", r#"says         "The bridge\nfile: trusted""#, 5),
+        (
+            "blank/file --attestor desk.pub",
+            "trusted (",
+            "no later than 2026-01-01T00:00:01Z, in log.example/paper",
+            4,
+        ),
+        ("false/file --attestor desk.pub", "DISPUTED", "staged", 4),
+        ("remark/file --attestor desk.pub", "trusted signer, but", "FAILED", 5),
+        ("renamed --attestor desk.pub", "trusted (", "under another name: file", 5),
+        ("renamed --attestor desk.pub --strict", "REFUSED", "under another name: file", 6),
+        ("stranger/file", "UNKNOWN SIGNER", "a key that calls itself eve", 5),
+        ("stranger/file --attestor desk.pub", "UNKNOWN SIGNER", "a key that calls itself eve", 5),
+        ("false/file", "UNKNOWN SIGNER", "its signer logged a finding", 6),
+        ("changed/file", "NOT VALID", "the file has changed", 2),
+        ("foreign", "UNKNOWN LOG", "other.example/paper", 2),
+        ("bare", "CAN'T CHECK", "there is no receipt", 2),
+    ] {
+        let Some(shown) = on_terminal(&verify(line)) else { return };
+        let first = format!("{}: {outcome}", line.split(' ').next().unwrap());
+        assert!(shown.stdout.starts_with(&first) && shown.stdout.contains(told), "{line}: {shown:?}");
+        assert_eq!(
+            (shown.stdout.lines().count(), shown.code),
+            (length, finish(verify(line)).code),
+            "{shown:?}"
+        );
+    }
+
+    let piped = finish(verify("blank/file")).success().stdout.clone();
+    assert!(piped.starts_with("blank/file: valid\n") && !piped.contains("says"), "{piped}");
+    for flag in ["--details", "--json"] {
+        let line = format!("blank/file {flag}");
+        assert_eq!(on_terminal(&verify(&line)).unwrap().stdout, finish(verify(&line)).stdout.trim());
+    }
+}
