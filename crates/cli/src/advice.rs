@@ -14,6 +14,9 @@ const WORDINGS: &[(Advice, &str)] = &[
     (Advice::KeepBoth, "keep both with 'jurat council show SOURCE --keep council.json'"),
     (Advice::Replay, "'jurat verify --registry' reads the whole log"),
     (Advice::IsProof, "this is a proof from 'jurat find --prove', not a receipt: give it with --proof"),
+    (Advice::ReadFiles, "use --log instead of --node"),
+    (Advice::OtherSource, "try another node, or --log"),
+    (Advice::AskLog, "add --online"),
 ];
 
 /// Rewords the advice in a message of the library.

@@ -235,7 +235,10 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            output.complain(failure.message());
+            // A command leaves the message empty if its output has said it all.
+            if !failure.message().is_empty() {
+                output.complain(failure.message());
+            }
             ExitCode::from(exit_code(&failure))
         }
     }
@@ -245,16 +248,11 @@ pub fn main() -> ExitCode {
 fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), clap::Error> {
     let command = without_empty_variables(command());
     let mut typed = Typed::new(&command, std::env::args_os().collect());
-    let defaults = Defaults::read().unwrap_or_else(|failure| {
-        // A node must start, whatever its user's file contains. `jurat use` reads the file itself, and may create it.
-        if typed.path != "use" {
-            Output::new(false).complain(failure.message());
-        }
-        Defaults::with_environment(Defaults::default())
-    });
+    let defaults = Defaults::read_for(&typed)?;
 
     network::use_typed_proxy(&typed)?;
     let refresh = defaults.complete(&mut typed);
+    let added = typed.added;
     let words = network::join_nodes(typed.command, typed.words);
     let is_first_use = matches!(&*typed.path, "attest" | "verify") && defaults.council.is_none();
     let matches = command.try_get_matches_from(words).map_err(|mut error| {
@@ -270,7 +268,7 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
 
     let mut arguments = Arguments::from_arg_matches(&matches)?;
     if let Command::Verify(verify) = &mut arguments.command {
-        verify.trust_by_default(defaults);
+        verify.use_settings(defaults, &added);
     }
     Ok((arguments, matches, refresh))
 }

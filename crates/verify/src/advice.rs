@@ -15,6 +15,12 @@ pub enum Advice {
     Replay,
     /// A subject proof was given as a receipt.
     IsProof,
+    /// A node's index leaves out an entry.
+    ReadFiles,
+    /// A node's index may leave out entries.
+    OtherSource,
+    /// The log was not asked, and only it can tell.
+    AskLog,
 }
 
 impl fmt::Display for Advice {
@@ -25,6 +31,9 @@ impl fmt::Display for Advice {
             Self::KeepBoth => "keep both histories as evidence",
             Self::Replay => "a replay of the whole log can tell",
             Self::IsProof => "this is a proof about a subject, not a receipt",
+            Self::ReadFiles => "search the log's files instead of a node's index",
+            Self::OtherSource => "try another node, or the log's files",
+            Self::AskLog => "confirm the verdict with the log",
         })
     }
 }

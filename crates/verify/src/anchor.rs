@@ -63,7 +63,12 @@ impl From<CouncilHistory> for Anchor {
 impl Anchor {
     /// Parses the content of a `council.json`, a `genesis.json` or a policy. Each step of a history is verified.
     pub fn parse(content: impl AsRef<[u8]>) -> Result<Self, Failure> {
-        let content = content.as_ref();
+        Self::of_file(content.as_ref(), "the anchor")
+    }
+
+    /// Like [`parse`](Self::parse), with a name for the content in errors.
+    #[doc(hidden)]
+    pub fn of_file(content: &[u8], name: &str) -> Result<Self, Failure> {
         let text = restore_text(content);
         let parsed = if text.trim_ascii_start().starts_with(b"{") {
             parse_history(&text).map(Self::from)
@@ -73,7 +78,7 @@ impl Anchor {
                 .map(Self::from)
                 .map_err(|error| Failure::False(format!("neither a history nor a policy: {error}")))
         };
-        parsed.map_err(|failure| failure.map(|reason| format!("the anchor is {}", without_values(&reason))))
+        parsed.map_err(|failure| failure.map(|reason| format!("{name} is {}", without_values(&reason))))
     }
 
     /// The network's id in hex. A policy names none.

@@ -16,6 +16,8 @@ mod outcome;
 #[cfg(feature = "pack")]
 mod pack;
 mod pack_scope;
+mod pinned_log;
+mod query;
 mod secrets;
 mod source;
 mod statement;
@@ -55,15 +57,18 @@ mod withdrawal;
 pub use anchor::Anchor;
 pub use failure::Failure;
 pub use log::Log;
+pub use matching::survey::{Selection, Survey};
 #[cfg(feature = "online")]
 pub use online::Location;
 pub use outcome::{Doubt, Outcome, Question};
 #[cfg(feature = "pack")]
 pub use pack::{Draft, Pack, PackError, PackEvent, Packer};
 pub use pack_scope::PackScope;
+pub use pinned_log::PinnedLog;
+pub use query::{Extent, Found, Listing, Missing, Query, Warning};
 pub use source::Source;
 pub use statement::{PLAIN_TYPE, Statement};
-pub use verdict::{NotTrusted, Verdict};
+pub use verdict::{NotTrusted, Verdict, tally::Tally};
 pub use verifier::Verifier;
 pub use watch::{Sighting, Watch};
 

@@ -3,6 +3,7 @@
 
 mod folders;
 pub(crate) mod states;
+pub(crate) mod survey;
 
 use std::{
     collections::HashMap,
@@ -13,7 +14,7 @@ use std::{
 use jurat_crypto::Digest;
 
 use crate::{
-    Failure, Verdict, Verifier,
+    Failure, PinnedLog, Selection, Survey, Verdict, Verifier,
     assessment::Assessment,
     checksums,
     evidence::{
@@ -28,7 +29,7 @@ use crate::{
     },
     names,
     report::Report,
-    targets::{Request, Target, Targets},
+    targets::Target,
 };
 
 impl Verifier {
@@ -56,9 +57,9 @@ impl Verifier {
     ///
     /// The result is never empty: a directory with nothing to check is an error.
     pub fn verify_tree(&self, dir: impl AsRef<Path>) -> Result<Vec<Verdict>, Failure> {
-        let mut targets = Targets::of(&Request { paths: &[dir.as_ref().into()], ..Request::default() })?;
+        let mut survey = Survey::of(&Selection { paths: vec![dir.as_ref().into()], ..Selection::default() })?;
         let mut verdicts = Vec::new();
-        targets.judge(self, None, &|_| {}, |verdict| verdicts.push(verdict));
+        survey.verify(&[PinnedLog::new(self.clone())], &|_| {}, |verdict| verdicts.push(verdict))?;
         if verdicts.is_empty() {
             return Err(Failure::Unreachable(format!("{} has no file to check", names::shown(dir.as_ref()))));
         }
@@ -70,33 +71,6 @@ impl Verifier {
         evidence.stored()?;
         let target = Target::of(path, Path::new(""), &mut evidence);
         Matcher::new(self, &mut evidence, &|_| {}).verdict(&target)
-    }
-}
-
-impl Targets {
-    /// Reports a verdict on each target. `receipt` is the only receipt to use for a manifest.
-    pub fn judge(
-        &mut self,
-        verifier: &Verifier,
-        receipt: Option<&Path>,
-        progress: Progress<'_>,
-        mut report: impl FnMut(Verdict),
-    ) {
-        let mut matcher = Matcher { receipt, ..Matcher::new(verifier, &mut self.evidence, progress) };
-        let unread = |file: &Path, failure: Failure| {
-            verifier.conclude(file, None, vec![unchecked(file, "file", failure.message().into(), file)])
-        };
-        for target in &self.list {
-            report(matcher.verdict(target).unwrap_or_else(|failure| unread(&target.file, failure)));
-        }
-        for dir in &self.walked {
-            match matcher.subfolder(dir, &mut self.omissions) {
-                Ok(None) => self.may_lack_files = true,
-                Ok(Some(faults)) if faults.is_empty() => {}
-                Ok(Some(faults)) => report(verifier.conclude(dir, None, faults)),
-                Err(failure) => report(unread(dir, failure)),
-            }
-        }
     }
 }
 

@@ -57,7 +57,7 @@ pub fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
     }
 }
 
-/// Returns a predicate for people, unless it only names the attestor.
+/// Returns a predicate for people, unless it only names the attestor or has an empty caption.
 pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
     let predicate = compact(predicate);
     let naming = format!("{{\"attestor\":{}", Value::from(attestor.to_string()));
@@ -65,7 +65,7 @@ pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
         Some(rest) => format!("{{{}", rest.trim_start_matches(',')),
         None => predicate,
     };
-    (claim != "{}").then(|| shortened(&claim))
+    (claim != "{}" && claim != r#"{"caption":""}"#).then(|| shortened(&claim))
 }
 
 /// Returns the start of someone's text on one line, with a note if there is more.

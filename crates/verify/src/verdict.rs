@@ -4,6 +4,8 @@ mod inquiry;
 mod lines;
 #[cfg(test)]
 mod memory_log;
+mod summary;
+pub(crate) mod tally;
 #[cfg(test)]
 mod tests;
 

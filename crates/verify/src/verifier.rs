@@ -28,12 +28,19 @@ pub struct Verifier {
     attestors: Arc<Vec<KeyBytes>>,
     pub(crate) federations: Vec<FederationId>,
     pub(crate) predicate_type: Option<String>,
+    requires_signer: bool,
 }
 
 impl Verifier {
     /// Creates a verifier that trusts no signer yet, so that no file is [trusted](crate::Outcome::Trusted).
     pub fn new(anchor: Anchor) -> Self {
-        Self { anchor, attestors: Arc::default(), federations: Vec::new(), predicate_type: None }
+        Self {
+            anchor,
+            attestors: Arc::default(),
+            federations: Vec::new(),
+            predicate_type: None,
+            requires_signer: false,
+        }
     }
 
     /// Trusts one more key. To get it from its text, parse a [`Vkey`](crate::Vkey) and take its `key()`.
@@ -50,6 +57,13 @@ impl Verifier {
     pub fn trust_federation(mut self, id: FederationId) -> Self {
         self.federations.push(id);
         self
+    }
+
+    /// Refuses the receipts of all signers who are not trusted, even if nobody is. Call it if the signers come from a list
+    /// that may be empty, since a verifier without any finds everybody's receipts [valid](crate::Tally::of_receipts).
+    #[must_use]
+    pub fn require_signer(self) -> Self {
+        Self { requires_signer: true, ..self }
     }
 
     /// Accepts only statements of this predicate type, whatever they say. Findings of any type still count.
@@ -152,7 +166,7 @@ impl Verifier {
     }
 
     pub(crate) fn has_pins(&self) -> bool {
-        !self.attestors.is_empty() || !self.federations.is_empty()
+        self.requires_signer || !self.attestors.is_empty() || !self.federations.is_empty()
     }
 
     /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.

@@ -1,6 +1,7 @@
 //! Stories about one photo, judged against a log in memory.
 
 mod records;
+mod searches;
 
 use std::time::{Duration, UNIX_EPOCH};
 
