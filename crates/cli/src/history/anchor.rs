@@ -7,10 +7,9 @@ use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
 use jurat_verify::internal::first_conflict;
 
-use super::{fetch_history, read_history};
+use super::read_history;
 use crate::{
     Failure,
-    client::Client,
     defaults::places::{self, Readers},
     files, names,
     output::Output,
