@@ -9,7 +9,10 @@ use crate::{
     platforms::platforms,
     releases::compare_items,
     steps::Step,
-    tasks::{DIST, chaos, install, interop, package, package_dir, sim, step, target_dir, tests_of, upgrade},
+    tasks::{
+        DIST, chaos, install, install_packages, interop, package, package_dir, sim, step, stories,
+        target_dir, tests_of, upgrade,
+    },
     tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, path_with_peers},
 };
 
@@ -17,7 +20,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 12] = [
+const PARTS: [(&str, Part); 13] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -27,6 +30,7 @@ const PARTS: [(&str, Part); 12] = [
     ("release", release),
     ("platforms", || platforms(&[])),
     ("fuzz", fuzz),
+    ("stories", || Ok(fresh_stories())),
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
     ("sim", || sim(&[])),
     ("chaos", || chaos(&[])),
@@ -53,6 +57,12 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
 fn documentation() -> Vec<Step> {
     let line = CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings");
     vec![Step::new("documentation", line)]
+}
+
+fn fresh_stories() -> Vec<Step> {
+    let seed = RandomState::new().hash_one(()) % 1_000_000_000;
+    let line = stories().env("JURAT_STORY_SEED", seed.to_string()).env("JURAT_STORIES", "100");
+    [install_packages(), vec![Step::new("stories", line)]].concat()
 }
 
 fn slow_interop() -> Result<Vec<Step>, String> {

@@ -60,7 +60,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, properties, interop, release, platforms, fuzz, histories, sim, chaos",
+        about: "the long checks: documentation, items, upgrade, crates, properties, interop, release, platforms, fuzz, stories, histories, sim, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -257,20 +257,13 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
     let cases = target_dir().join("altered.json").display().to_string();
     let with_cases =
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
-    let mut steps = install(&[NODE_JS, CHROMIUM]);
+    let mut steps = install(&[CHROMIUM]);
+    steps.extend(install_packages());
     steps.extend([
-        build_program(),
         step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
         step("pages as built", "node packages/page/build.js --check"),
         step("JavaScript lints", "npm --prefix packages run lint"),
         step("JavaScript types", "npm --prefix packages run types"),
-        step("python", "python3 -m venv target/interop"),
-        step(
-            "Python package",
-            &format!(
-                "{python} -m pip install --quiet -r packages/python/requirements-dev.txt packages/python"
-            ),
-        ),
         step("Python lints", &format!("{python} -m ruff check .")),
         step("Python format", &format!("{python} -m ruff format --check .")),
         step("Python types", &format!("{python} -m mypy")),
@@ -281,8 +274,28 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         with_cases("JavaScript", "npm --prefix packages test --workspace js"),
         with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
         with_cases("browser", "npm --prefix packages test --workspace page"),
+        Step::new("stories", stories()),
     ]);
     Ok(steps)
+}
+
+/// Returns the steps that build the program, and install what the packages in other languages run on.
+pub(crate) fn install_packages() -> Vec<Step> {
+    let pip = "target/interop/bin/python -m pip install --quiet";
+    let mut steps = install(&[NODE_JS]);
+    steps.extend([
+        build_program(),
+        step("python", "python3 -m venv target/interop"),
+        step("Python package", &format!("{pip} -r packages/python/requirements-dev.txt packages/python")),
+    ]);
+    steps
+}
+
+/// Creates the line that plays generated stories, and compares all verifiers with a model.
+pub(crate) fn stories() -> CommandLine {
+    let python = root().join("target/interop/bin/python");
+    with_binary("node --test packages/stories/stories.test.js")
+        .env("JURAT_PYTHON", python.display().to_string())
 }
 
 /// Builds the packages that people install, and checks the monitoring files.
