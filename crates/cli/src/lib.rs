@@ -82,7 +82,7 @@ use clap::{
 };
 use jurat_verify::{
     Failure,
-    internal::{checksums, evidence::sidecar, manifest, names, statement},
+    internal::{checksums, manifest, names, statement},
 };
 
 use defaults::{Defaults, Typed};

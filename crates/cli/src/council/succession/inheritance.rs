@@ -88,7 +88,7 @@ impl Successor<'_> {
 
         let path = self.dir.join("node.toml");
         if has_run {
-            files::copy_aside(&path, self.output)?;
+            files::tell_aside(&path, &files::copy_aside(&path)?, self.output);
         }
         files::write_whole(&path, with_addresses(&settings.0, &addresses).as_bytes())?;
         Config::read(self.dir).or_else(|error| {

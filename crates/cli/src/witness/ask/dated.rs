@@ -75,7 +75,7 @@ impl<'a, 'w> Dating<'a, 'w> {
         text += &log.note.to_string();
 
         if path.exists() {
-            files::copy_aside(&path, output)?;
+            files::tell_aside(&path, &files::copy_aside(&path)?, output);
         }
         files::write_whole(&path, text.as_bytes())?;
         Ok(path)
