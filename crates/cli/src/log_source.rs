@@ -195,10 +195,6 @@ pub(crate) fn node(url: &str) -> Result<Node, Failure> {
     node_source(url).map(Node::new)
 }
 
-pub(crate) fn lookup_at_node(url: &str, anchor: Option<&Anchor>) -> Result<Lookup, Failure> {
-    Lookup::open(node_source(url)?, anchor)
-}
-
 pub(crate) fn warn_if_stale(lookup: &Lookup, output: Output) {
     if let Some(warning) = lookup.staleness(UnixMillis(now().0)) {
         output.complain(&warning);
