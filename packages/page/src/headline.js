@@ -20,6 +20,7 @@ import { signerOf } from "./signer.js";
  * @property {Ruling} [search] A search of the log that found nothing better than the receipts, which then decide.
  * @property {Genuine[]} [objections] Standing findings by seated or admitted federations that the page doesn't pin.
  * @property {boolean} [mayLackObjections] Whether the log failed to prove that there are no others.
+ * @property {boolean} [mayLackManifests] Whether a manifest that was left out as a stranger's may be a colleague's.
  * @property {Headline} [instead] Why nothing could be checked, if no receipt decides.
  * @property {HTMLElement} [note] What other evidence says about the file or folder, or why it was not used.
  */

@@ -10,15 +10,15 @@ import { isStale } from "../../../js/src/outcome.js";
  * @property {boolean} isProven Whether it proved that it left nothing out.
  * @property {boolean} isFresh
  * @property {number} alarm The higher, the worse the news: none, an objection, a bad outcome, a refuted file.
- * @property {number} news The last entry on which the alarm rests.
  * @property {number} size The number of entries that the whole answer covers.
+ * @property {number} reach The number of entries that any part of it has seen. The log may grow between two requests.
  * @property {number} time
  */
 
 const BAD_OUTCOMES = ["disputed", "stolen", "withdrawn"];
 
 /** No other source could change this result. @type {Grade} */
-const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, news: Infinity, size: 0, time: 0 };
+const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, size: 0, reach: Infinity, time: 0 };
 
 /** @param {Claim} claim */
 const lastEntryOf = ({ verdict }) =>
@@ -33,37 +33,40 @@ function isOpen({ verdict, signed, areKeysProven }) {
 
 /** @param {Result | null} result @param {number} now @returns {Grade} */
 export function gradeOf(result, now) {
-  const { objections = [], mayLackObjections } = result ?? {};
+  const { objections = [], mayLackObjections, mayLackManifests } = result ?? {};
   const ruling = result?.search ?? result?.ruling;
-  if (!ruling || ruling.outcome === "invalid") return FINAL;
+  if (!ruling || (ruling.outcome === "invalid" && !mayLackManifests)) return FINAL;
   const { outcome, doubt, list, claims, decisive, asOf } = ruling;
 
   const isBad = BAD_OUTCOMES.includes(outcome);
   const hasGaps = list?.complete === false || doubt === "incomplete" || doubt === "key-unproven";
   const sizes = [list, ...claims.map(({ verdict }) => verdict.withdrawal)].flatMap((one) => one?.log_size ?? []);
+  // A source that fails halfway may have proven bad news, but no size.
+  const news = [...(isBad && decisive ? [decisive] : []), ...objections].map(lastEntryOf);
   const time = Date.parse(asOf ?? "") || 0;
   // An answer from the future shows that the reader's clock is behind, and so can't tell a fresh one from an old one.
   const isOutOfDate = asOf !== null && (isStale(asOf, now) || isStale(new Date(now).toISOString(), time));
   return {
     isUsable: sizes.length > 0,
-    isProven: !hasGaps && !mayLackObjections && !claims.some(isOpen),
+    isProven: !hasGaps && !mayLackObjections && !mayLackManifests && !claims.some(isOpen),
     isFresh: doubt !== "stale" && !isOutOfDate,
     alarm: isBad ? 2 : Number(objections.length > 0),
-    news: Math.max(-1, ...[...(isBad && decisive ? [decisive] : []), ...objections].map(lastEntryOf)),
     size: sizes.length > 0 ? Math.min(...sizes) : 0,
+    reach: Math.max(0, ...sizes, ...news.map((index) => index + 1)),
     time,
   };
 }
 
 /**
- * Whether an answer has seen another's bad news and knows better, as when a finding was withdrawn since.
+ * Whether an answer has seen all that another has and knows better, as when a finding was withdrawn since.
  * @param {Grade} one
  * @param {Grade} other
  */
-const overrules = (one, other) => one.isProven && one.size > other.news && (!other.isProven || one.size > other.size);
+const overrules = (one, other) => one.isProven && one.size >= other.reach && (!other.isProven || one.size > other.size);
 
 /**
  * Returns the best answer. Bad news counts however old or incomplete its source is, unless another source overrules it.
+ * So does a gap, since the proven answers that remain are from before it.
  * @template {{ grade: Grade }} T
  * @param {T[]} answers
  * @returns {T | undefined}
@@ -73,7 +76,7 @@ export function bestOf(answers) {
   return standing.sort(
     ({ grade: one }, { grade: other }) =>
       other.alarm - one.alarm ||
-      Number(other.isProven) - Number(one.isProven) ||
+      Number(one.isProven) - Number(other.isProven) ||
       other.size - one.size ||
       other.time - one.time,
   )[0];

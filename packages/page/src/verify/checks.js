@@ -121,6 +121,7 @@ async function checkMatch(match, context, lookup, options) {
     path,
     ...found,
     search,
+    mayLackManifests: !areSignersKnown,
     instead: context.isPrivate ? NOT_LOOKED_UP : undefined,
     note: outdated
       ? say("folder.outdated", { file: outdated.evidence.source.path, entry: String(outdated.claim.logged?.index) })
