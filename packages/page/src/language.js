@@ -1,7 +1,7 @@
 // The reader's language. Every text that a reader sees outside "Details" comes from a table in `texts`.
 
 import { settings } from "./settings.js";
-import { printable } from "./text.js";
+import { directionOf, printable } from "./text.js";
 
 /** @typedef {keyof typeof import("./texts/en.json")["texts"]} Key */
 /** @typedef {Record<string, Node | string | number | null | undefined>} Values `count` also chooses the plural form. */
@@ -29,7 +29,8 @@ const wishes = [new URLSearchParams(location.search).get("lang"), settings.langu
 const chosen = wishes.map((tag) => tableFor(tag ?? "")).find(Boolean) ?? tableFor("en") ?? builtIn[0];
 
 /** A maker's table may have only some texts. The others come from the same language if possible. */
-const fallbacks = [chosen, ...tables.filter(({ language }) => areRelated(language, chosen.language)), builtIn[0]];
+const related = [chosen, ...tables.filter(({ language }) => areRelated(language, chosen.language))];
+const fallbacks = [...related, builtIn[0]];
 
 /** Dates and numbers follow the reader's region, if the reader has one for this language. */
 export const locale = navigator.languages.find((tag) => areRelated(tag, chosen.language)) ?? chosen.language;
@@ -81,7 +82,7 @@ export class ReaderError extends Error {
 /** Fills the elements that name their text in `data-text`, and sets the direction of the page. */
 export function translatePage() {
   document.documentElement.lang = chosen.language;
-  document.documentElement.dir = fallbacks.find(({ direction }) => direction)?.direction ?? "ltr";
+  document.documentElement.dir = related.find(({ direction }) => direction)?.direction ?? directionOf(chosen.language);
   for (const place of document.querySelectorAll("[data-text]")) {
     place.append(say(/** @type {Key} */ (place.getAttribute("data-text"))));
   }

@@ -42,3 +42,9 @@ const alternately = (parts, even, odd) => parts.map((part, at) => (at % 2 === 0 
 
 /** For the English views of a node's page: "1 file" or "2 files". @param {number} number @param {string} noun */
 export const count = (number, noun) => `${number.toLocaleString()} ${noun}${number === 1 ? "" : "s"}`;
+
+const RIGHT_TO_LEFT = ["Adlm", "Arab", "Hebr", "Nkoo", "Rohg", "Syrc", "Thaa"];
+
+/** Returns the direction of a language's usual script. @param {string} tag */
+export const directionOf = (tag) =>
+  RIGHT_TO_LEFT.includes(new Intl.Locale(tag).maximize().script ?? "") ? "rtl" : "ltr";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { printable, readable } from "../src/text.js";
+import { directionOf, printable, readable } from "../src/text.js";
 
 test("joiners stay where they are part of the spelling", () => {
   for (const text of ["روزنامه\u200cنگار", "ශ්\u200dරී", "👩\u200d👧", "❤\ufe0f", "Ana Ruiz", "جريدة الصباح"]) {
@@ -32,4 +32,9 @@ test("no invisible character hides in a Latin name, and no change of direction i
     if (/[\p{DI}\p{Cc}]/u.test(character)) assert.equal(printable(`a${character}b`), `a${shown}b`);
     if (/\p{Bidi_Control}/u.test(character)) assert.equal(printable(`ه${character}ن`), `ه${shown}ن`);
   }
+});
+
+test("a language runs in the direction of its script", () => {
+  for (const tag of ["fa", "he", "ur-PK", "az-Arab"]) assert.equal(directionOf(tag), "rtl", tag);
+  for (const tag of ["pt-BR", "az", "zh-Hant", "qqq"]) assert.equal(directionOf(tag), "ltr", tag);
 });
