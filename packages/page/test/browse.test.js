@@ -9,7 +9,7 @@ const council = new Council();
 let browser;
 
 before(async () => {
-  await council.start();
+  await council.startSolo();
   council.makeKey("desk", "paper.example/desk");
   browser = await launch();
 });

@@ -1,4 +1,4 @@
-// A council of four real nodes, and the program that works with it.
+// A council of real nodes, and the program that works with it.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -48,8 +48,20 @@ export class Council {
     return pathToFileURL(this.path("verify.html")).href;
   }
 
-  async start(origin = "log.example/press") {
-    const [{ members }] = this.run(`council new council --names paper,archive,university,lab --origin ${origin}`);
+  start() {
+    const [{ members }] = this.run(
+      "council new council --names paper,archive,university,lab --origin log.example/press",
+    );
+    return this.runNodes(members);
+  }
+
+  /** One node is much cheaper than four, and enough where a test doesn't depend on the members. */
+  startSolo(origin = "log.example/press") {
+    const [{ http }] = this.run(`init council --name paper --origin ${origin}`);
+    return this.runNodes([{ http, dir: "council" }]);
+  }
+
+  async runNodes(members) {
     this.urls = members.map(({ http }) => http);
     this.url = this.urls[0];
     this.nodes = members.map(({ dir }) => spawn(JURAT, ["run", dir], { cwd: this.folder, stdio: "ignore" }));

@@ -15,7 +15,7 @@ let browser;
 let url;
 
 before(async () => {
-  await council.start();
+  await council.startSolo();
   for (const name of ["admin", "desk"]) council.makeKey(name, `wire.example/${name}`);
   council.submit("federation register fed:wire --name Wire --admin admin.pub --key admin.key");
   council.submit("federation add-attestors desk.pub --as fed:wire --key admin.key --key desk.key");

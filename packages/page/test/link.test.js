@@ -328,7 +328,7 @@ test("a link's receipt counts beside one of another log", async () => {
 test("the log decides if a link finds only another log's receipt", async (context) => {
   const other = new Council();
   context.after(() => other.remove());
-  await other.start("log.example/other");
+  await other.startSolo("log.example/other");
   const [file, unlogged] = ["moved.jpg", "unlogged.jpg"];
   for (const name of [file, unlogged]) {
     writePhoto(name);
