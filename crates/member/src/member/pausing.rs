@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::{Core, Standing, copying::FAR};
 use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
 
-/// Number of sequences by which a voting member is behind when it asks for a pause. The pause ends at [`FAR`], and the
-/// lag then grows for a while, because new entries take most of the line.
+/// Number of sequences by which a voting member is behind at least when it asks for a pause. The pause ends at [`FAR`], and
+/// the lag then grows for a while, because new entries take most of the line.
 const VERY_FAR: u64 = 4 * FAR;
 /// Number of intervals of housekeeping after which a request expires. Its end may have been lost.
 const LEASE: u64 = 6;
@@ -31,6 +31,8 @@ impl Extension for Pause {
 pub(super) struct Pauses {
     /// True while this node asks for a pause.
     is_asking: bool,
+    /// Number of entries that had found no room in the pool at the last review.
+    overflowed: u64,
     /// The batches whose entries this node's last pause has probably kept from it.
     pub(super) skipped: Option<RangeInclusive<Sequence>>,
     /// The other nodes that have asked, each with the time at which its request expires.
@@ -67,10 +69,14 @@ impl<L: Ledger> Core<L> {
 
     /// Begins or ends this node's pause.
     pub(super) fn review_pause(&mut self) {
+        let overflowed = self.counters.overflowed_entries;
+        let has_dropped = std::mem::replace(&mut self.pauses.overflowed, overflowed) < overflowed;
         let is_wanted = match self.standing() {
             // Without a vote, a node keeps only the entries of decided batches.
             Standing::Newcomer => true,
             Standing::Former => false,
+            // Entries that fit into the pool needn't be copied.
+            Standing::Member if !self.pauses.is_asking && !has_dropped => false,
             Standing::Member => {
                 let lag = if self.pauses.is_asking { FAR } else { VERY_FAR };
                 self.replica.is_behind()
