@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod addresses;
+mod batches;
 mod bulletins;
 mod config;
 mod council_files;
@@ -18,6 +19,7 @@ mod old_data;
 mod on_disk;
 mod outside_witnesses;
 mod pages;
+mod problems;
 mod publisher;
 mod redactions;
 mod restored;
@@ -26,6 +28,7 @@ mod salvage;
 mod search;
 mod sockets;
 mod subjects;
+mod succession;
 mod witness;
 
 pub use addresses::addresses_of_members;
@@ -78,13 +81,16 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
+    pub use crate::batches::{BatchFile, StoredBatch, stored_batches};
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+    pub use crate::problems::{Upkeep, problem_of_disk, problems_of_registry, problems_of_status};
     pub use crate::redactions::Withheld;
     pub use crate::restored::Restored;
     pub use crate::salvage::{LogCopy, Salvage};
+    pub use crate::succession::{Succession, predecessor_of};
 }

@@ -13,7 +13,7 @@ use serde_json::{
 use unicode_normalization::UnicodeNormalization as _;
 
 pub use self::logged::Statement;
-pub(crate) use self::logged::system_time;
+pub(crate) use self::logged::{system_time, unix_millis};
 use crate::names::printable;
 
 /// The predicate type of a statement that only vouches for a file.
@@ -57,7 +57,7 @@ pub fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
     }
 }
 
-/// Returns a predicate for people, unless it only names the attestor.
+/// Returns a predicate for people, unless it only names the attestor or has an empty caption.
 pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
     let predicate = compact(predicate);
     let naming = format!("{{\"attestor\":{}", Value::from(attestor.to_string()));
@@ -65,7 +65,7 @@ pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
         Some(rest) => format!("{{{}", rest.trim_start_matches(',')),
         None => predicate,
     };
-    (claim != "{}").then(|| shortened(&claim))
+    (claim != "{}" && claim != r#"{"caption":""}"#).then(|| shortened(&claim))
 }
 
 /// Returns the start of someone's text on one line, with a note if there is more.
@@ -76,7 +76,7 @@ pub fn shortened(text: &str) -> String {
 }
 
 /// Removes white space and needless escapes from JSON. Parsing it would round numbers and hide repeated members.
-fn compact(mut json: &str) -> String {
+pub(crate) fn compact(mut json: &str) -> String {
     let mut compact = String::with_capacity(json.len());
     while let Some(quote) = json.find('"') {
         let (between, rest) = json.split_at(quote);

@@ -14,7 +14,7 @@ use crate::{
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
     files,
-    lookup::Lookup,
+    lookup::Keys,
     report::Report,
     statement::Nature,
 };
@@ -28,12 +28,19 @@ pub struct Verifier {
     attestors: Arc<Vec<KeyBytes>>,
     pub(crate) federations: Vec<FederationId>,
     pub(crate) predicate_type: Option<String>,
+    requires_signer: bool,
 }
 
 impl Verifier {
     /// Creates a verifier that trusts no signer yet, so that no file is [trusted](crate::Outcome::Trusted).
     pub fn new(anchor: Anchor) -> Self {
-        Self { anchor, attestors: Arc::default(), federations: Vec::new(), predicate_type: None }
+        Self {
+            anchor,
+            attestors: Arc::default(),
+            federations: Vec::new(),
+            predicate_type: None,
+            requires_signer: false,
+        }
     }
 
     /// Trusts one more key. To get it from its text, parse a [`Vkey`](crate::Vkey) and take its `key()`.
@@ -43,12 +50,20 @@ impl Verifier {
         self
     }
 
-    /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement. Only a
-    /// [`Log`](crate::Log) proves who they are; without one, their files are unchecked.
+    /// Trusts each attestor of a federation, for what was logged between the key's enrolment and its retirement, and
+    /// before the federation was dissolved, suspended or quarantined. Only a [`Log`](crate::Log) or a pack
+    /// proves who they are; without one, their files are unchecked.
     #[must_use]
     pub fn trust_federation(mut self, id: FederationId) -> Self {
         self.federations.push(id);
         self
+    }
+
+    /// Refuses the receipts of all signers who are not trusted, even if nobody is. Call it if the signers come from a list
+    /// that may be empty, since a verifier without any finds everybody's receipts [valid](crate::Tally::of_receipts).
+    #[must_use]
+    pub fn require_signer(self) -> Self {
+        Self { requires_signer: true, ..self }
     }
 
     /// Accepts only statements of this predicate type, whatever they say. Findings of any type still count.
@@ -125,7 +140,7 @@ impl Verifier {
             Judged::Holds(holds) => {
                 let is_unwanted = self.objection(&holds, inner_type, None).is_some();
                 let report = Report::good(file, &holds);
-                Assessment { report, source: source.into(), holds: Some(holds), is_unwanted, is_spare: false }
+                Assessment { holds: Some(holds), is_unwanted, ..Assessment::failed(report, source) }
             }
         }
     }
@@ -135,10 +150,10 @@ impl Verifier {
         &self,
         holds: &Holds,
         inner_type: Option<&str>,
-        lookup: Option<&Lookup>,
+        keys: Option<&Keys>,
     ) -> Option<(&'static str, String)> {
         let by = &holds.verified.attestor;
-        if self.has_pins() && self.names(&by.key().into(), lookup) == Some(false) {
+        if self.has_pins() && self.names(&by.key().into(), keys) == Some(false) {
             let reason = format!(
                 "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
             );
@@ -151,25 +166,25 @@ impl Verifier {
     }
 
     pub(crate) fn has_pins(&self) -> bool {
-        !self.attestors.is_empty() || !self.federations.is_empty()
+        self.requires_signer || !self.attestors.is_empty() || !self.federations.is_empty()
     }
 
     /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.
-    pub(crate) fn names(&self, key: &KeyBytes, lookup: Option<&Lookup>) -> Option<bool> {
-        self.pins(key, lookup, |_| true)
+    pub(crate) fn names(&self, key: &KeyBytes, keys: Option<&Keys>) -> Option<bool> {
+        self.pins(key, keys, |_| true)
     }
 
     /// Returns true if the reader trusts a key for the entry at an index.
-    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, lookup: Option<&Lookup>) -> bool {
-        self.pins(key, lookup, |term| term.covers(index)) == Some(true)
+    pub(crate) fn trusts(&self, key: &KeyBytes, index: u64, keys: Option<&Keys>) -> bool {
+        self.pins(key, keys, |term| term.covers(index)) == Some(true)
     }
 
-    fn pins(&self, key: &KeyBytes, lookup: Option<&Lookup>, accept: impl Fn(Term) -> bool) -> Option<bool> {
+    fn pins(&self, key: &KeyBytes, keys: Option<&Keys>, accept: impl Fn(Term) -> bool) -> Option<bool> {
         let is_pinned = self.attestors.contains(key);
         if is_pinned || self.federations.is_empty() {
             return Some(is_pinned);
         }
-        let known = lookup?.membership(key)?;
+        let known = keys?.membership(key)?;
         let is_enrolled = known
             .holder
             .is_some_and(|(id, role)| role == KeyRole::Attestor && self.federations.contains(&id));

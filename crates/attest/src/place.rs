@@ -1,0 +1,303 @@
+//! Places of receipts, chosen so that none is ever lost: beside their files, one for each attestor and log.
+//!
+//! ```text
+//! FILE.jurat              the first receipt
+//! FILE.KEYID.jurat        that of another attestor or log, or of another statement
+//! FILE.ID.jurat           further ones, by 8 hex digits of a hash of log and entry
+//! .FILE.ID.jurat          that of earlier content, out of the way of DIR/*
+//! .FILE.jurat.ID          one that was replaced by a later receipt
+//! ```
+
+mod merge;
+pub(crate) mod named;
+mod room;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::BTreeMap,
+    ffi::OsString,
+    fs,
+    io::{self, ErrorKind},
+    iter::once_with,
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, validate_attestation};
+use jurat_verify::Anchor;
+use tempfile::TempPath;
+
+use self::merge::{is_earlier, merged, origin_of, says_the_same};
+pub(crate) use self::room::{Sent, retain_writable};
+use crate::{
+    Failure,
+    files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    sidecar::entry_id,
+};
+
+/// The place for the receipt of a file.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Place {
+    first: PathBuf,
+    /// True if the user named the place. Then a receipt does not avoid other files of that name.
+    is_named: bool,
+    /// True if the directory had no receipts when the batch began. That saves six look-ups for each file.
+    is_vacant: bool,
+}
+
+/// A receipt that was written.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Kept {
+    pub(crate) path: PathBuf,
+    /// The new place of the receipt for the file's earlier content.
+    pub(crate) earlier: Option<PathBuf>,
+}
+
+/// The file that is already at a place.
+enum Occupant {
+    Nothing,
+    /// An empty file, which holds nothing that could be lost.
+    Empty,
+    /// A receipt of the same entry.
+    Same(String),
+    /// A receipt by the same attestor in the same log, of content that the file no longer has.
+    Earlier(PathBuf),
+    /// Any other file, which stays.
+    Other,
+}
+
+impl Place {
+    /// Returns the place beside the file.
+    pub(crate) fn beside(file: &Path) -> Self {
+        Self { first: receipt_path(file), is_named: false, is_vacant: false }
+    }
+
+    /// Returns a place that the user named.
+    pub(crate) fn named(path: &Path) -> Self {
+        Self { first: path.into(), is_named: true, is_vacant: false }
+    }
+
+    /// Returns the path that is tried first.
+    pub(crate) fn path(&self) -> &Path {
+        &self.first
+    }
+
+    /// Returns the places for a receipt, in the order in which they are tried.
+    fn candidates(
+        &self,
+        attestation: &Attestation,
+        origin: Option<&Origin>,
+    ) -> impl Iterator<Item = PathBuf> {
+        once_with(|| self.first.clone())
+            .chain(once_with(|| self.with_id(&attestation.attestor().id().to_string())))
+            .chain(once_with(move || self.with_id(&id(attestation, origin))))
+    }
+
+    fn with_id(&self, id: &str) -> PathBuf {
+        let is_receipt = self.first.extension().is_some_and(|extension| extension == RECEIPT_SUFFIX);
+        let stem = if is_receipt { self.first.file_stem() } else { self.first.file_name() };
+        let mut name = stem.unwrap_or_default().to_owned();
+        name.push(format!(".{id}.{RECEIPT_SUFFIX}"));
+        self.first.with_file_name(name)
+    }
+
+    /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
+    /// gives the same entry, and its receipts can be joined.
+    pub(crate) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
+        if self.is_vacant {
+            return None;
+        }
+        let attestor = wanted.attestor();
+        let known = |path: PathBuf| {
+            let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
+            let known = Attestation::from_envelope(receipt.extra()).ok()?;
+            let is_same = known.attestor() == attestor
+                && says_the_same(&known, wanted)
+                && known.verify_signature().is_ok();
+            is_same.then_some(known)
+        };
+        // The name of the third place depends on the log, which is not known yet.
+        self.candidates(wanted, None).take(2).find_map(known)
+    }
+
+    /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
+    /// there is already a file.
+    pub(crate) fn draft(&self, receipt: &str) -> Result<Option<TempPath>, Failure> {
+        if !self.is_vacant && self.first.exists() {
+            return Ok(None);
+        }
+        let draft = files::unsynced(&self.first, receipt.as_bytes());
+        // Close the file: there are more of them than a process may have open.
+        draft.map(|draft| Some(draft.into_temp_path())).map_err(|error| cant_write(&self.first, &error))
+    }
+
+    /// Puts a receipt in its place. If there is a [`draft`](Self::draft) of it, that is already on the disk.
+    pub(crate) fn keep(
+        &self,
+        attestation: &Attestation,
+        receipt: &str,
+        origin: &Origin,
+        mut draft: Option<TempPath>,
+        anchor: Option<&Anchor>,
+    ) -> Result<Kept, Failure> {
+        if let Some(draft) = draft.take_if(|_| self.is_vacant)
+            && files::put_new(draft, &self.first)?
+        {
+            return Ok(Kept { path: self.first.clone(), earlier: None });
+        }
+        let origin = Some(origin);
+        for path in self.candidates(attestation, origin) {
+            let unwritable = |error: io::Error| cant_write(&path, &error);
+            if !path.exists() {
+                let whole =
+                    with_earlier(&aside(&path, attestation, origin), receipt, anchor).map_err(unwritable)?;
+                let is_new = match draft.take().filter(|_| *whole == *receipt) {
+                    Some(draft) => files::put_new(draft, &path)?,
+                    None => files::write_new(&path, whole.as_bytes())?,
+                };
+                if is_new {
+                    return Ok(Kept { path, earlier: None });
+                }
+            }
+            // Another thread or process may want the same place, so the file is read and replaced under a lock.
+            let _lock = files::lock_directory_of(&path);
+            match occupant(&path, attestation, origin).map_err(unwritable)? {
+                Occupant::Nothing | Occupant::Other => {}
+                Occupant::Empty => {
+                    let whole = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
+                        .map_err(unwritable)?;
+                    files::write_whole(&path, whole.as_bytes())?;
+                    return Ok(Kept { path, earlier: None });
+                }
+                Occupant::Same(known) => {
+                    update(&path, &known, receipt, anchor)?;
+                    return Ok(Kept { path, earlier: None });
+                }
+                Occupant::Earlier(hidden) if hidden.metadata().is_ok_and(|there| !there.is_file()) => {
+                    let error = io::Error::other("it is not a file, and the earlier receipt belongs there");
+                    return Err(cant_write(&hidden, &error));
+                }
+                Occupant::Earlier(hidden) => {
+                    let receipt = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
+                        .map_err(unwritable)?;
+                    let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
+                    match read(&hidden).map_err(unwritable)? {
+                        // The place must not be free in between: taking a free place needs no lock.
+                        None if fs::hard_link(&path, &hidden).is_ok() => {}
+                        None => files::write_whole(&hidden, &fs::read(&path).map_err(unwritable)?)?,
+                        // The file had this content once before.
+                        Some(older) => {
+                            let known = read(&path).map_err(unwritable)?.unwrap_or_default();
+                            update(&hidden, &older, &known, anchor)?;
+                        }
+                    }
+                    new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
+                    return Ok(Kept { path, earlier: Some(hidden) });
+                }
+            }
+        }
+        let first = self.first.display();
+        Err(Failure::Unreachable(format!("{first} and the places beside it are taken by other files")))
+    }
+}
+
+/// Merges another receipt of the same entry into the `known` one at a path. If the result proves a later time than
+/// one of the two, that one is kept in a hidden file.
+fn update(path: &Path, known: &str, other: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
+    let merged = merged(known, other, anchor);
+    if let Some(earliest) = [known, other].into_iter().find(|receipt| is_earlier(receipt, &merged)) {
+        files::write_whole(&files::aside_path(path, &Digest::of(earliest.as_bytes())), earliest.as_bytes())?;
+    }
+    if merged == known { Ok(()) } else { files::write_whole(path, merged.as_bytes()) }
+}
+
+/// Marks the places beside files in directories that have no receipts.
+pub(crate) fn note_vacancies<'a>(places: impl Iterator<Item = &'a mut Place>) {
+    let mut directories: BTreeMap<OsString, bool> = BTreeMap::new();
+    for place in places.filter(|place| !place.is_named) {
+        let dir = directory_of(&place.first);
+        let is_vacant = || has_receipts(dir).is_ok_and(|has_receipts| !has_receipts);
+        place.is_vacant = *directories.entry(dir.into()).or_insert_with(is_vacant);
+    }
+}
+
+/// Returns true if a directory has any receipt, even a hidden one.
+pub(crate) fn has_receipts(dir: &Path) -> io::Result<bool> {
+    for entry in fs::read_dir(dir)? {
+        // Some file systems ignore case.
+        if Path::new(&entry?.file_name())
+            .extension()
+            .is_some_and(|end| end.eq_ignore_ascii_case(RECEIPT_SUFFIX))
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {
+    entry_id(attestation, origin.map_or("", Origin::as_str))
+}
+
+fn cant_write(path: &Path, error: &io::Error) -> Failure {
+    Failure::Unreachable(format!("can't write the receipt {}: {}", path.display(), files::cause(error)))
+}
+
+/// Reads a file as text. Returns `None` if there is no file. One that is too long or is not text can't be a
+/// receipt.
+fn read(path: &Path) -> io::Result<Option<String>> {
+    // Opening a pipe would wait for its writer.
+    if path.metadata().is_ok_and(|there| !there.is_file()) {
+        return Ok(Some("not a file".into()));
+    }
+    let file = match fs::File::open(path) {
+        Ok(file) => file,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    let mut bytes = Vec::new();
+    io::Read::read_to_end(&mut io::Read::take(file, MAX_RECEIPT_BYTES as u64 + 1), &mut bytes)?;
+    Ok(Some(String::from_utf8_lossy(&files::restore_signed(bytes, files::is_receipt)).into_owned()))
+}
+
+fn occupant(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> io::Result<Occupant> {
+    let Some(text) = read(path)? else { return Ok(Occupant::Nothing) };
+    if text.is_empty() {
+        return Ok(Occupant::Empty);
+    }
+    let Ok(receipt) = Receipt::parse(text.as_bytes()) else { return Ok(Occupant::Other) };
+    let Ok(known) = Attestation::from_envelope(receipt.extra()) else { return Ok(Occupant::Other) };
+    let same_log = origin.is_none() || origin_of(&text).as_ref() == origin;
+    if !same_log || known.attestor() != attestation.attestor() {
+        return Ok(Occupant::Other);
+    }
+    if known == *attestation {
+        return Ok(Occupant::Same(text));
+    }
+    let (Ok(before), Ok(now)) = (validate_attestation(&known), validate_attestation(attestation)) else {
+        return Ok(Occupant::Other);
+    };
+    let still_holds = before.subjects().iter().any(|subject| {
+        now.subjects().iter().any(|other| subject.sha256().is_some() && subject.sha256() == other.sha256())
+    });
+    if still_holds {
+        return Ok(Occupant::Other);
+    }
+    Ok(Occupant::Earlier(aside(path, &known, origin)))
+}
+
+/// Returns the path at which a receipt is kept while its file has other content.
+fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> PathBuf {
+    let mut name = OsString::from(".");
+    name.push(path.file_stem().unwrap_or_default());
+    name.push(format!(".{}.{RECEIPT_SUFFIX}", id(attestation, origin)));
+    path.with_file_name(name)
+}
+
+/// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content
+/// again.
+fn with_earlier(aside: &Path, receipt: &str, anchor: Option<&Anchor>) -> io::Result<String> {
+    let earlier = read(aside)?;
+    Ok(earlier.map_or_else(|| receipt.into(), |earlier| merged(&earlier, receipt, anchor)))
+}

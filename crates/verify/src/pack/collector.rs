@@ -1,0 +1,208 @@
+//! Collection of all statements about some files from a node, as of one checkpoint.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
+    path::PathBuf,
+    sync::mpsc,
+};
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
+    internal::{Redaction, withdrawal_subject},
+};
+use jurat_trust::KeyBytes;
+
+use super::{contents::Contents, selection::Chosen};
+use crate::{
+    Anchor, Failure,
+    evidence::sidecar::MANIFEST_SUFFIX,
+    files,
+    lookup::{Lookup, Node, Records},
+    manifest,
+    source::SharedSource,
+    tiles::prove_failure,
+};
+
+/// Maximum number of entries about one subject.
+const MAX_ENTRIES: usize = 50_000;
+/// Number of records of standing from which no further key is added. Strangers can bring any number of keys.
+const MAX_RECORDS: usize = 4000;
+
+pub(super) struct Collector<'a> {
+    pub(super) contents: Contents,
+    pub(super) lookup: Lookup,
+    node: Node,
+    anchor: &'a Anchor,
+    /// The receipts that the attestor kept. A follower's may prove a later time.
+    kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
+    /// The digests of the files so far.
+    seen: HashSet<Digest>,
+    /// The signer of each entry so far.
+    signers: BTreeMap<u64, KeyBytes>,
+}
+
+impl<'a> Collector<'a> {
+    pub(super) fn new(
+        node: SharedSource,
+        anchor: &'a Anchor,
+        kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
+    ) -> Result<Self, Failure> {
+        Ok(Self {
+            contents: Contents::default(),
+            lookup: Lookup::open(node.clone(), Some(anchor))?,
+            node: Node::new(node),
+            anchor,
+            kept,
+            seen: HashSet::new(),
+            signers: BTreeMap::new(),
+        })
+    }
+
+    /// Adds a file, its attestations and their withdrawals.
+    pub(super) fn add(&mut self, name: &str, source: &Chosen) -> Result<(), Failure> {
+        let mut digest = source.digest;
+        if name.ends_with(MANIFEST_SUFFIX) {
+            let Some(bytes) = self.read_manifest(source)? else { return Ok(()) };
+            digest = Digest::of(&bytes);
+            self.contents.manifests.insert(name.into(), bytes);
+        }
+        self.contents.files.insert(name.into(), digest);
+
+        if self.seen.insert(digest) {
+            for attestation in self.add_subject(&digest)? {
+                let subject = withdrawal_subject(&attestation);
+                if !self.contents.proofs.contains_key(&subject) {
+                    self.add_subject(&subject)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the records of the signers' keys, the earliest signer first, unless the log has no records. They are the answers
+    /// that a reader's own questions get, so the pack has exactly what a reader needs.
+    pub(super) fn add_records(&mut self) -> Result<(), Failure> {
+        let (recorder, recorded) = mpsc::channel();
+        let node = self.node.clone();
+        let records = Records::new(self.lookup.log.checkpoint.clone(), move |subject, checkpoint| {
+            let answer = node.proof(subject, checkpoint);
+            // The receiver outlives this closure.
+            let _ = recorder.send((*subject, answer.clone()));
+            answer
+        });
+
+        let has_records = records.start_index().is_some();
+        for signer in self.signers.values() {
+            if has_records && self.contents.records.len() < MAX_RECORDS {
+                records.report(signer, self.lookup.as_of);
+            }
+            // A request that fails must not leave a pack that looks as if the log had no records.
+            for (subject, answer) in recorded.try_iter() {
+                let mut answer = answer?;
+                // A reader checks each proof under the pack's own checkpoint.
+                if let Some((proof, _)) = answer.proven.proof.split_once("\n\n") {
+                    answer.proven.proof = format!("{proof}\n");
+                }
+                answer.proven.sha256 = subject.to_string();
+                if has_records {
+                    self.contents.records.insert(subject, answer);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a manifest as it was attested, without the additions of an editor, or `None` if it never was. One that
+    /// a folder's manifest lists stays as it is.
+    fn read_manifest(&self, source: &Chosen) -> Result<Option<Vec<u8>>, Failure> {
+        let saved = manifest::read(&source.path)?;
+        if !source.is_evidence {
+            return Ok(Some(saved));
+        }
+        for bytes in [manifest::trimmed(&saved), &saved] {
+            if !self.node.search(&format!("subject={}", Digest::of(bytes)), 1)?.is_empty() {
+                return Ok(Some(bytes.into()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Adds the proof and the receipts of a subject, and returns its attestations. Whether they are complete is
+    /// checked afterwards, as a reader would.
+    fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
+        let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?.proven;
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
+        let count = proof.claim().map_or(0, |entries| entries.count);
+        let count = usize::try_from(count).ok().filter(|count| *count <= MAX_ENTRIES);
+        let count = count.ok_or_else(|| {
+            Failure::Unreachable(format!("the log has more than {MAX_ENTRIES} entries about {subject}"))
+        })?;
+        self.contents
+            .proofs
+            .insert(*subject, proof.with_checkpoint(&self.lookup.log.note).to_string().into());
+
+        let mut attestations = Vec::new();
+        for found in self.node.search(&format!("subject={subject}"), count)? {
+            if let Some(redaction) = self.lookup.redaction(found.index())? {
+                self.add_stand_in(&redaction)?;
+                self.signers.insert(found.index(), KeyBytes(redaction.tombstone.signer));
+                continue;
+            }
+            let attestation = self.lookup.attestation(found.index())?;
+            if !self.contents.receipts.contains_key(&found.index()) {
+                let receipt = self.earliest_receipt(found.index(), &attestation)?;
+                self.contents.receipts.insert(found.index(), receipt);
+            }
+            self.signers.insert(found.index(), attestation.attestor().key().into());
+            attestations.push(attestation);
+        }
+        Ok(attestations)
+    }
+
+    /// Adds a stand-in, with the inclusion proof of its decision, or of its own leaf if it is only withheld.
+    fn add_stand_in(&mut self, redaction: &Redaction) -> Result<(), Failure> {
+        let log = &self.lookup.log;
+        let index = redaction.tombstone.index;
+        let leaf = redaction.decision().unwrap_or(index);
+        let proof =
+            InclusionProof::generate(&log.reader, leaf, log.checkpoint.size()).map_err(prove_failure)?;
+
+        let mut text = String::new();
+        Receipt::write_head(&mut text, &redaction.encode(), leaf, &proof, "\n");
+        self.contents.stand_ins.insert(index.value(), format!("{text}{}", log.note).into());
+        Ok(())
+    }
+
+    /// Returns the earliest receipt of an entry that holds. Failing that, one is made from the log's tiles.
+    fn earliest_receipt(&self, index: u64, attestation: &Attestation) -> Result<Vec<u8>, Failure> {
+        let kept = self.kept.get(&index).into_iter().flatten();
+        let kept = kept.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
+        let kept: Vec<_> = kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
+
+        let index = LeafIndex::new(index).map_err(Failure::unreachable)?;
+        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+        let size_of = |bytes: &[u8]| {
+            let receipt = Receipt::parse(bytes)
+                .ok()
+                .filter(|it| it.index() == index && it.extra() == attestation.to_envelope().as_bytes())?;
+            let checkpoint =
+                self.anchor.endorse(&Note::parse(receipt.checkpoint().as_bytes()).ok()?).ok()?.0.checkpoint;
+            receipt.proof().verify(index, checkpoint.size(), &leaf, checkpoint.root()).ok()?;
+            (self.lookup.has_in_history(&checkpoint) == Ok(true)).then_some(checkpoint.size())
+        };
+
+        let served = self.lookup.log.source.receipt(&leaf).unwrap_or_default();
+        let candidates = kept.iter().map(Vec::as_slice).chain(served.iter().map(String::as_bytes));
+        if let Some((_, earliest)) =
+            candidates.filter_map(|bytes| Some((size_of(bytes)?, bytes))).min_by_key(|(size, _)| *size)
+        {
+            return Ok(earliest.into());
+        }
+
+        let log = &self.lookup.log;
+        let proof =
+            InclusionProof::generate(&log.reader, index, log.checkpoint.size()).map_err(prove_failure)?;
+        Ok(Receipt::new(attestation, index, proof, &log.note).to_string().into())
+    }
+}

@@ -1,0 +1,187 @@
+//! Search for attestations in a node's index. Its results are compared with the log's entries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_api::{internal::RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::internal::Redaction;
+
+use super::{Extent, Found, Listing, Missing, Query, Warning, missing, warn_if_stale};
+use crate::{
+    Failure,
+    advice::Advice,
+    lookup::{Claims, Hit, Lookup, Node, by_attestor},
+    names::printable,
+    search::What,
+    source::SharedSource,
+    statement::unix_millis,
+    tiles::scan::{each_entry, signed_by},
+    withdrawal::Seen,
+};
+
+const NOT_PROVEN: &str = "this list is not proven complete: entries may be missing";
+
+/// The uses of a key in a log.
+#[derive(Default)]
+struct Uses {
+    /// One query for each name under which the key signed.
+    queries: BTreeSet<String>,
+    /// The first entries that the key signed.
+    indexes: Vec<u64>,
+    /// The first stand-ins that name the key, or are withheld.
+    redacted: BTreeMap<u64, Redaction>,
+}
+
+/// Reports the results of a node.
+pub(super) fn search(
+    query: &Query,
+    source: SharedSource,
+    report: &mut dyn FnMut(Found),
+) -> Result<Extent, Failure> {
+    let (what, node) = (&query.what, Node::new(source.clone()));
+    // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
+    node.search(&what.query(), 1)?;
+    let anchor = query.updated_anchor(&*source)?;
+    // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
+    let mut lookup = match Lookup::open(source, anchor.as_ref()) {
+        Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
+        lookup => Ok(lookup?),
+    };
+    if let Ok(lookup) = &lookup {
+        warn_if_stale(lookup, report);
+    }
+
+    let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
+    let gap = match (what, &mut lookup) {
+        (What::File(_), _) => None,
+        (What::Attestor(_), Err(reason)) => Some(reason.clone()),
+        (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
+            Err(Failure::Unreachable(reason)) => Some(reason),
+            scanned => scanned.map(|()| None)?,
+        },
+    };
+    let mut found = uses.search(&node, query)?;
+    for (index, redaction) in &uses.redacted {
+        if !what.matches_redacted(redaction) {
+            missing::warn_if_withheld(redaction, report);
+        } else if !query.has_range() {
+            // The entry may have been signed under a name for which no query asks.
+            found.entry(*index).or_insert_with(|| Hit::Redacted(redaction.into()));
+        }
+    }
+    if let Some(gap) = gap {
+        report(incomplete(&format!("entries that this key signed under other names may be missing: {gap}")));
+    }
+
+    let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
+    let extent = Extent { count: found.len().min(query.limit), is_cut: found.len() > query.limit, has_gap };
+    let looks_whole = !found.is_empty() && !extent.is_cut && !query.has_range();
+    if looks_whole
+        && let (What::File(digest), Ok(lookup)) = (what, &lookup)
+        && !is_proven_whole(&found, digest, &node, lookup)
+    {
+        report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
+    }
+
+    for found in found.into_values().take(query.limit) {
+        report(match (found, &lookup) {
+            (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.into(),
+            (Hit::Served(found), Err(reason)) => Listing::unconfirmed(found, reason)?.into(),
+            (Hit::Redacted(entry), lookup) => unserved(&entry, what, lookup.as_ref().ok())?,
+        });
+    }
+    Ok(extent)
+}
+
+fn incomplete(words: &str) -> Found {
+    Found::Warning(Warning::Incomplete(printable(words)))
+}
+
+/// Returns true if the subject map shows that the node left out no entry, such as one that debunks the file.
+fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, lookup: &Lookup) -> bool {
+    node.entries_about(digest, None, &lookup.log.checkpoint)
+        .is_ok_and(|list| list.is_complete && list.indexes.iter().all(|index| found.contains_key(index)))
+}
+
+fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Listing, Failure> {
+    let attestation = match lookup.attestation(found.index) {
+        Err(Failure::Unreachable(reason)) => return Listing::unconfirmed(found, &reason),
+        attestation => attestation?,
+    };
+    if !what.matches(&attestation) {
+        return Err(Failure::False(format!("the node lists entry {}, which does not match", found.index)));
+    }
+    Ok(Listing::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
+}
+
+/// Returns a result that the node does not serve, as the log shows it. Another server may have supplied the entry.
+fn unserved(listed: &RedactedEntry, what: &What, lookup: Option<&Lookup>) -> Result<Found, Failure> {
+    let index = listed.index;
+    let Some(lookup) = lookup.filter(|lookup| index < lookup.size()) else {
+        return Ok(incomplete(&format!(
+            "the node does not serve entry {index}, and says: {}",
+            listed.reason
+        )));
+    };
+
+    let mismatch = || Failure::False(format!("the node lists entry {index}, which does not match"));
+    match lookup.redaction(index)? {
+        Some(redaction) if what.matches_redacted(&redaction) => Ok(Found::Missing(Missing::of(&redaction))),
+        Some(_) => Err(mismatch()),
+        None => {
+            let attestation = Some(lookup.attestation(index)?).filter(|found| what.matches(found));
+            Ok(Listing::looked_up(index, &attestation.ok_or_else(mismatch)?, None, lookup).into())
+        }
+    }
+}
+
+impl Uses {
+    fn scan(&mut self, lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<(), Failure> {
+        let mut seen = Seen::default();
+        each_entry(&mut lookup.log, 0, |index, entry| {
+            seen.note(index, entry);
+            if let Some(redaction) = Redaction::decode(entry).filter(|_| self.redacted.len() <= limit)
+                && (redaction.decision().is_none()
+                    || redaction.tombstone.signer == *attestor.key().as_bytes())
+            {
+                self.redacted.insert(index, redaction);
+            }
+            if let Some(attestation) = signed_by(attestor.key(), entry) {
+                self.queries.insert(by_attestor(attestation.attestor()));
+                if self.indexes.len() <= limit {
+                    self.indexes.push(index);
+                }
+            }
+            Ok(())
+        })?;
+        lookup.claims = Claims::All(seen);
+        Ok(())
+    }
+
+    /// Merges the results of all queries. It keeps one more than the limit, which shows that there are more.
+    fn search(&self, node: &Node, query: &Query) -> Result<BTreeMap<u64, Hit>, Failure> {
+        let times = [("since", query.since), ("until", query.until)];
+        let times: String = times
+            .iter()
+            .filter_map(|(name, time)| Some(format!("&{name}={}", escape(&rfc3339(unix_millis((*time)?).0)))))
+            .collect();
+        let limit = query.limit.saturating_add(1);
+
+        let mut found = BTreeMap::new();
+        for term in &self.queries {
+            found.extend(
+                node.search(&format!("{term}{times}"), limit)?.into_iter().map(|one| (one.index(), one)),
+            );
+            while found.len() > limit {
+                found.pop_last();
+            }
+        }
+        match self.indexes.iter().find(|index| times.is_empty() && !found.contains_key(index)) {
+            Some(index) => Err(Failure::False(format!(
+                "the node leaves out entry {index}, which this key signed: {}",
+                Advice::ReadFiles
+            ))),
+            None => Ok(found),
+        }
+    }
+}
