@@ -296,7 +296,13 @@ impl LogStore {
     /// Lifts [`MAX_UNFLUSHED_BYTES`], for an owner that waits for flushes by itself and can't refuse a batch of any size.
     #[doc(hidden)]
     pub fn accept_any_batch(&mut self) {
-        self.shared.memory_mut().limit = usize::MAX;
+        self.limit_unflushed(usize::MAX);
+    }
+
+    /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit.
+    #[doc(hidden)]
+    pub fn limit_unflushed(&mut self, bytes: usize) {
+        self.shared.memory_mut().limit = bytes;
     }
 
     /// Appends a batch in memory and returns the new state of the log. After an error nothing was appended.

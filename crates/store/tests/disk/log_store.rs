@@ -187,6 +187,23 @@ fn what_the_log_does_not_have_is_refused() {
 }
 
 #[test]
+fn a_batch_above_the_limit_is_flushed_and_read_after_reopening() {
+    let fs = MemFs::new();
+    let (mut store, _) = open(&fs).unwrap();
+    let mut model = Model::default();
+    store.limit_unflushed(1_000);
+    assert!(matches!(store.append(model.next_batch(700)), Err(LogError::NotFlushed)));
+
+    store.accept_any_batch();
+    store.append(model.next_batch(700)).unwrap();
+    model.append(700);
+    assert_eq!(flush(&mut store, b"").unwrap(), Some(model.head()));
+    drop(store);
+    let (store, _) = open(&fs).unwrap();
+    model.check(&store.reader()).unwrap();
+}
+
+#[test]
 fn appending_ends_when_nothing_is_flushed() {
     let (mut store, _) = open(&MemFs::new()).unwrap();
     // Fills the limit for unflushed data exactly.
