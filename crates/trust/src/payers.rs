@@ -159,7 +159,8 @@ impl Payers {
             && (registry.keys.find(&key).is_some() || is_live_in_log())
     }
 
-    /// Returns true if admins revoke a key in use of their federation, directly or as the last successor of another.
+    /// Returns true if admins revoke a key in use of their federation, directly or as the last successor of another, or
+    /// stop a key in its grace period at once. Each succeeds only once for a key.
     #[must_use]
     pub fn is_first_revocation(&self, registry: &Registry, operation: &CheckedOperation) -> bool {
         let Operation { federation, act: Act::RevokeKey { key, grace_until }, .. } = &operation.operation
@@ -169,7 +170,10 @@ impl Payers {
         let (Ok(author), Some(mut key)) = (registry.find(federation), registry.keys.find(&key.into())) else {
             return false;
         };
-        if RevocationTerms::read(*grace_until).is_some_and(|terms| terms.with_successors) {
+        let terms = RevocationTerms::read(*grace_until);
+        let is_at_once = terms.is_some() || *grace_until <= self.as_of;
+        let ends_grace = is_at_once && self.working(registry, &registry.keys.table.at(key).bytes).is_some();
+        if terms.is_some_and(|terms| terms.with_successors) {
             key = registry.keys.chain(key).next_back().unwrap_or(key);
         }
 
@@ -179,7 +183,7 @@ impl Payers {
                 .is_some_and(|key| key.federation == author && key.role == Role::Admin)
         };
         key.federation == author
-            && key.revocation.is_none_or(|known| known.revoked_at > self.as_of)
+            && (ends_grace || key.revocation.is_none_or(|known| known.revoked_at > self.as_of))
             && !operation.signers.is_empty()
             && operation.signers().all(is_admin)
     }
