@@ -160,7 +160,7 @@ impl Detail {
             recovery,
             dropped_date_gaps: core.dropped_date_gaps(),
             is_copying: core.is_copying(),
-            goal: (!core.is_current()).then_some(furthest),
+            goal: core.goal().map(|goal| goal.0),
             standing,
             absence: core.absence(),
             clock,

@@ -32,6 +32,24 @@ impl<L: Ledger> Core<L> {
         self.is_current
     }
 
+    /// Returns the lowest sequence that no member of some quorum with this node has passed, once enough have reported.
+    /// Every decision has an honest voter among them, which a single report that is low or false can't hide.
+    fn reported_by_quorum(&self) -> Option<Sequence> {
+        // A member's status precedes its answer to the roll call, so neither is from an earlier link.
+        let council = self.replica.council();
+        let reports = council.members().filter_map(|id| Some(self.survivor(id)?.executed));
+        let mut reports: Vec<_> = reports.chain([Sequence(0)]).collect();
+        reports.sort_unstable();
+        reports.get(council.quorum() - 1).copied()
+    }
+
+    /// Returns the sequence that this node has to reach, as far as it knows, or `None` while it is current.
+    #[doc(hidden)]
+    pub fn goal(&self) -> Option<Sequence> {
+        (!self.is_current)
+            .then(|| self.replica.reached().max(self.reported_by_quorum().unwrap_or(Sequence(0))))
+    }
+
     /// A node is current from the moment at which it has all that a quorum reports, until it has to fetch decisions or
     /// its links change.
     pub(super) fn review_currency(&mut self) {
@@ -39,11 +57,8 @@ impl<L: Ledger> Core<L> {
             self.is_current = !self.is_catching_up();
             return;
         }
-        // A member's status precedes its answer to the roll call, so neither is from an earlier link.
-        let council = self.replica.council();
-        let informed = council.members().filter(|id| self.survivor(*id).is_some()).count();
-        self.is_current =
-            informed + 1 >= council.quorum() && self.replica.reached() <= self.replica.executed();
+        let has = |reported: Sequence| reported.max(self.replica.reached()) <= self.replica.executed();
+        self.is_current = self.reported_by_quorum().is_some_and(has) && !self.is_catching_up();
         if self.is_current && !self.replica.is_following() {
             // The line may be another by the time that this node is behind again.
             self.pace = Pace::default();

@@ -4,9 +4,9 @@ use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{
     EntryBytes, Event, Frame, Limits, ProtocolVersion, Record,
-    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Pause, Sizes},
+    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Pause, RollCall, Sizes},
 };
-use jurat_pbft::{Now, ReplicaId, Sequence, internal::Roster};
+use jurat_pbft::{Message, Now, ReplicaId, Sequence, Status, internal::Roster};
 use jurat_trust::RulesVersion;
 
 use crate::hostile::{
@@ -224,6 +224,29 @@ fn a_member_is_current_only_with_a_quorum_and_all_that_it_reports() {
     net.stop(0);
     net.stop(1);
     assert!(!net.cores[&3].is_current());
+}
+
+#[test]
+fn one_low_report_does_not_make_a_member_current() {
+    let mut net = council(NOBODY, 1);
+    let away = net.stop(3);
+    assert!(orders(&mut net, 1, 1, 60));
+    let low = Status { executed: Sequence(0), ..*net.cores[&1].replica().status_of(ReplicaId(2)).unwrap() };
+    net.stop(0);
+    net.stop(2);
+
+    net.resume(3, away);
+    for id in 0..3 {
+        net.step(3, Event::Down(ReplicaId(id)));
+    }
+    net.step(3, Event::Up(ReplicaId(2)));
+    net.step(3, Event::Frame(ReplicaId(2), Frame::Consensus(Message::Status(low))));
+    tell(&mut net, 2, 3, &RollCall::Answer { has_journal: true, votes: [None, None] });
+    for _ in 0..3_000 {
+        net.run(1);
+        assert!(!net.cores[&3].is_current() || net.cores[&3].replica().executed() == Sequence(2));
+    }
+    assert!(net.cores[&3].is_current());
 }
 
 #[test]
