@@ -8,6 +8,7 @@ mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::SearchTerm;
 use jurat_trust::{
@@ -35,6 +36,20 @@ pub(crate) struct Usage {
     /// Time of the last batch that began a day or changed the registry.
     pub(crate) as_of: OrderedTime,
     pub(crate) bytes: BTreeMap<Payer, u64>,
+    /// The bytes of records of standing. They are stored after the rest, and earlier programs stored none.
+    #[serde(skip)]
+    pub(crate) records: BTreeMap<Payer, u64>,
+}
+
+impl Usage {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        if self.records.is_empty() { codec::encode(self) } else { codec::encode(&(self, &self.records)) }
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, codec::DecodeError> {
+        let with_records = codec::decode(bytes).map(|(usage, records)| Self { records, ..usage });
+        with_records.or_else(|_| codec::decode(bytes))
+    }
 }
 
 /// The terms of admission after some batch.
@@ -69,12 +84,23 @@ pub(crate) struct Bill {
     pub(crate) original: Option<Digest>,
     /// True if the entry is a known writer's envelope under another name.
     pub(crate) is_copy: bool,
-    /// True if the entry revokes a key in use, which a spent allowance must not prevent.
-    pub(crate) is_urgent: bool,
+    pub(crate) hurdle: Hurdle,
+}
+
+/// The part of a payer's use that keeps a client's entry out once it fills the allowance. Members don't check this of
+/// each other.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Hurdle {
+    /// The entry is a key's first revocation.
+    Nothing,
+    /// The entry is the business of known admins, which the records of a long chain must not lock out.
+    Entries,
+    EntriesAndRecords,
 }
 
 impl Bill {
-    pub(crate) const FREE: Self = Self { payer: None, original: None, is_copy: false, is_urgent: false };
+    pub(crate) const FREE: Self =
+        Self { payer: None, original: None, is_copy: false, hurdle: Hurdle::EntriesAndRecords };
     const COPY: Self = Self { is_copy: true, ..Self::to(Payer::Strangers) };
 
     const fn to(payer: Payer) -> Self {
@@ -130,10 +156,16 @@ impl Terms {
     }
 
     /// Finds the payer of any operation but a key's revocation of itself.
-    pub(crate) fn bill_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Bill {
+    fn bill_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Bill {
         let payer = self.payers.of_operation(registry, operation);
-        let is_urgent = payer == Payer::Guests || self.payers.is_first_revocation(registry, operation);
-        Bill { is_urgent, ..Bill::to(payer) }
+        let hurdle = if payer == Payer::Guests || self.payers.is_first_revocation(registry, operation) {
+            Hurdle::Nothing
+        } else if matches!(payer, Payer::Admins(_)) && !operation.operation().act.is_chain_revocation() {
+            Hurdle::Entries
+        } else {
+            Hurdle::EntriesAndRecords
+        };
+        Bill { hurdle, ..Bill::to(payer) }
     }
 
     fn bill_operation(&self, operation: &CheckedOperation, records: Records<'_>) -> Bill {

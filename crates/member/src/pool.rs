@@ -55,6 +55,7 @@ pub(super) enum Extra {
 struct Accounts {
     shares: BTreeMap<Account, Load>,
     lent: Load,
+    chain_revocations: BTreeMap<Account, usize>,
 }
 
 impl Accounts {
@@ -69,12 +70,18 @@ impl Accounts {
         let usage = self.of(account);
         usage.entries += 1;
         usage.bytes += entry.bytes().0.len();
+        if entry.is_chain_revocation() {
+            *self.chain_revocations.entry(account).or_default() += 1;
+        }
     }
 
     fn release(&mut self, account: Account, entry: &CheckedEntry) {
         let usage = self.of(account);
         usage.entries -= 1;
         usage.bytes -= entry.bytes().0.len();
+        if entry.is_chain_revocation() {
+            self.chain_revocations.entry(account).and_modify(|count| *count -= 1);
+        }
     }
 }
 
@@ -159,6 +166,10 @@ impl Pool {
 
     pub(super) fn load_of(&self, account: Account) -> Load {
         self.accounts.shares.get(&account).copied().unwrap_or_default()
+    }
+
+    pub(super) fn chain_revocations_of(&self, account: Account) -> usize {
+        self.accounts.chain_revocations.get(&account).copied().unwrap_or(0)
     }
 
     pub(super) fn account_of(&self, leaf: &Digest) -> Option<Account> {

@@ -135,7 +135,7 @@ impl StateToStore {
         push_block(&mut state, &codec::encode(position));
         let digest = registry.digest();
         state.extend_from_slice(digest.as_bytes());
-        state.extend(position.usage.iter().flat_map(codec::encode));
+        state.extend(position.usage.iter().flat_map(Usage::encode));
         let snapshot = (stored != Some(operations))
             .then(|| [&unlisted_block(registry)[..], &digest.as_bytes()[..], &registry.snapshot()].concat());
         Self { state, snapshot, operations }
@@ -188,7 +188,7 @@ impl State {
         let short = |_| StateError::Short("position");
         let position = codec::decode(reader.part("position").map_err(short)?)?;
         let digest = reader.digest("registry digest").map_err(|_| StateError::Short("registry digest"))?;
-        let usage = Some(reader.rest()).filter(|rest| !rest.is_empty()).map(codec::decode).transpose()?;
+        let usage = Some(reader.rest()).filter(|rest| !rest.is_empty()).map(Usage::decode).transpose()?;
         Ok((Position { usage, ..position }, digest))
     }
 }
@@ -537,6 +537,20 @@ mod tests {
         registry.advance(OrderedTime(time)).unwrap();
         registry.settle();
         (position, registry)
+    }
+
+    #[test]
+    fn the_use_of_allowances_is_read_with_and_without_records() {
+        let (position, registry) = founded(1_000);
+        let count = |bytes| [(jurat_trust::internal::Payer::Strangers, bytes)].into();
+        let earlier = Usage { bytes: count(5), ..Usage::default() };
+        assert_eq!(earlier.encode(), codec::encode(&(earlier.as_of, &earlier.bytes)));
+
+        for usage in [Usage { records: count(7), ..earlier.clone() }, earlier] {
+            let position = Position { usage: Some(usage), ..position.clone() };
+            let stored = StateToStore::new(&position, &registry, 7, None);
+            assert_eq!(State::position(&stored.state).unwrap().usage, position.usage);
+        }
     }
 
     #[test]

@@ -64,8 +64,8 @@ pub enum Denial {
     Growth(Box<Rejection>),
     /// The place of a revocation that may change a chain of keys is taken.
     #[error(
-        "another revocation with successors or with a grace period waits at this node: submit again in a second, or \
-         revoke only the key in use, at once"
+        "another revocation with successors or with a grace period waits at this node, or has just been executed: submit \
+         again in a moment, or revoke only the key in use, at once"
     )]
     RevocationWaits,
     /// The node would refuse the entry, but may lack batches that the council has.

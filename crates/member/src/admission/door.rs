@@ -8,7 +8,7 @@ use jurat_trust::{
     internal::{Payer, Payers},
 };
 
-use super::{Bill, Denial, Envelope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
+use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
 use crate::EntryBytes;
 
 /// Time in which a member's ration grows by several revocations.
@@ -20,6 +20,9 @@ pub struct Door {
     pub(crate) terms: Arc<Terms>,
     /// The bytes of each payer's entries that were logged on the day of the terms.
     pub(crate) used: BTreeMap<Payer, u64>,
+    /// The bytes of records of standing that those entries have cost. Members of earlier releases don't count them, so
+    /// they are never held against another member's entry.
+    pub(crate) records: BTreeMap<Payer, u64>,
     /// The bytes of each payer's entries in the pool.
     pub(crate) waiting: BTreeMap<Payer, u64>,
     /// Time after midnight at which the allowances of an idle log are renewed, in milliseconds.
@@ -36,11 +39,25 @@ impl Door {
         &self.terms.payers
     }
 
-    /// Returns the bytes of a payer's entries that wait or were logged today. `wall` is the calendar, in milliseconds.
+    /// Returns the bytes of a payer's entries that wait or were logged today, with their records. `wall` is the calendar,
+    /// in milliseconds.
     #[must_use]
     pub fn taken(&self, payer: Payer, wall: u64) -> u64 {
+        self.taken_by_entries(payer, wall) + self.today(&self.records, payer, wall)
+    }
+
+    fn taken_by_entries(&self, payer: Payer, wall: u64) -> u64 {
+        self.today(&self.used, payer, wall) + self.waiting.get(&payer).copied().unwrap_or(0)
+    }
+
+    fn today(&self, counts: &BTreeMap<Payer, u64>, payer: Payer, wall: u64) -> u64 {
         let is_today = wall.saturating_sub(self.renewal_delay) < self.terms.end_of_day();
-        self.used.get(&payer).filter(|_| is_today).into_iter().chain(self.waiting.get(&payer)).sum()
+        counts.get(&payer).copied().filter(|_| is_today).unwrap_or(0)
+    }
+
+    pub(crate) fn forget_use(&mut self) {
+        self.used.clear();
+        self.records.clear();
     }
 
     /// Checks that an entry fits its allowance, behind others of `ahead` bytes.
@@ -50,12 +67,13 @@ impl Door {
         if bytes > allowance {
             return Err(Denial::AboveAllowance);
         }
-        // Beyond their allowance, the core pays for first revocations from its ration.
-        if !bill.is_urgent && self.taken(payer, wall) + ahead + bytes > allowance {
-            Err(self.spent(payer, wall))
-        } else {
-            Ok(())
-        }
+        let taken = match bill.hurdle {
+            // The margin among members has room for it, and a key in use has a ration beyond that.
+            Hurdle::Nothing => return Ok(()),
+            Hurdle::Entries => self.taken_by_entries(payer, wall),
+            Hurdle::EntriesAndRecords => self.taken(payer, wall),
+        };
+        if taken + ahead + bytes > allowance { Err(self.spent(payer, wall)) } else { Ok(()) }
     }
 
     pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {

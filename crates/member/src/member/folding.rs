@@ -32,7 +32,7 @@ pub(super) struct Folded {
     pub(super) refused: Vec<(Digest, OrderRefusal)>,
     /// Operations that the registry accepted.
     pub(super) operations: Vec<Arc<CheckedOperation>>,
-    /// The leaf hash of each accepted operation, with the size of its records of standing in bytes.
+    /// The leaf hash of each accepted operation, with the bytes of records of standing that it has cost.
     pub(super) records: Vec<(Digest, usize)>,
 }
 
@@ -121,22 +121,25 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Derives entries of standing from the registry and the log's last records. Halts if the log can't be read.
+    /// Also returns the bytes of the records that it has read.
     fn standings(
         &mut self,
         derive: impl FnOnce(&mut Registry, Earlier<'_>) -> Vec<Vec<u8>>,
-    ) -> Vec<CheckedEntry> {
-        let failure = Cell::new(None);
+    ) -> (Vec<CheckedEntry>, usize) {
+        let (failure, read) = (Cell::new(None), Cell::new(0));
         let entries = derive(&mut self.registry, &|topic| {
             if *topic == Topic::Start && self.start_record.is_some() {
                 return self.start_record.clone();
             }
             let last = self.ledger.last_about(&standing_subject(topic));
-            standing_in(&last.map_err(|error| failure.set(Some(error))).ok()??.0)
+            let last = last.map_err(|error| failure.set(Some(error))).ok()??;
+            read.set(read.get() + last.0.len());
+            standing_in(&last.0)
         });
         if let Some(error) = failure.take() {
             self.halt(error);
         }
-        entries.into_iter().map(CheckedEntry::derived).collect()
+        (entries.into_iter().map(CheckedEntry::derived).collect(), read.get())
     }
 
     /// Checks that the ledger finds the records of standing once they have started. Otherwise they would start again.
@@ -172,11 +175,9 @@ impl<L: Ledger> Core<L> {
         let epoch = self.history.council().epoch();
         if self.stamp.is_some_and(|last| last.epoch != epoch.0) {
             let roster = self.history.roster(epoch);
-            folded.logged.extend(
-                self.standings(|registry, earlier| {
-                    recorder.after_change(registry, roster, time_index, earlier)
-                }),
-            );
+            let (records, _) = self
+                .standings(|registry, earlier| recorder.after_change(registry, roster, time_index, earlier));
+            folded.logged.extend(records);
         }
 
         // Anyone who replays the log must judge these entries at the same time.
@@ -191,11 +192,17 @@ impl<L: Ledger> Core<L> {
                     let occasion = self.registry.occasion(time_index + 1 + folded.logged.len() as u64);
                     self.apply_operation(&operation, at).map_err(OrderRefusal::Operation).map(|made| {
                         decisions.extend(made);
-                        standings = self.standings(|registry, earlier| {
+                        let read;
+                        (standings, read) = self.standings(|registry, earlier| {
                             recorder.after_operation(registry, operation.operation(), occasion, earlier)
                         });
+                        let mut bytes: usize = standings.iter().map(|record| record.bytes().0.len()).sum();
+                        // With the same date again, it writes nothing but reads the whole chain.
+                        if entry.is_chain_revocation() {
+                            bytes = bytes.max(read);
+                            self.places.rest_after(bytes, self.now.elapsed);
+                        }
                         folded.operations.push(operation);
-                        let bytes = standings.iter().map(|record| record.bytes().0.len()).sum();
                         folded.records.push((*entry.leaf(), bytes));
                     })
                 }

@@ -169,6 +169,7 @@ impl<L: Ledger> Core<L> {
             let now = self.now.elapsed;
             let is_commitment = self.pool.find(&leaf).is_some_and(CheckedEntry::is_commitment);
             if !self.may_take_over(account)
+                || !self.pool.find(&leaf).is_some_and(|entry| self.has_place_in(account, entry))
                 || (is_commitment && !self.allowance(account.member()).may_hand_in_commitment(now))
             {
                 return;
@@ -243,9 +244,12 @@ impl<L: Ledger> Core<L> {
             Origin::Member(account)
                 if wants_bodies && self.replica.is_wanted(&RequestDigest(*entry.leaf())) =>
             {
-                Some(if self.may_take_over(account) && !entry.is_commitment() { account } else { loan })
+                let fits = !entry.is_commitment() && self.has_place_in(account, entry);
+                Some(if fits && self.may_take_over(account) { account } else { loan })
             }
-            Origin::Member(account) => self.has_room_in(account).then_some(account),
+            Origin::Member(account) => {
+                (self.has_room_in(account) && self.has_place_in(account, entry)).then_some(account)
+            }
         }
     }
 
@@ -285,8 +289,12 @@ impl<L: Ledger> Core<L> {
         let mut dropped = Vec::new();
         for (leaf, primary) in loans {
             // A proposal's commitments are in nobody's allowance, so the next primary would refuse them.
-            let is_commitment = self.pool.find(&leaf).is_some_and(CheckedEntry::is_commitment);
-            if (self.has_room_for(primary) && !is_commitment) || self.changes.contains_key(&leaf) {
+            let fits = |entry: &CheckedEntry| {
+                !entry.is_commitment() && self.has_place_in(Account::Share(primary), entry)
+            };
+            if (self.has_room_for(primary) && self.pool.find(&leaf).is_some_and(fits))
+                || self.changes.contains_key(&leaf)
+            {
                 self.pool.transfer(&leaf, primary);
             } else {
                 self.pool.remove(&leaf);

@@ -52,6 +52,7 @@ impl Meter {
         let door = Door {
             terms: Arc::new(Terms { payers, spent }),
             used: usage.bytes,
+            records: usage.records,
             waiting: BTreeMap::new(),
             renewal_delay: Purpose::Await.renewal_delay(limits),
         };
@@ -60,8 +61,12 @@ impl Meter {
 
     /// Returns the state to store. An open log has none.
     pub(super) fn usage(&self) -> Option<Usage> {
-        let Door { terms, used, .. } = &self.door;
-        (!terms.is_open()).then(|| Usage { as_of: terms.payers.as_of, bytes: used.clone() })
+        let Door { terms, used, records, .. } = &self.door;
+        (!terms.is_open()).then(|| Usage {
+            as_of: terms.payers.as_of,
+            bytes: used.clone(),
+            records: records.clone(),
+        })
     }
 
     /// Returns the terms that have ended only just, latest first.
@@ -121,7 +126,7 @@ impl<L: Ledger> Core<L> {
         self.follow_epoch();
         let terms = self.meter.door.terms.clone();
         if time.0 >= terms.end_of_day() {
-            self.meter.door.used.clear();
+            self.meter.door.forget_use();
         }
         if terms.is_open() {
             return payers;
@@ -162,8 +167,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn charge_records(&mut self, payers: &BTreeMap<Digest, Payer>, records: &[(Digest, usize)]) {
         for (operation, bytes) in records {
             if let Some(payer) = payers.get(operation) {
-                // Records never waited, so the waiting bytes stay as they are.
-                *self.meter.door.used.entry(*payer).or_default() += *bytes as u64;
+                *self.meter.door.records.entry(*payer).or_default() += *bytes as u64;
             }
         }
     }
@@ -193,7 +197,7 @@ impl<L: Ledger> Core<L> {
         let terms = std::mem::replace(&mut self.meter.door.terms, Arc::new(Terms { payers, spent }));
 
         if self.meter.door.terms.is_open() {
-            self.meter.door.used.clear();
+            self.meter.door.forget_use();
         }
         self.meter.ended.push_back(Ended { terms, sequence, at: self.now.elapsed });
         self.meter.has_changed = true;

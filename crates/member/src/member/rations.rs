@@ -1,9 +1,8 @@
-//! Each member's rations of private commitments and of first revocations, for the rest of a day on which their
-//! allowance is spent.
+//! Each member's rations of private commitments and of revocations by strangers' federations, for the rest of a day on
+//! which their shared allowance is spent.
 //!
-//! One member can spend a shared allowance, and the records of a few revocations can spend any. Only links tell who sends
-//! what, so each node keeps its own count, in memory. Each purpose has room for all that honest members accept for the
-//! one before it.
+//! Neither names a known author, so one member can spend that allowance. Only links tell who sends what, so each node
+//! keeps its own count, in memory. Each purpose has room for all that honest members accept for the one before it.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +12,7 @@ use jurat_pbft::{ReplicaId, RequestDigest};
 use jurat_trust::internal::Payer;
 
 use super::{Core, admitting::Purpose};
-use crate::{
-    CheckedEntry, Ledger,
-    admission::{Terms, Writing},
-    validation::Content,
-};
+use crate::{CheckedEntry, Ledger, validation::Content};
 
 /// Number of commitments that a member may submit in a second.
 const PER_SECOND: u64 = 1;
@@ -46,13 +41,11 @@ impl<L: Ledger> Core<L> {
         let Content::Operation(operation) = entry.content() else {
             return entry.is_commitment().then_some(Payer::Commitments);
         };
-        let payer_if_urgent = |terms: &Terms| {
-            let bill = terms.bill_federation(operation, &self.registry);
-            let is_rationed = bill.is_urgent && terms.permit(&Writing::Operation(operation), bill).is_ok();
-            bill.payer.filter(|_| is_rationed)
-        };
         let recent = self.meter.recent().filter(|_| purpose == Purpose::Vote);
-        recent.chain([&*self.meter.door.terms]).find_map(payer_if_urgent)
+        recent
+            .chain([&*self.meter.door.terms])
+            .map(|terms| terms.payers.of_operation(&self.registry, operation))
+            .find(|payer| *payer == Payer::Guests)
     }
 
     /// Returns true if a ration pays for the entry.

@@ -3,19 +3,23 @@
 use jurat_council::internal::standing_subject;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, Core, Event, Keys, Ledger as _, Limits, Sealed, internal::Denial};
+use jurat_member::{CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, Sealed, internal::Denial};
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
-    Act, KeySet, KeyStanding, MILLIS_PER_DAY, Name, OrderedTime, Registration, RevocationTerms, Rotation,
-    RulesVersion, Settings,
+    Act, Action, Description, Draft, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY, Name, NewTeam,
+    Operation, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
     internal::{Payer, Topic, WriterMode, WriterPolicy},
 };
-use proptest::{collection::vec, prelude::*, sample::Index};
+use proptest::{
+    collection::vec,
+    prelude::*,
+    sample::{Index, select},
+};
 
 use crate::hostile::{
     admission::{operation, operation_in},
     ledger::MemoryLedger,
-    net::{Net, START, commitment},
+    net::{Net, START, attestation, commitment},
     support,
 };
 
@@ -33,6 +37,26 @@ fn theft_of(key: &SigningKey, since: u64) -> Act {
     RevocationTerms::new(Some(OrderedTime(since)), true).revoke(key.verifying_key())
 }
 
+fn genesis(members: u8) -> Genesis {
+    let writers = WriterPolicy {
+        mode: WriterMode::Limited,
+        free_text: true,
+        strangers: ALLOWANCE,
+        federations: ALLOWANCE,
+    };
+    support::genesis(members).with_rules_version(RulesVersion::FIFTH).with_writers(writers)
+}
+
+fn limits() -> Limits {
+    Limits { consensus: Config { max_batch_bytes: 2_000, ..Config::default() }, ..Limits::default() }
+}
+
+/// The bytes that entries have added to the log, and to the use of all allowances.
+struct Cost {
+    logged: u64,
+    charged: u64,
+}
+
 /// A log with one member and limited writers, and a federation whose attestors rotate their keys.
 struct Log {
     core: Core<MemoryLedger>,
@@ -46,18 +70,9 @@ struct Log {
 
 impl Log {
     fn new(federation: &'static str) -> Self {
-        let writers = WriterPolicy {
-            mode: WriterMode::Limited,
-            free_text: true,
-            strangers: ALLOWANCE,
-            federations: ALLOWANCE,
-        };
-        let genesis = support::genesis(1).with_rules_version(RulesVersion::FIFTH).with_writers(writers);
-        let limits =
-            Limits { consensus: Config { max_batch_bytes: 2_000, ..Config::default() }, ..Limits::default() };
         let keys = Keys { seed: support::seed(1) };
-        let core =
-            Core::recover(genesis, limits, &keys, MemoryLedger::new(), None, [], Now::default()).unwrap();
+        let core = Core::recover(genesis(1), limits(), &keys, MemoryLedger::new(), None, [], Now::default())
+            .unwrap();
         let admin = if federation == FOUNDER { keys.seed.signing_key(KeyUse::Link) } else { key(0) };
 
         let mut log = Self { core, now: 0, federation, admin, sequence: 0, chains: Vec::new() };
@@ -87,8 +102,22 @@ impl Log {
         payers.iter().map(|payer| self.core.door().taken(*payer, START + self.now)).sum()
     }
 
-    /// Submits entries at once. Returns the bytes that they add to the log, and checks that all of these are charged.
-    fn submit(&mut self, entries: Vec<CheckedEntry>) -> u64 {
+    /// Submits entries, and checks that exactly what they log is charged.
+    fn submit(&mut self, entries: Vec<CheckedEntry>) {
+        let Cost { logged, charged } = self.execute(entries);
+        assert_eq!(charged, logged);
+    }
+
+    /// Submits revocations a second after the last. They are also charged for records that they only read.
+    fn revoke(&mut self, entries: Vec<CheckedEntry>) -> Cost {
+        self.now += 1_000;
+        let cost = self.execute(entries);
+        assert!(cost.charged >= cost.logged);
+        cost
+    }
+
+    /// Submits entries at once.
+    fn execute(&mut self, entries: Vec<CheckedEntry>) -> Cost {
         let (before, mut logged) = (self.charged(), 0);
         let mut events = vec![Event::Submitted(entries)];
         while let Some(event) = events.pop() {
@@ -111,8 +140,14 @@ impl Log {
                 events.push(Event::Tick);
             }
         }
-        assert_eq!(self.charged() - before, logged);
-        logged
+        Cost { logged, charged: self.charged() - before }
+    }
+
+    fn works(&self, key: &SigningKey) -> bool {
+        matches!(
+            self.core.registry().key_standing(&key.verifying_key()),
+            KeyStanding::InUse | KeyStanding::InGrace(_)
+        )
     }
 
     fn is_in_use(&self, key: &SigningKey) -> bool {
@@ -144,67 +179,222 @@ impl Log {
         }
     }
 
-    /// Returns a revocation that changes the records of a chain, however often it is repeated.
-    fn revocation(&mut self, key: &SigningKey, has_successors: bool) -> CheckedEntry {
+    fn revocation(&mut self, key: &SigningKey, kind: Kind) -> CheckedEntry {
         let sooner = OrderedTime(START + self.now + 100 * MILLIS_PER_DAY - 100_000 * self.sequence);
-        self.by_admin(if has_successors {
-            theft_of(key, START + self.sequence)
-        } else {
-            Act::RevokeKey { key: key.verifying_key(), grace_until: sooner }
+        self.by_admin(match kind {
+            Kind::NewDate => theft_of(key, START + self.sequence),
+            Kind::SameDate => theft_of(key, START),
+            Kind::SoonerGrace => Act::RevokeKey { key: key.verifying_key(), grace_until: sooner },
+            Kind::AtOnce => RevocationTerms::default().revoke(key.verifying_key()),
         })
     }
+
+    /// Revokes a key by its own signature, which is free once, and has one record.
+    fn revoke_itself(&mut self, key: &SigningKey) {
+        let Operation { federation, sequence, act } =
+            Operation::self_revocation(key.verifying_key(), None).unwrap();
+        let network = self.core.genesis().network();
+        let entry = operation_in(network, federation.as_str(), sequence, act, std::slice::from_ref(key));
+        let most = entry.bytes().0.len() as u64 + RECORD_BYTES;
+        assert!(self.execute(vec![entry]).logged <= most);
+    }
+
+    fn add_team(&mut self) {
+        let (id, new) = (TeamId::new(format!("t{}", self.sequence)).unwrap(), key(self.sequence + 1));
+        let team = NewTeam { id, keys: KeySet::new([new.verifying_key()], 1).unwrap() };
+        let signers = [self.admin.clone(), new];
+        let entry = self.sign(Act::AddTeam(team), &signers);
+        self.submit(vec![entry]);
+    }
+
+    /// Makes two decisions about the stranger, if there is one. Nobody pays for the one record of each.
+    fn suspend_and_reinstate(&mut self) {
+        let stranger = FederationId::new(STRANGER).unwrap();
+        for action in [Action::Suspend(stranger.clone()), Action::Reinstate(stranger)] {
+            let (text, expires) =
+                (Description::new("x").unwrap(), OrderedTime(START + self.now).plus_days(1));
+            let draft = Draft::new(
+                TeamId::none(),
+                vec![],
+                action.action_type().unwrap(),
+                text,
+                action.payload(),
+                expires,
+            );
+            self.sequence += 1;
+            let (network, founder) =
+                (self.core.genesis().network(), support::seed(1).signing_key(KeyUse::Link));
+            let entry =
+                operation_in(network, FOUNDER, self.sequence, Act::Propose(draft.unwrap()), &[founder]);
+            let Cost { logged, charged } = self.execute(vec![entry]);
+            assert!(logged <= charged + RECORD_BYTES, "{logged} {charged}");
+            assert_eq!(logged > charged, self.federation == STRANGER);
+        }
+    }
+}
+
+/// The terms of a revocation.
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    NewDate,
+    SameDate,
+    SoonerGrace,
+    AtOnce,
 }
 
 #[derive(Clone, Debug)]
 enum Step {
     Enrol,
     Rotate { attestor: Index, days: u64 },
-    Revoke { attestor: Index, key: Index, has_successors: bool, rounds: usize, at_once: usize },
+    Revoke { attestor: Index, key: Index, kind: Kind, rounds: usize, at_once: usize },
+    RevokeItself { attestor: Index, key: Index },
+    AddTeam,
+    Decide,
 }
 
 fn steps() -> impl Strategy<Value = Step> {
-    let revoke = (any::<(Index, Index, bool)>(), 1..8_usize, 1..5_usize).prop_map(
-        |((attestor, key, has_successors), rounds, at_once)| Step::Revoke {
-            attestor,
-            key,
-            has_successors,
-            rounds,
-            at_once,
-        },
+    let kinds = select(vec![Kind::NewDate, Kind::SameDate, Kind::SoonerGrace, Kind::AtOnce]);
+    let revoke = (any::<(Index, Index)>(), kinds, 1..8_usize, 1..5_usize).prop_map(
+        |((attestor, key), kind, rounds, at_once)| Step::Revoke { attestor, key, kind, rounds, at_once },
     );
     prop_oneof![
         1 => Just(Step::Enrol),
         2 => (any::<Index>(), 1..25_u64).prop_map(|(attestor, days)| Step::Rotate { attestor, days }),
-        3 => revoke,
+        4 => revoke,
+        1 => any::<(Index, Index)>().prop_map(|(attestor, key)| Step::RevokeItself { attestor, key }),
+        1 => Just(Step::AddTeam),
+        1 => Just(Step::Decide),
     ]
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(12))]
+    #![proptest_config(ProptestConfig::with_cases(10))]
 
-    /// [`Log::submit`] compares the bytes logged with the bytes charged.
+    /// The methods of [`Log`] compare the bytes logged with the bytes charged.
     #[test]
-    fn all_logged_bytes_are_charged_and_a_burst_logs_one_chain(is_known: bool, steps in vec(steps(), 10..30)) {
+    fn logged_bytes_are_charged_and_a_burst_logs_one_chain(is_known: bool, steps in vec(steps(), 20..40)) {
         let mut log = Log::new(if is_known { FOUNDER } else { STRANGER });
         log.rotate(0, 20);
         for step in steps {
             match step {
                 Step::Enrol => log.enrol(),
                 Step::Rotate { attestor, days } => log.rotate(attestor.index(log.chains.len()), days),
-                Step::Revoke { attestor, key, has_successors, rounds, at_once } => {
+                Step::Revoke { attestor, key, kind, rounds, at_once } => {
                     let chain = attestor.get(&log.chains).clone();
                     for _ in 0..rounds {
                         let is_spent = log.core.door().taken(Payer::Strangers, START + log.now) >= ALLOWANCE;
-                        let is_repeat = !chain.iter().any(|key| log.is_in_use(key));
-                        let burst = (0..at_once).map(|_| log.revocation(key.get(&chain), has_successors)).collect();
-                        let logged = log.submit(burst);
-                        let most = if is_spent && is_repeat { 0 } else { RECORD_BYTES * (1 + chain.len() as u64) };
+                        let is_repeat = !chain.iter().any(|key| log.works(key));
+                        let burst = (0..at_once).map(|_| log.revocation(key.get(&chain), kind)).collect();
+                        let logged = log.revoke(burst).logged;
+                        let records = (2 * at_once + chain.len()) as u64;
+                        let most = if is_spent && is_repeat && !is_known { 0 } else { RECORD_BYTES * records };
                         prop_assert!(logged <= most, "{logged} bytes for {} keys", chain.len());
                     }
                 }
+                Step::RevokeItself { attestor, key } => log.revoke_itself(&key.get(attestor.get::<Vec<_>>(&log.chains)).clone()),
+                Step::AddTeam => log.add_team(),
+                Step::Decide => log.suspend_and_reinstate(),
             }
         }
+        let dissolution = log.by_admin(Act::Dissolve);
+        log.submit(vec![dissolution]);
     }
+}
+
+#[test]
+fn a_strangers_revocation_with_the_same_date_pays_for_the_chain_and_waits_for_its_turn() {
+    let mut log = Log::new(STRANGER);
+    log.rotate(0, 70);
+    let stolen = log.chains[0][0].clone();
+    let [first, repeat] = [(); 2].map(|()| log.revocation(&stolen, Kind::SameDate));
+    log.revoke(vec![first]);
+    assert_eq!(log.execute(vec![repeat.clone()]).logged, 0);
+    assert_eq!(log.core.take_denied(), [(*repeat.leaf(), Denial::RevocationWaits)]);
+
+    let Cost { logged, charged } = log.revoke(vec![repeat.clone()]);
+    assert_eq!(logged, repeat.bytes().0.len() as u64);
+    assert!(charged > 70 * RECORD_BYTES / 2, "{charged}");
+}
+
+#[test]
+fn a_stolen_key_is_stopped_after_its_successor_has_revoked_itself_and_the_allowance_is_spent() {
+    for kind in [Kind::NewDate, Kind::AtOnce] {
+        let mut log = Log::new(STRANGER);
+        log.enrol();
+        log.rotate(1, 1);
+        let (other, [stolen, successor]) =
+            (log.chains[0][0].clone(), [0, 1].map(|at| log.chains[1][at].clone()));
+        log.revoke_itself(&successor);
+        while log.core.take_denied().is_empty() {
+            let repeat = log.revocation(&other, Kind::NewDate);
+            log.revoke(vec![repeat]);
+        }
+        // Whatever is left of the allowance is less than a revocation.
+        assert!(log.works(&stolen));
+        let first = log.revocation(&stolen, kind);
+        log.revoke(vec![first]);
+        assert!(!log.works(&stolen));
+    }
+}
+
+/// A member of an earlier release counts no records, and would wait for its clients' entries until midnight.
+#[test]
+fn records_close_the_door_to_clients_but_not_to_other_members() {
+    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
+    let admin = KeySet::new([key(0).verifying_key()], 1).unwrap();
+    let settings = Settings::new(Name::new("x").unwrap());
+    let register = Act::Register(Registration { admin, teams: Vec::new(), settings });
+    let enrol = Act::AddAttestors { keys: vec![key(1).verifying_key()] };
+    let mut entries = vec![
+        operation(&net, STRANGER, 1, register, &[key(0)]),
+        operation(&net, STRANGER, 1, enrol, &[key(0), key(1)]),
+    ];
+    entries.extend(chain_revocations(&net, 45).into_iter().skip(1));
+    for part in entries.chunks(2) {
+        net.hand_in(&[0, 1, 2], part);
+        net.run(30);
+    }
+    assert!(net.cores[&1].door().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
+
+    let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
+    net.submit(1, &of_client);
+    net.hand_in(&[0, 1, 2], std::slice::from_ref(&of_member));
+    net.run(100);
+    assert_eq!((net.is_logged(&of_client), net.is_logged(&of_member), net.view()), (false, true, 0));
+}
+
+#[test]
+fn a_member_has_no_more_chain_revocations_waiting_than_a_primary_can_order() {
+    let mut net = Net::new(3, 1);
+    let revocations = chain_revocations(&net, 100);
+    net.hand_in(&[0, 1, 2], &revocations);
+    net.run(500);
+    assert_eq!((net.cores[&1].replica().executed().0, net.cores[&1].view().waiting_entries), (32, 0));
+}
+
+#[test]
+fn strangers_leave_a_place_for_a_known_federation() {
+    let mut log = Log::new(FOUNDER);
+    let stolen = log.chains[0][0].clone();
+    let network = log.core.genesis().network();
+    let mut burst = Vec::new();
+    for number in 0..17 {
+        let (id, [admin, attestor]) =
+            (format!("fed:s{number}"), [1_000, 2_000].map(|base| key(base + number)));
+        let (admins, settings) =
+            (KeySet::new([admin.verifying_key()], 1).unwrap(), Settings::new(Name::new("x").unwrap()));
+        let register = Act::Register(Registration { admin: admins, teams: Vec::new(), settings });
+        let enrol = Act::AddAttestors { keys: vec![attestor.verifying_key()] };
+        let (theft, keys) = (theft_of(&attestor, START), [admin, attestor]);
+        log.now += MILLIS_PER_DAY;
+        log.submit(vec![operation_in(network, &id, 1, register, &keys[..1])]);
+        log.submit(vec![operation_in(network, &id, 1, enrol, &keys)]);
+        burst.push(operation_in(network, &id, 2, theft, &keys[..1]));
+    }
+    burst.push(log.revocation(&stolen, Kind::NewDate));
+    log.execute(burst.clone());
+    assert_eq!(log.core.take_denied(), [(*burst[16].leaf(), Denial::RevocationWaits)]);
+    assert!(!log.works(&stolen));
 }
 
 #[test]
@@ -216,15 +406,15 @@ fn a_first_revocation_gets_in_after_repeated_ones_have_spent_the_allowance() {
     log.rotate(0, 70);
     let [long, short, single] = [0, 1, 2].map(|attestor| log.chains[attestor].clone());
 
-    let first = log.revocation(&long[0], true);
-    assert!(log.submit(vec![first]) > ALLOWANCE + 2_000);
-    let repeat = log.revocation(&long[0], true);
-    assert_eq!(log.submit(vec![repeat]), 0);
+    let first = log.revocation(&long[0], Kind::NewDate);
+    assert!(log.revoke(vec![first]).logged > ALLOWANCE + 2_000);
+    let repeat = log.revocation(&long[0], Kind::NewDate);
+    assert_eq!(log.revoke(vec![repeat]).logged, 0);
     assert!(matches!(log.core.take_denied()[..], [(_, Denial::Spent { .. })]));
 
     for chain in [short, single] {
-        let first = log.revocation(&chain[0], true);
-        log.submit(vec![first]);
+        let first = log.revocation(&chain[0], Kind::NewDate);
+        log.revoke(vec![first]);
         assert!(!log.is_in_use(chain.last().unwrap()));
     }
 }
@@ -234,11 +424,11 @@ fn repeated_revocations_leave_a_place_for_a_first_one() {
     let mut log = Log::new(FOUNDER);
     log.enrol();
     let [revoked, in_use] = [0, 1].map(|attestor| log.chains[attestor][0].clone());
-    let first = log.revocation(&revoked, true);
-    log.submit(vec![first]);
+    let first = log.revocation(&revoked, Kind::NewDate);
+    log.revoke(vec![first]);
 
-    let burst = [&revoked, &revoked, &in_use].map(|key| log.revocation(key, true));
-    log.submit(burst.to_vec());
+    let burst = [&revoked, &revoked, &in_use].map(|key| log.revocation(key, Kind::NewDate));
+    log.revoke(burst.to_vec());
     assert_eq!(log.core.take_denied(), [(*burst[1].leaf(), Denial::RevocationWaits)]);
     assert!(!log.is_in_use(&in_use));
 }

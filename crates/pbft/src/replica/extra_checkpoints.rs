@@ -5,7 +5,7 @@
 //! replicas certify their present state first, and their calls name only the batches in flight.
 //!
 //! An extra checkpoint is an ordinary one at another sequence, and safety never depended on the interval. A council that
-//! makes progress signs none.
+//! orders its requests well within a term signs none.
 
 use super::{Mode, Replica};
 use crate::{Checkpoint, Sequence, StateDigest};
