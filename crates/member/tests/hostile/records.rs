@@ -311,6 +311,7 @@ fn a_strangers_revocation_with_the_same_date_pays_for_the_chain_and_waits_for_it
     assert_eq!(log.execute(vec![repeat.clone()]).logged, 0);
     assert_eq!(log.core.take_denied(), [(*repeat.leaf(), Denial::RevocationWaits)]);
 
+    log.now += MILLIS_PER_DAY;
     let Cost { logged, charged } = log.revoke(vec![repeat.clone()]);
     assert_eq!(logged, repeat.bytes().0.len() as u64);
     assert!(charged > 70 * RECORD_BYTES / 2, "{charged}");
