@@ -1,8 +1,8 @@
 // Attesting and withdrawing at a node, whose answers are checked against the caller's anchor.
 
 import { randomBytes } from "@noble/hashes/utils.js";
-import { readAnchor } from "./anchor.js";
-import { hex, toBytes, utf8 } from "./bytes.js";
+import { readAnchor, updateAnchor } from "./anchor.js";
+import { equal, fromUtf8, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { nameOf } from "./claim.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
@@ -127,6 +127,7 @@ class Writer {
     // A statement that the log would refuse is not sent.
     const leaf = leafHash(parseAttestation(utf8(envelope)));
 
+    await this.checkLog();
     const receipt = receiptIn(await submitAndPay(this.source, envelope, leaf), utf8(envelope));
     const check = () => verify(subject.digest, receipt, this.anchor, { attestors: [vkey] });
     let verdict = await check();
@@ -136,6 +137,28 @@ class Writer {
     }
     if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
     return { receipt, verdict };
+  }
+
+  /** Refuses another log than the anchor's, where a statement would be public for ever and its receipt worthless. */
+  async checkLog() {
+    const { source, anchor } = this;
+    /** @param {string} reason */
+    const refusal = (reason) =>
+      new Failure("log-signature", `the node has another log, so nothing was sent: ${reason}`);
+
+    const history = anchor.network && (await source.file("api/v1/council"));
+    if (!history) {
+      // An empty log may have no checkpoint.
+      const checkpoint = await source.file("checkpoint");
+      const origin = checkpoint && fromUtf8(checkpoint)?.split("\n")[0];
+      if (checkpoint && !anchor.origins.includes(origin ?? "")) throw refusal("the anchor doesn't list its origin");
+    } else if (!equal(hash(history), anchor.digest)) {
+      try {
+        this.anchor = updateAnchor(anchor, history);
+      } catch (error) {
+        throw error instanceof Failure ? refusal(error.message) : error;
+      }
+    }
   }
 
   /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */

@@ -464,7 +464,7 @@ export function find(
 
 /**
  * Signs a statement and has it logged. Rejects if it has a secret key in it, or unless the node gives a valid receipt;
- * trying again is harmless. Warns on the console unless the `status` is "stands".
+ * trying again is harmless, but with `private` it makes a new entry. Warns on the console unless the `status` is "stands".
  */
 export function attest(
   file: Content,

@@ -200,6 +200,18 @@ describe("a newsroom", { skip }, () => {
     assert.ok((await find("leak", log.url, log.anchor)).absent);
   });
 
+  test("nothing is sent to another log than the anchor's", async (t) => {
+    for (const name of ["lab", "other"]) log.run(`init ${name} --name lab --origin log.example/${name}`);
+    log.run("council show lab/genesis.json --keep lab/history");
+    let posts = 0;
+    const node = await log.proxy(t, /wait/, (body) => ++posts && body);
+    for (const anchor of ["lab/history", "other/policy"].map(log.read)) {
+      await assert.rejects(attest("astray", desk, node, anchor), /another log, so nothing was sent/);
+    }
+    assert.equal(posts, 0);
+    assert.equal((await attest("astray", desk, node, log.read("log/policy"))).status, "stands");
+  });
+
   test("no wish is dropped in silence", async (t) => {
     const warnings = warningsIn(t);
     for (const options of [{ caption: 1 }, { finding: "" }, { caption: "one", predicate: { caption: "two" } }]) {

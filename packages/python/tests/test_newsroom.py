@@ -146,6 +146,20 @@ class Newsroom(unittest.TestCase):
         self.assertEqual((self.log.folder / "memo.txt.jurat.json").stat().st_mode & 0o77, 0)
         self.assertTrue(self.strictly("memo.txt")["manifest"]["private"])
 
+        self.assertRaisesRegex(jurat.Failure, "may be private", self.attest, memo, caption="A witness")
+        self.assertTrue(jurat.find(memo, self.log.url, self.log.anchor).absent)
+        self.assertTrue(self.attest(memo.read_bytes()))
+
+    def test_nothing_is_sent_to_another_log_than_the_anchors(self):
+        for name in ("lab", "other"):
+            self.log.run(f"init {name} --name lab --origin log.example/{name}")
+        self.log.run("council show lab/genesis.json --keep lab/history")
+        for anchor in ("lab/history", "other/policy"):
+            with self.assertRaisesRegex(jurat.Failure, "another log, so nothing was sent"):
+                jurat.attest(b"astray", DESK, self.log.url, self.log.folder / anchor)
+        self.assertTrue(jurat.attest(b"at home", DESK, self.log.url, self.log.folder / "log/policy"))
+        self.assertTrue(jurat.find(b"astray", self.log.url, self.log.anchor).absent)
+
     def test_receipts_that_are_saved_at_once_get_the_names_that_the_program_gives_them(self):
         ours, theirs = (self.log.write(f"{folder}/race", b"race") for folder in ("ours", "theirs"))
         kept, _ = (self.log.write(f"{folder}/race.jurat", b"not a receipt") for folder in ("ours", "theirs"))

@@ -1,7 +1,9 @@
 """Attesting, withdrawing and finding at a node, whose answers are checked against the caller's anchor."""
 
 import datetime
+import glob
 import json
+import os
 import secrets
 import warnings
 from collections.abc import Mapping, Sequence
@@ -9,7 +11,7 @@ from dataclasses import dataclass, field, fields, replace
 from types import EllipsisType
 from typing import Literal
 
-from ._anchor import Anchor, read_anchor
+from ._anchor import Anchor, read_anchor, update_anchor
 from ._claim import Checker, Genuine, failed
 from ._content import Content, Digest, digest, name_of, read
 from ._identity import Federation, Pins, fingerprint
@@ -17,7 +19,7 @@ from ._inquiry import Inquiry
 from ._json import fields_of, without_nulls
 from ._key import Key
 from ._lookup import Listing, Lookup, Search, receipt_in
-from ._manifest import MANIFEST_TYPE, parse_manifest
+from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
@@ -93,8 +95,9 @@ def attest(
     - `caption` has your words about the file, and a `finding` disputes it.
     - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
 
-    Raises `Failure` if the statement has a secret key in it, or unless the node gives a valid receipt. Trying again is
-    harmless. Warns unless the result's `status` is `stands`.
+    Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
+    unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
+    unless the result's `status` is `stands`.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     words = _predicate_of(predicate or {}, caption, finding)
@@ -112,6 +115,7 @@ def attest(
         # The salt makes the statement a new one.
         return replace(logged, manifest=manifest, status="stands")
 
+    _refuse_private(file)
     logged = _submit(sign(sha256, name, key, type, words), sha256, Source(node), checker)
     status = _status_of(logged, sha256, key, node, checker.anchor)
     if status != "stands":
@@ -237,6 +241,22 @@ def _predicate_of(predicate: Mapping[str, object], caption: str | None, finding:
     return whole
 
 
+def _refuse_private(file: Content) -> None:
+    """Only a path shows that a file was attested privately: by a manifest that is named after it."""
+    if not isinstance(file, str | os.PathLike):
+        return
+    base = glob.escape(os.fspath(file))
+    for path in (*glob.glob(f"{base}.jurat.json"), *glob.glob(f"{base}.{'[0-9a-f]' * 8}.jurat.json")):
+        try:
+            is_private = parse_manifest(read(path, MAX_MANIFEST_BYTES))[0].private
+        except (Failure, OSError):
+            # Only its author may read a private manifest.
+            is_private = True
+        if is_private:
+            advice = "to publish it, give its content in place of its path"
+            raise Failure("manifest", f"the file may be private, as {path} shows, so nothing was sent; {advice}")
+
+
 def _id_of(receipt: bytes) -> str:
     return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
 
@@ -268,7 +288,23 @@ def _caption_of(verdict: Verdict) -> object:
     return fields_of(verdict.predicate).get("caption")
 
 
+def _check_log(source: Source, anchor: Anchor) -> None:
+    """Refuses another log than the anchor's, where a statement would be public for ever and its receipt worthless."""
+    refusal = "the node has another log, so nothing was sent"
+    if anchor.network and (history := source.file("api/v1/council")):
+        try:
+            update_anchor(anchor, history)
+        except Failure as failure:
+            raise Failure("log-signature", f"{refusal}: {failure}") from None
+    # An empty log may have no checkpoint.
+    elif checkpoint := source.file("checkpoint"):
+        origin = checkpoint.partition(b"\n")[0]
+        if not any(log.name.encode() == origin for log in anchor._policy.logs):
+            raise Failure("log-signature", f"{refusal}: the anchor doesn't list its origin")
+
+
 def _submit(envelope: bytes, sha256: str, source: Source, checker: Checker) -> Attested:
+    _check_log(source, checker.anchor)
     receipt = receipt_in(submit_and_pay(source, envelope), envelope)
     try:
         return _accept(receipt, sha256, checker)
