@@ -16,7 +16,6 @@ use jurat_crypto::Digest;
 pub(super) use asking::{AskArguments, ask, ask_with_requests, client_of, history_of};
 pub(super) use words::{action_in_words, resolution_in_words};
 
-pub(super) use super::signer::signing_key;
 use super::{Failure, output::Output};
 
 /// Collect signatures for an operation of the registry, and submit it

@@ -8,7 +8,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_server::unix_millis;
 use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError};
 
-use crate::{operation::signing_key, passphrase::PassphraseArguments, public_key::PublicKey};
+use crate::{passphrase::PassphraseArguments, public_key::PublicKey, signer};
 
 /// Default time for which a replaced key still works, in milliseconds. The signatures must be collected before
 /// it is over.
@@ -78,7 +78,7 @@ pub(crate) fn past_time(text: &str) -> Result<OrderedTime, String> {
 /// stands for its link key.
 pub(crate) fn public_key(text: &str) -> Result<VerifyingKey, String> {
     if Path::new(text).is_dir() {
-        let link = signing_key(Path::new(text), &PassphraseArguments::default());
+        let link = signer::open(Path::new(text), &PassphraseArguments::default());
         return link.map(|link| link.verifying_key()).map_err(|failure| failure.message().to_owned());
     }
 

@@ -2,11 +2,13 @@
 //! retired.
 
 use jurat_api::internal::Trouble;
+use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
-use jurat_crypto::{KeyUse, SigningKey, VerifyingKey};
+use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::internal::Succession;
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, Operation, OrderedTime, RegistryRules, SignedOperation, Status,
+    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,
+    SignedOperation, Status,
 };
 
 use super::Successor;
@@ -14,9 +16,9 @@ use crate::{
     Failure,
     client::Client,
     names,
-    operation::signing_key,
     operation_arguments::now,
     registry::{OpenRegistry, ask_node, if_offered},
+    signer,
 };
 
 /// Time for which a retired key still works under the first rules, which refuse a time in the past, in milliseconds.
@@ -33,13 +35,17 @@ impl Successor<'_> {
         let holder = |key: &VerifyingKey| -> Result<_, Failure> {
             Ok(if_offered(registry.key(key))?.and_then(|shown| shown.federation).map(|holder| holder.id))
         };
-        let link = self.seed.signing_key(KeyUse::Link);
+        let link = Signer::from(SecretKey::Key {
+            name: self.former.member.link.name().clone(),
+            kind: SignatureType::Ed25519,
+            key: self.seed.signing_key(KeyUse::Link),
+        });
         let old = self.former.member.link.key();
-        let given: Vec<SigningKey> = self
+        let given: Vec<Signer> = self
             .given
             .keys
             .iter()
-            .map(|path| signing_key(path, self.passphrase))
+            .map(|path| signer::open(path, self.passphrase))
             .collect::<Result<_, _>>()?;
 
         // A member that joined by a proposal has a federation that doesn't know its link key.
@@ -94,33 +100,32 @@ impl Successor<'_> {
     /// Returns as many admin keys as the federation needs, if there are enough. The old node's key is the last resort.
     fn signers(
         &self,
-        mut keys: Vec<SigningKey>,
+        mut keys: Vec<Signer>,
         federation: &FederationShown,
-    ) -> Result<Option<Vec<SigningKey>>, Failure> {
+    ) -> Result<Option<Vec<Signer>>, Failure> {
         let needed = usize::from(federation.threshold);
         if let Some(from) = &self.given.from
             && keys.len() < needed
             && is_admin(federation, self.former.member.link.key())
         {
-            keys.push(signing_key(from, self.passphrase)?);
+            keys.push(signer::open(from, self.passphrase)?);
         }
         keys.truncate(needed);
         Ok((keys.len() == needed).then_some(keys))
     }
 
-    fn submit(
-        &self,
-        node: &Client,
-        id: &FederationId,
-        act: Act,
-        signers: &[SigningKey],
-    ) -> Result<(), Failure> {
+    fn submit(&self, node: &Client, id: &FederationId, act: Act, signers: &[Signer]) -> Result<(), Failure> {
         let last = ask_node::<Sequences>(node, &Query::Sequences(id.clone()))?.answer.sequences;
         let sequence = last.get(&act.domain()).copied().unwrap_or(0).saturating_add(1);
         let operation = Operation { federation: id.clone(), sequence, act };
+        let network = self.history.genesis().network();
+        let message = operation.message(network);
         let mut signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
         for key in signers {
-            signed.sign(key, self.history.genesis().network()).map_err(Failure::unreachable)?;
+            let signature = key.sign_for(network, &message)?;
+            signed
+                .add(OperationSignature { key: key.verifying_key(), signature })
+                .map_err(Failure::unreachable)?;
         }
 
         let request =
