@@ -49,7 +49,7 @@ impl From<SecretKey> for Signer {
 
 impl Signer {
     /// Opens a key file of `jurat keygen`. A public key stands for its secret half in `ssh-agent`, as it does for
-    /// `ssh-keygen`.
+    /// `ssh-keygen`. A node's key file signs for any network until you [restrict](Self::only_for) it.
     pub fn open(path: impl AsRef<Path>) -> Result<Self, Failure> {
         Self::open_with(path, || Ok(None))
     }

@@ -1,6 +1,6 @@
 //! The one loader behind every `--key`: a key file, a sealed one, a node's directory, or a key in `ssh-agent`.
 
-use std::path::Path;
+use std::{fmt::Display, path::Path};
 
 use jurat_attest::Signer;
 use jurat_client::key_file;
@@ -8,8 +8,8 @@ use jurat_crypto::{NetworkId, SigningKey};
 use jurat_server::Config;
 
 use crate::{
-    Failure, client::Client, history::fetch_history, names, node_dir::NodeDir,
-    passphrase::PassphraseArguments, secrets::PASSPHRASE_VARIABLE,
+    Failure, client::Client, files, history::fetch_history, names, node_dir::NodeDir,
+    passphrase::PassphraseArguments, public_key::PublicKey, secrets::PASSPHRASE_VARIABLE,
 };
 
 /// Opens a key. A node's directory stands for its link key, and signs only for its own network.
@@ -26,15 +26,19 @@ pub(crate) fn open(path: &Path, passphrase: &PassphraseArguments) -> Result<Sign
 
 /// Fails if a key is a node's directory, and the client reaches another network. This needs no passphrase.
 pub(crate) fn check_node(key: &Path, client: &Client) -> Result<(), Failure> {
-    let Some(own) = network_of(key) else { return Ok(()) };
-    // The command itself reports a node that fails.
-    let Ok(history) = crate::runtime()?.block_on(fetch_history(client)) else { return Ok(()) };
-    let other = history.genesis().network();
-    if other == own {
+    if network_of(key).is_none() {
         return Ok(());
     }
+    // The command itself reports a node that fails.
+    let Ok(history) = crate::runtime()?.block_on(fetch_history(client)) else { return Ok(()) };
+    check_network(key, history.genesis().network(), client)
+}
+
+/// Fails if a key is a node's directory, and `other`, the network of `node`, is not its own.
+pub(crate) fn check_network(key: &Path, other: NetworkId, node: &dyn Display) -> Result<(), Failure> {
+    let Some(own) = network_of(key).filter(|own| *own != other) else { return Ok(()) };
     Err(Failure::False(format!(
-        "{} is a node of network {own}, and signs nothing for network {other}, to which {client} belongs: name a node of its \
+        "{} is a node of network {own}, and signs nothing for network {other}, to which {node} belongs: name a node of its \
          own network; nothing was sent",
         names::shown(key)
     )))
@@ -45,14 +49,20 @@ fn network_of(dir: &Path) -> Option<NetworkId> {
     Some(NodeDir::at(dir)?.history()?.genesis().network())
 }
 
-/// Opens a key for a command that needs the secret itself, such as to open sealed answers.
-pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
-    open(path, passphrase)?.into_signing_key().ok_or_else(|| {
-        let path = names::shown(path);
+/// Opens the key of someone who writes sealed messages. It also opens their answers, so the secret itself is needed.
+pub(crate) fn key_for_messages(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
+    let refusal = || {
         Failure::Unreachable(format!(
-            "{path} is a public key, and ssh-agent can't open sealed messages: give the secret key's file"
+            "{} is a public key, and ssh-agent can't serve here: answers are sealed to this key, and an agent signs but \
+             can't decrypt; give a secret key's file, or leave out --key to use eight words",
+            names::shown(path)
         ))
-    })
+    };
+    // Without an agent, opening the key would advise to start one. A pipe can be read only once.
+    if path.is_file() && !files::holds_secret(path) && PublicKey::read(path).is_ok() {
+        return Err(refusal());
+    }
+    open(path, passphrase)?.into_signing_key().ok_or_else(refusal)
 }
 
 fn open_file(path: &Path, passphrase: &PassphraseArguments) -> Result<Signer, Failure> {

@@ -12,8 +12,8 @@ use serde::Serialize;
 
 use super::{download::download, line::Line, words::WordsArguments};
 use crate::{
-    Failure, client::Client, operation::signing_key, operation_arguments::public_key, output::Output,
-    passphrase::PassphraseArguments, received::Received, saved_files::make_dir, text::short_id,
+    Failure, client::Client, operation_arguments::public_key, output::Output,
+    passphrase::PassphraseArguments, received::Received, saved_files::make_dir, signer, text::short_id,
 };
 
 /// Time limit for fetching. The answers of a whole week may come through three relays.
@@ -67,7 +67,7 @@ struct Shown {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let key = match &arguments.key {
-        Some(path) => signing_key(path, &arguments.passphrase)?,
+        Some(path) => signer::key_for_messages(path, &arguments.passphrase)?,
         None => arguments.words.read(true)?.key_for(&arguments.from),
     };
     let mut found = Found::default();

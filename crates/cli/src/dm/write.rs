@@ -22,10 +22,10 @@ use super::{
 use crate::{
     Failure,
     draft::{ContentArguments, too_long},
-    operation::signing_key,
     operation_arguments::public_key,
     output::Output,
     passphrase::PassphraseArguments,
+    signer,
     stamping::{Work, unknown},
 };
 
@@ -154,7 +154,13 @@ impl<'a> Source<'a> {
     fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
         let hosts = arguments.node.iter().map(|url| (url.as_str(), Host::connect(url, arguments.to, &work)));
-        Ok(Self { arguments, key, hosts: successes(hosts.collect(), output)?, work })
+        let hosts = successes(hosts.collect(), output)?;
+        if let Some(path) = &arguments.key {
+            for host in &hosts {
+                signer::check_network(path, host.rules.network, &without_passwords(host.url))?;
+            }
+        }
+        Ok(Self { arguments, key, hosts, work })
     }
 
     /// Sends one message.
@@ -270,7 +276,7 @@ impl Arguments {
     /// Returns the signing key, and its words if they are new.
     fn signer(&self) -> Result<(SigningKey, Option<String>), Failure> {
         if let Some(path) = &self.key {
-            return Ok((signing_key(path, &self.passphrase)?, None));
+            return Ok((signer::key_for_messages(path, &self.passphrase)?, None));
         }
         if self.again || self.words.are_given() {
             let phrase = self.words.read(self.text.is_some() || !self.file.is_empty())?;
