@@ -2,7 +2,7 @@
 
 pub(crate) mod write;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jurat_crypto::is_secret;
 use jurat_log::restore_text;
@@ -27,6 +27,12 @@ pub fn holds_key(path: &Path) -> bool {
 /// Returns true if a file holds a secret of several lines, as the key files of other programs do.
 pub(crate) fn holds_foreign_key(path: &Path) -> bool {
     holds_secret(path) && restore_text(&start_of(path)).trim_ascii_end().contains(&b'\n')
+}
+
+/// Returns the directory of a link's target, which has the target's private manifests.
+pub(crate) fn directory_behind(path: &Path) -> Option<PathBuf> {
+    let real = path.is_symlink().then(|| path.canonicalize())?.ok()?;
+    Some(directory_of(&real).into())
 }
 
 fn start_of(path: &Path) -> Vec<u8> {

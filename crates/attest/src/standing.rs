@@ -73,6 +73,11 @@ impl LogView {
         self.lookup.withdrawal(attestation).status == Status::Withdrawn
     }
 
+    /// Returns the place of a statement's withdrawal in the log.
+    pub(crate) fn withdrawn_by(&self, attestation: &Attestation) -> Option<u64> {
+        self.lookup.withdrawal(attestation).index
+    }
+
     /// Returns a key's plain statements about a digest, oldest first, and the reason if some may be missing. The node
     /// learns the digest.
     pub(crate) fn plain_statements(&self, digest: &Digest, signer: &Vkey) -> (Vec<Found>, Option<Failure>) {

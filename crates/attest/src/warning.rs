@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::names::shown;
+use crate::{Digest, names::shown};
 
 /// Something unexpected that did not stop the work. It prints as one line for people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -130,12 +130,30 @@ pub enum Warning {
     /// The node's list of the statements about a file may have gaps, for this reason.
     #[error("the log may have further statements about this file: {0}; try again at another node")]
     MayHaveMore(String),
+    /// A file was attested privately, so the node was not asked for statements about this digest.
+    #[error(
+        "the file is private, so the log was not searched; if you attested it in public too, withdraw sha256:{0}"
+    )]
+    LogNotAsked(Digest),
+    /// A file has no plain statement, so the statement in its only receipt is withdrawn.
+    #[error("found no plain statement, so this withdraws the file's only receipt, {}, even if that is a finding", shown(.0))]
+    OnlyReceipt(PathBuf),
+    /// The statement at this place in the log names several files, and is withdrawn for all of them.
+    #[error("entry {0} names other files too, and its withdrawal covers them all")]
+    SeveralFiles(u64),
     /// The statement in this receipt is not withdrawn with its file: it is not plain, or of other content or another log.
     #[error("the statement in {} stays: name that receipt to withdraw it", shown(.0))]
     OtherStatement(PathBuf),
     /// This manifest of a whole folder lists a file that is withdrawn.
     #[error("{} lists the file too, and stays: only the whole folder can be withdrawn", shown(.0))]
     ListedInFolder(PathBuf),
+}
+
+impl Warning {
+    /// Returns true if statements that should be withdrawn may not have been found.
+    pub(crate) const fn is_gap(&self) -> bool {
+        matches!(self, Self::MayHaveMore(_))
+    }
 }
 
 fn and_more(count: usize) -> String {

@@ -31,6 +31,8 @@ pub struct Withdrawal<'a> {
     pub warnings: Vec<Warning>,
     council: &'a Council,
     log: CheckedLog,
+    /// True if the log may have statements that are not among the targets.
+    has_gap: bool,
 }
 
 /// A statement to withdraw.
@@ -62,10 +64,11 @@ impl Attester {
     /// whether or not you still have their receipts. Findings, other predicates and the manifests of folders above it stay.
     ///
     /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
-    /// beside it decide. So an admin can withdraw for an attestor of their federation, and a folder's path withdraws its
-    /// manifest.
+    /// beside it decide. So an admin can withdraw for an attestor of their federation, a folder's path withdraws its
+    /// manifest, and a file's only receipt is withdrawn even if it is a finding.
     ///
-    /// The node learns the file's digest, unless the file was attested only privately.
+    /// The node learns the file's digest, unless the evidence beside or above the file shows that it is private. If the node
+    /// doesn't prove its list, the call withdraws the statements that it has found, and then fails.
     pub fn withdraw(&self, path: impl AsRef<Path>, reason: &str) -> Result<Withdrawn, Failure> {
         self.prepare_withdrawal(path, reason)?.submit_all()
     }
@@ -123,18 +126,25 @@ impl Attester {
             )?;
             targets.push(Target { index, caption, subject, withdrawal });
         }
-        Ok(Withdrawal { targets, warnings, council: &self.council, log })
+        let has_gap = warnings.iter().any(Warning::is_gap);
+        Ok(Withdrawal { targets, warnings, council: &self.council, log, has_gap })
     }
 }
 
 impl Withdrawal<'_> {
     /// Sends the withdrawals, and calls `on_logged` with the receipt of each.
     ///
-    /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction.
+    /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction. Fails
+    /// after the last one if the log [may have more](Warning::MayHaveMore).
     pub fn submit(self, mut on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
         for target in self.targets {
             let logged = self.council.submit(&target.withdrawal, &self.log)?;
             on_logged(target, logged);
+        }
+        if self.has_gap {
+            return Err(Failure::unreachable(
+                "the statements that were found are withdrawn, but others may still stand: try again, or ask another node",
+            ));
         }
         Ok(())
     }

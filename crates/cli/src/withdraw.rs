@@ -17,7 +17,8 @@ use crate::{
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
     withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
-    folders stay. To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
+    folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
+    To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
     Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
 )]
 pub(super) struct Arguments {
@@ -73,8 +74,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         |target: &Target| format!("Entry {} will be withdrawn, publicly.{}", target.index, words(target));
     confirm(&withdrawal.targets.iter().map(announce).collect::<Vec<_>>().join("\n"))?;
 
-    let mut last_receipt = String::new();
-    withdrawal.submit(|target, logged| {
+    let latest = withdrawal.targets.last().map(|target| target.index);
+    let mut receipt_of_latest = None;
+    let submitted = withdrawal.submit(|target, logged| {
         let withdrawn = Logged {
             withdrawn_index: target.index,
             index: logged.index,
@@ -84,9 +86,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.result(&withdrawn, || {
             format!("entry {} is withdrawn by entry {}{}", target.index, withdrawn.index, words(&target))
         });
-        last_receipt = logged.receipt;
-    })?;
-    arguments.out.as_ref().map_or(Ok(()), |out| files::write_whole(out, last_receipt.as_bytes()))
+        receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
+    });
+    if let (Some(out), Some(receipt)) = (&arguments.out, receipt_of_latest) {
+        files::write_whole(out, receipt.as_bytes())?;
+    }
+    submitted
 }
 
 fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {

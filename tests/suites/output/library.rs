@@ -149,6 +149,37 @@ fn the_digest_of_a_private_file_is_not_sent_to_withdraw_it() {
     };
     assert!(!was_sent("memo", Claim::plain().private()));
     assert!(was_sent("photo", Claim::plain()));
+
+    let warnings = desk.withdraw(solo.path().join("memo"), "wrong").unwrap().warnings;
+    assert!(warnings.contains(&Warning::LogNotAsked(Digest::of(b"memo"))), "{warnings:?}");
+    #[cfg(unix)]
+    {
+        solo.files("vault/source");
+        desk.attest_file(solo.path().join("vault/source"), &Claim::plain().private()).unwrap();
+        std::os::unix::fs::symlink("vault/source", solo.path().join("link")).unwrap();
+        assert!(desk.withdraw(solo.path().join("link"), "wrong").is_err());
+        assert!(!relay.asked().concat().contains(&Digest::of(b"vault/source").to_string()));
+    }
+}
+
+#[test]
+fn withdrawing_a_file_guesses_nothing_and_can_be_repeated() {
+    let solo = Solo::start();
+    let withdraw = |line: &str| solo.run(&format!("withdraw {line} --key ana.key --node {{node}}"));
+    solo.files("photo placeholder fake");
+    solo.attest("photo placeholder").success();
+    solo.write("photo", "placeholder");
+    assert_says(&withdraw("photo --reason x"), 2, "has changed since its receipts were made");
+    assert_eq!(solo.status()["log_size"], 2);
+
+    solo.attest("fake --finding staged").success();
+    assert_says(&withdraw("fake --reason x"), 0, "the file's only receipt");
+
+    solo.attest("report.txt --caption one").success();
+    solo.attest("report.txt --caption two -o second").success();
+    withdraw("second --reason x").success();
+    let first = withdraw("report.txt --reason y -o withdrawal").success().stdout.clone();
+    assert_eq!(withdraw("report.txt --reason y -o withdrawal").success().stdout, first);
 }
 
 #[test]
@@ -211,6 +242,11 @@ fn a_directory_signs_only_for_its_network_and_another_log_is_named() {
         );
     }
     assert_eq!(solo.status()["log_size"], 1);
+    let shown = solo.run("dm address --node {node} --json").success().json();
+    let write = format!("dm write --node {{node}} --to {} --text hello", shown["address"].as_str().unwrap());
+    assert_says(&solo.run(&format!("{write} --key other/node-1")), 1, "signs nothing for network");
+    solo.write("bo.pub", &solo.run("keygen --name bo -o bo.key").success().stdout);
+    assert_says(&solo.run(&format!("{write} --key bo.pub")), 3, "an agent signs but can't decrypt");
 
     let run = |line: &str, node: &str| {
         let mut command = solo.command(line);

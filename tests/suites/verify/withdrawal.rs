@@ -157,6 +157,16 @@ fn a_file_leads_to_your_own_statements_or_its_only_receipt() {
     room.submit("attest memo --private --key desk.key");
     room.submit("withdraw memo --reason x --key desk.key");
     assert_eq!(outcome(&room.verify("memo --node {node} --json")), "1 withdrawn");
+
+    // A plain statement may be in a list that can't be read, so the finding is not what was meant.
+    fs::write(room.path("fake"), "fake").unwrap();
+    room.submit("attest fake --finding staged --key desk.key");
+    let without_list = liar(room.council.http(0), "attestations?", "nothing?".into());
+    let refused = room.run(&format!("withdraw fake --reason x --key desk.key --node {without_list}"));
+    assert!(
+        refused.code == Some(3) && refused.stderr.contains("another node; nothing was sent"),
+        "{refused:?}"
+    );
 }
 
 #[test]

@@ -29,10 +29,8 @@ pub(crate) struct Guard {
 impl Guard {
     pub(super) fn new(request: &Files, selection: &Selection) -> Self {
         let files: Vec<_> = selection.files.iter().map(|selected| selected.file.as_path()).collect();
-        let linked =
-            request.paths.iter().filter(|path| path.is_symlink()).filter_map(|link| link.canonicalize().ok());
-        let mut dirs: BTreeSet<_> =
-            linked.map(|real| files::directory_of(&real).into()).chain(selection.walked.clone()).collect();
+        let linked = request.paths.iter().filter_map(|path| files::directory_behind(path));
+        let mut dirs: BTreeSet<_> = linked.chain(selection.walked.clone()).collect();
         dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
             private: Private::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),

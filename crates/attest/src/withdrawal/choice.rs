@@ -8,7 +8,7 @@ use jurat_verify::internal::{check_withdrawable, checkpoint};
 use super::held::{AttestedFile, Held};
 use crate::{
     Digest, Failure, Vkey, Warning, names,
-    standing::{Found, LogView},
+    standing::{Found, LogView, Plain},
 };
 
 pub(super) struct Chooser<'a> {
@@ -46,6 +46,7 @@ impl Chooser<'_> {
         for (signer, digest) in own.into_iter().chain(common_to_receipts(file)) {
             let mut choice = self.plain_statements(file, signer, &digest)?;
             if !choice.statements.is_empty() {
+                self.check_unambiguous(file, &digest)?;
                 choice.warnings.extend(warnings);
                 return Ok(self.without_withdrawn(choice));
             }
@@ -55,12 +56,37 @@ impl Chooser<'_> {
 
         match file.receipts.as_slice() {
             [] => Err(self.nothing_about(&names::shown(&file.path), &warnings)),
-            [(_, only)] => self.by_receipt(only.as_ref().map_err(Failure::clone)?),
+            [(path, only)] => {
+                let mut choice = self.by_receipt(only.as_ref().map_err(Failure::clone)?)?;
+                // The statement that was meant may be in the gap, and this one may be a finding.
+                if warnings.iter().any(Warning::is_gap) {
+                    return Err(self.nothing_about(&names::shown(&file.path), &warnings));
+                }
+                if !file.path.is_dir() {
+                    choice.warnings.push(Warning::OnlyReceipt(path.clone()));
+                }
+                Ok(choice)
+            }
             several => {
                 let shown: Vec<String> = several.iter().map(|(path, _)| names::shown(path)).collect();
                 Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))))
             }
         }
+    }
+
+    /// Refuses a digest if the file's plain receipts are all about other content. A photo that was overwritten with a
+    /// placeholder would stay, and the placeholder would be withdrawn.
+    fn check_unambiguous(&self, file: &AttestedFile, digest: &Digest) -> Result<(), Failure> {
+        let held = file.held().filter(|held| self.is_of_this_log(held));
+        let plain: Vec<&Plain> = held.filter_map(|held| held.plain.as_ref()).collect();
+        if plain.is_empty() || plain.iter().any(|plain| plain.digests.contains(digest)) {
+            return Ok(());
+        }
+        Err(Failure::Usage(format!(
+            "{} has changed since its receipts were made, and you have attested its present content too: name a receipt \
+             for the earlier content, or sha256:{digest} for the present one",
+            names::shown(&file.path)
+        )))
     }
 
     /// Returns a key's plain statements about a digest, from the receipts at hand and from the log.
@@ -84,7 +110,9 @@ impl Chooser<'_> {
 
         // Only a receipt has shown the authority to withdraw for another key.
         let has_authority = signer.key() == self.own.key() || !choice.statements.is_empty();
-        if has_authority && !file.is_secret(digest) {
+        if has_authority && file.is_secret(digest) {
+            choice.warnings.push(Warning::LogNotAsked(*digest));
+        } else if has_authority {
             self.add_logged(&mut choice, digest, signer);
         }
 
@@ -109,13 +137,18 @@ impl Chooser<'_> {
         let mut seen = BTreeSet::new();
         statements.retain(|found| seen.insert(withdrawal_subject(&found.attestation)));
 
-        let (mut withdrawn, mut standing): (Vec<_>, Vec<_>) =
+        let (withdrawn, mut standing): (Vec<_>, Vec<_>) =
             statements.into_iter().partition(|found| self.log.is_withdrawn(&found.attestation));
         if standing.is_empty() {
-            // A job that is run again must succeed. With the same reason, the log answers with the old receipt.
-            standing.extend(withdrawn.pop());
+            // A job that is run again must succeed. The log answers its last withdrawal with the old receipt.
+            standing
+                .extend(withdrawn.into_iter().max_by_key(|found| self.log.withdrawn_by(&found.attestation)));
             warnings.push(Warning::AlreadyWithdrawn);
         }
+
+        let has_several =
+            |found: &&Found| Plain::of(&found.attestation).is_some_and(|it| it.digests.len() > 1);
+        warnings.extend(standing.iter().filter(has_several).map(|found| Warning::SeveralFiles(found.index)));
         Choice { statements: standing, warnings }
     }
 

@@ -85,7 +85,7 @@ impl AttestedFile {
             }
         }
 
-        let private = Private::around(evidence, &[path], &BTreeSet::new());
+        let private = Private::around(evidence, &[path], &BTreeSet::from_iter(files::directory_behind(path)));
         Ok(Self { path: path.into(), digest, receipts: receipts.collect(), folders, private })
     }
 
