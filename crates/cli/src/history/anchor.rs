@@ -8,7 +8,12 @@ use jurat_member::CouncilHistory;
 use jurat_verify::internal::first_conflict;
 
 use super::read_history;
-use crate::{Failure, files, names, output::Output};
+use crate::{
+    Failure,
+    defaults::places::{self, Readers},
+    files, names,
+    output::Output,
+};
 
 /// An update of the pinned history, from the node that a command is about to reach.
 pub(crate) struct Refresh {
@@ -86,7 +91,14 @@ pub(crate) fn extend(file: &Path, offered: &CouncilHistory) -> Result<Option<Cou
             return Ok(Some(known));
         }
     }
-    files::write_whole(file, offered.to_json().as_bytes()).map(|()| None)
+    // A pipe or a device is written to as it is.
+    let json = offered.to_json();
+    if file.exists() && !file.is_file() {
+        files::write_whole(file, json.as_bytes())?;
+    } else {
+        places::replace(file, json.as_bytes(), Readers::Usual)?;
+    }
+    Ok(None)
 }
 
 fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory) -> Result<(), Failure> {
