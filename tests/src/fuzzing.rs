@@ -6,6 +6,7 @@
 //! forged, and nothing may panic, loop or take an excessive amount of memory.
 
 mod answers;
+mod backups;
 mod bulletins;
 mod codec;
 mod compat;
@@ -176,6 +177,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "frame", body: codec::frame, seeds: codec::frame_seeds, memory: DECODER },
     Target { name: "record", body: codec::record, seeds: codec::record_seeds, memory: DECODER },
     Target { name: "state", body: codec::state, seeds: codec::state_seeds, memory: OWN_DISK },
+    Target { name: "backup_batches", body: backups::batches, seeds: backups::seeds, memory: DECODER },
     Target { name: "journal", body: journal::journal, seeds: journal::journal_seeds, memory: MACHINE },
     Target {
         name: "genesis",

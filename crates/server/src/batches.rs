@@ -5,7 +5,7 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead as _, BufReader, Read as _, Write},
+    io::{self, BufRead, BufReader, Read as _, Write},
     path::{Path, PathBuf},
 };
 
@@ -82,6 +82,20 @@ pub fn stored_batches(log: &LogReader, from: u64) -> Result<Vec<StoredBatch>, Lo
     Ok(page)
 }
 
+/// Returns the batches in a file's content, up to the first one that is missing or damaged.
+pub fn read_batches(mut content: impl BufRead) -> impl Iterator<Item = StoredBatch> {
+    let mut expected = (1, 0);
+    let next = move || {
+        let mut line = String::new();
+        content.by_ref().take(MAX_LINE_BYTES).read_line(&mut line).ok()?;
+        let batch =
+            StoredBatch::from_line(&line).filter(|batch| (batch.sequence, batch.first) == expected)?;
+        expected = (batch.sequence + 1, batch.end);
+        Some(batch)
+    };
+    std::iter::from_fn(next).fuse()
+}
+
 /// The file of batches beside the tiles of a backup.
 #[derive(Debug, Clone)]
 pub struct BatchFile(pub PathBuf);
@@ -96,17 +110,8 @@ impl BatchFile {
     /// Returns the batches up to the first one that is missing or damaged.
     pub(crate) fn read(&self) -> impl Iterator<Item = StoredBatch> + use<> {
         // Opening a pipe would wait for its writer.
-        let mut file = self.0.is_file().then(|| File::open(&self.0).ok()).flatten().map(BufReader::new);
-        let mut expected = (1, 0);
-        let next = move || {
-            let mut line = String::new();
-            file.as_mut()?.take(MAX_LINE_BYTES).read_line(&mut line).ok()?;
-            let batch =
-                StoredBatch::from_line(&line).filter(|batch| (batch.sequence, batch.first) == expected)?;
-            expected = (batch.sequence + 1, batch.end);
-            Some(batch)
-        };
-        std::iter::from_fn(next).fuse()
+        let file = self.0.is_file().then(|| File::open(&self.0).ok()).flatten();
+        file.map(BufReader::new).into_iter().flat_map(read_batches)
     }
 
     /// Returns the number of entries whose batches the file has undamaged.

@@ -81,7 +81,7 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
-    pub use crate::batches::{BatchFile, StoredBatch, stored_batches};
+    pub use crate::batches::{BatchFile, StoredBatch, read_batches, stored_batches};
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
     pub use crate::last_stop::last_stop;
