@@ -148,6 +148,12 @@ impl OutsideWitnesses {
     /// Makes the latest certified checkpoint the candidate, unless the present one may yet succeed. Witnesses that
     /// are slower than the log would otherwise never cosign the same checkpoint.
     fn advance(&mut self) -> Result<(), Failure> {
+        if let Some(candidate) = &self.candidate
+            && lacks_only_rest(&self.peers, &candidate.certified, Instant::now())
+        {
+            self.served.excuse();
+        }
+
         let is_promising = self.peers.values().any(|peer| peer.is_expected(Instant::now()));
         if self.candidate.as_ref().is_some_and(|candidate| !candidate.is_served) && is_promising {
             return Ok(());
@@ -273,6 +279,12 @@ impl OutsideWitnesses {
     }
 }
 
+/// Returns true if all witnesses work, and one has yet to be asked for the candidate because it rests.
+fn lacks_only_rest(peers: &BTreeMap<String, Peer>, certified: &Arc<str>, now: Instant) -> bool {
+    peers.values().all(|peer| peer.backoff.failures() == 0)
+        && peers.values().any(|peer| now < peer.rests_until && peer.settled.as_ref() != Some(certified))
+}
+
 impl Peer {
     fn new() -> Self {
         Self {
@@ -336,5 +348,21 @@ mod tests {
 
         let _ = peer.backoff.failed(0.0);
         assert!(!delays(&peer, 1));
+    }
+
+    #[test]
+    fn an_earned_rest_raises_no_alarm_and_hides_no_failure() {
+        let (now, certified) = (Instant::now(), Arc::<str>::from("a note"));
+        let resting = || Peer { rests_until: now + PAUSE, ..Peer::new() };
+        let is_excused = |peers: Vec<Peer>, at| {
+            let named = peers.into_iter().enumerate().map(|(number, peer)| (number.to_string(), peer));
+            lacks_only_rest(&named.collect(), &certified, at)
+        };
+        assert!(is_excused(vec![resting()], now) && !is_excused(vec![resting()], now + PAUSE));
+        assert!(!is_excused(vec![Peer { settled: Some(certified.clone()), ..resting() }], now));
+
+        let mut failing = resting();
+        let _ = failing.backoff.failed(0.0);
+        assert!(!is_excused(vec![resting(), failing], now));
     }
 }

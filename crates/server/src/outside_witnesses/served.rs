@@ -134,6 +134,13 @@ impl Served {
         self.state().behind_since.get_or_insert_with(Instant::now);
     }
 
+    /// Keeps the time so far from counting towards the alarm.
+    pub(super) fn excuse(&self) {
+        if let Some(since) = &mut self.state().behind_since {
+            *since = Instant::now();
+        }
+    }
+
     /// Serves a note that satisfies the policy. It is stored first, so that a restart never goes back.
     pub(super) fn replace(&self, size: TreeSize, note: String) -> Result<(), DiskError> {
         self.dir.keep_served(&self.origin, note.as_bytes())?;
