@@ -92,6 +92,21 @@ fn a_follower_of_an_empty_log_is_well() {
 }
 
 #[test]
+fn nothing_is_wrong_with_a_guest_that_waits_for_its_federation() {
+    let alone = Alone::init();
+    let _node = alone.run();
+    let (dir, ports) = (alone.parent.path().join("desk"), Ports::reserve());
+    let url = alone.made["http"].as_str().unwrap();
+    let port = ports.base().to_string();
+    let places = ["--follow", url, "--council", url, "--base-port", &port];
+    jurat(["init", path(&dir), "--name", "ben", "--guest"].into_iter().chain(places)).success();
+    let _guest = Node::start(&[], &dir, &alone.parent.path().join("desk.txt"), |_| {});
+    until_true("the member to be asked", || doctor(&dir).stdout.contains("no federation vouches"));
+    doctor(&dir).success();
+    assert_needs_person(&dir, "no federation vouches");
+}
+
+#[test]
 fn a_node_alone_is_made_runs_and_is_well() {
     let alone = Alone::init();
     assert_eq!(alone.made["origin"], "log.example/ana");

@@ -63,6 +63,10 @@ fn alarm(text: &str) -> Trouble {
         let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
         return Wrong.of("witnesses", text, advice);
     }
+    // Every new guest is in this state until its federation has acted.
+    if text.contains("no federation vouches for the node's key") {
+        return Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md");
+    }
     Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
 }
 
