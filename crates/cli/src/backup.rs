@@ -31,10 +31,10 @@ use self::{
     solo_log::SoloLog,
 };
 pub(crate) use self::{
-    copying::{carry_over, sync_folders},
+    copying::{add_withheld, carry_over, sync_folders},
     examination::{Examined, KeyState, examine},
     key_text::KeyText,
-    settings::Settings,
+    settings::{Settings, variables},
 };
 use crate::{
     Failure, files, names,
@@ -45,6 +45,12 @@ use crate::{
 
 /// The folder in a backup with the tiles of a solo log.
 pub(crate) const TILES: &str = "backup-log";
+/// The file in a backup with the settings that came from variables.
+const VARIABLES: &str = "node.env";
+/// The mark's line in a backup that has tiles.
+const HAS_TILES: &str = "It has the log's entries.";
+/// The folder in which the packaged service looks for its nodes.
+const SERVICE_FOLDER: &str = "/var/lib/jurat";
 /// The beginning of the mark's line that names the node's directory.
 const MADE_FROM: &str = "It was made from ";
 
@@ -112,11 +118,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let staging = builder.prefix(".jurat-").tempdir_in(files::directory_of(out)).map_err(unwritable)?;
 
     let time = rfc3339(jurat_server::unix_millis());
-    let mark = format!(
+    let mut mark = format!(
         "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
         made_from(dir)
     );
-    files::write_whole(&staging.path().join(Restored::MARK), mark.as_bytes())?;
     let copied = copy_settings(settings, &config, staging.path())?;
     if config.follow.is_none() {
         let history = kept_history(&copied)?;
@@ -126,6 +131,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             log.copy(&staging.path().join(TILES), output)?;
         }
     }
+    if staging.path().join(TILES).exists() {
+        mark = format!("{mark}{HAS_TILES}\n");
+    }
+    files::write_whole(&staging.path().join(Restored::MARK), mark.as_bytes())?;
     // The key comes last, so that a killed command hardly ever leaves it behind.
     files::write_new_private(&copied.key, key.as_bytes())?;
 
@@ -152,10 +161,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Returns true if a backup lies where its node was, as it does during a restoration.
+/// Returns true if a backup lies where a node was or is expected, as it does during a restoration.
 pub(crate) fn is_in_place_of_node(dir: &Path, restored: &Restored) -> bool {
+    let is_served = dir.canonicalize().is_ok_and(|dir| dir.parent() == Some(Path::new(SERVICE_FOLDER)));
+    is_served || dir.join("data").exists() || has_line(restored, &made_from(dir))
+}
+
+fn has_line(restored: &Restored, wanted: &str) -> bool {
     let mark = read_small(&restored.mark, MAX_FILE_BYTES).ok().flatten().unwrap_or_default();
-    String::from_utf8_lossy(&mark).lines().any(|line| line == made_from(dir))
+    String::from_utf8_lossy(&mark).lines().any(|line| line == wanted)
 }
 
 fn made_from(dir: &Path) -> String {
@@ -220,14 +234,20 @@ fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<C
     copy(&marks.predecessor, &copied_marks.predecessor)?;
     copy(&marks.pending, &copied_marks.pending)?;
     carry_over(config, &copied)?;
+    add_withheld(config, &copied)?;
+    let variables = variables();
+    if !variables.is_empty() {
+        files::write_whole(&to.join(VARIABLES), variables.as_bytes())?;
+    }
     Ok(copied)
 }
 
 fn describe(saved: &Saved) -> String {
-    let entries = saved
-        .log_size
-        .map(|size| format!(", with the {size} entries that were stored by then"))
-        .unwrap_or_default();
+    let entries = match saved.log_size {
+        Some(0) => ", without entries, since none were stored yet: make another once the log has some".into(),
+        Some(size) => format!(", with the {size} entries that were stored by then"),
+        None => String::new(),
+    };
     let key = match (saved.sealed, saved.key_checked) {
         (true, true) => "its key is sealed: keep the passphrase in another place",
         (true, false) => {

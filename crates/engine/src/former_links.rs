@@ -6,7 +6,7 @@
 use jurat_log::{Entry, LeafIndex};
 use jurat_member::{CheckedEntry, CouncilHistory, OrderRefusal, Seat};
 use jurat_store::LogReader;
-use jurat_trust::{Act, KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, Rejection, SignedOperation};
+use jurat_trust::{KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, Rejection, SignedOperation};
 
 use crate::RegistryView;
 
@@ -25,7 +25,7 @@ pub(crate) fn check(
         // This may wait, but only for the holder of such a key. A glance could be made to fail.
         let is_dispensable = is_dispensable(&registry.read().registry, history, &key);
         let is_logged = log.index_of(entry.leaf()).is_ok_and(|index| index.is_some());
-        if !is_dispensable || is_logged || revokes(entry, &key) {
+        if !is_dispensable || is_logged || revokes_itself(entry, &key) {
             continue;
         }
         if entry.is_operation() {
@@ -55,11 +55,11 @@ fn is_dispensable(registry: &Registry, history: &CouncilHistory, link: &KeyBytes
     others.count() >= usize::from(federation.threshold)
 }
 
-/// Returns true if the entry ends the use of this key, which is always welcome.
-fn revokes(entry: &CheckedEntry, link: &KeyBytes) -> bool {
+/// Returns true if the key revokes itself. In its federation's name it could also choose its grace, and a date of theft.
+fn revokes_itself(entry: &CheckedEntry, link: &KeyBytes) -> bool {
     let Ok(Entry::RegistryOperation(operation)) = Entry::decode(&entry.bytes().0) else { return false };
     let Ok(signed) = SignedOperation::decode(operation.as_bytes()) else { return false };
-    matches!(&signed.operation().act, Act::RevokeKey { key, .. } if *key.as_bytes() == link.0)
+    signed.operation().as_self_revocation().is_some_and(|(key, _)| *key.as_bytes() == link.0)
 }
 
 /// Returns the time of the batch with which a member left.

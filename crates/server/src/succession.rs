@@ -73,6 +73,40 @@ impl Succession {
             ),
         )
     }
+
+    /// Returns the problem of a former member's link key that was rotated to a key which is no member's. A rotation needs
+    /// no admin, so a thief can have made it.
+    #[must_use]
+    pub fn rotated(
+        federation: &FederationId,
+        former: &Seat,
+        successor: &str,
+        history: &CouncilHistory,
+    ) -> Option<Trouble> {
+        let link = |seat: &Seat| KeyBytes::from(seat.member.link.key()).to_string();
+        history.seats().all(|seat| link(seat) != successor).then(|| {
+            Warning.of(
+                "succession",
+                format!(
+                    "the key of the former node {} was rotated to {successor}, which is an admin key of {federation}",
+                    former.member.name
+                ),
+                format!(
+                    "if that key isn't yours, run '{}'. If it is, add another key and retire this one",
+                    Self::report_of_theft(federation, former)
+                ),
+            )
+        })
+    }
+
+    /// Returns the command that ends a node's stolen key.
+    #[must_use]
+    pub fn report_of_theft(federation: &FederationId, seat: &Seat) -> String {
+        format!(
+            "jurat federation revoke-key {} --with-successors --stolen-since DATE --as {federation} --key spare.key --node URL",
+            KeyBytes::from(seat.member.link.key())
+        )
+    }
 }
 
 /// Returns the member whose place a member took, if it took one.

@@ -87,6 +87,7 @@ fn a_new_node_key_leaves_nothing_behind() {
 
     for (theft, refusal) in [
         ("federation add-attestors thief.pub --as fed:node-4 --key stolen --key thief.key", "has no part"),
+        ("federation retire-key stolen --grace 365 --as fed:node-4 --key stolen", "has no part"),
         ("withdraw report --reason lies --key stolen", "was retired"),
     ] {
         let refused = run(&format!("{theft} --node URL"));
@@ -104,15 +105,49 @@ fn a_new_node_key_leaves_nothing_behind() {
     let settings = fs::read_to_string(council.dir().join("new-node-4/node.toml")).unwrap();
     assert!(settings.contains("from_anybody = 7") && settings.contains(&format!(":{}\"", ports.base())));
 
-    // A founder without a spare moves its federation with the old directory, and submitting finishes the work.
+    // A founder without a spare moves its federation with the old directory, and submitting finishes the work, also for
+    // an entry that was withheld meanwhile.
     let replace = "council replace new-node-3 --member node-3 --name node-3 -c URL --from council/node-3";
     run(&format!("{replace} {}", places(ports.base() + 2))).success();
+    run(&format!("log withhold council/node-3 {index} --reason meanwhile")).success();
     let (_third, submitted) = take_seat(&council, "node-3", "new-node-4");
     assert!(!submitted.stdout.contains("to do:"), "{submitted:?}");
+    assert!(fs::read_to_string(council.dir().join("new-node-3/withheld")).unwrap().contains("meanwhile"));
     for (name, admins) in [("node-3", 1), ("node-4", 2)] {
         let shown = run(&format!("federation show fed:{name} --node URL --json")).success().json();
         assert_eq!(shown["on_council"], true);
         assert_eq!(shown["admin_keys"].as_array().unwrap().len(), admins);
         assert_eq!(shown["retired_keys"][0]["works"], false);
     }
+}
+
+#[test]
+fn a_thief_who_rotates_the_old_key_is_noticed() {
+    let council = Council::start();
+    let ports = Ports::reserve();
+    let run = |line: &str| run(&council, line);
+    for name in ["spare", "thief"] {
+        let made = run(&format!("keygen --name {name} -o {name}.key"));
+        fs::write(council.dir().join(format!("{name}.pub")), &made.success().stdout).unwrap();
+    }
+    run("federation add-keys spare.pub --threshold 1 --key council/node-4 --key spare.key --node URL")
+        .success();
+    run("backup council/node-4 stolen").success();
+    run("federation rotate-key stolen thief.pub --grace 30 --as fed:node-4 --key stolen --key thief.key --node URL")
+        .success();
+
+    let places = format!("--http 127.0.0.1:{} --peer 127.0.0.1:{}", ports.base(), ports.base() + 1);
+    let replace =
+        "council replace new-node-4 --member node-4 --name node-4 -c URL --from stolen --key spare.key";
+    let requested = run(&format!("{replace} {places}"));
+    assert!(requested.success().stdout.contains("was rotated to"), "{requested:?}");
+    assert!(requested.stderr.contains("later withholdings"), "{requested:?}");
+
+    // Submitting ends the old key's grace, so only the thief's own key remains.
+    let (_fourth, submitted) = take_seat(&council, "node-4", "council/node-3");
+    assert!(submitted.stdout.contains("the old node's key is retired"), "{submitted:?}");
+    until_steps_remain(&council, "new-node-4", 1);
+    run("federation revoke-key stolen --with-successors --stolen-since 2025-03-01 --as fed:node-4 --key spare.key --node URL")
+        .success();
+    until_steps_remain(&council, "new-node-4", 0);
 }

@@ -213,6 +213,8 @@ fn a_backup_is_checked_before_it_is_named_and_afterwards() {
     fs::write(place("sealed/node.key"), &sealed).unwrap();
     fs::write(place("sealed/backup-log/tile/entries/000.p/1"), "damaged").unwrap();
     assert_eq!(run(&solo, "doctor sealed").code, Some(1));
+    fs::remove_dir_all(place("sealed/backup-log")).unwrap();
+    assert_refused(&solo, "doctor --strict sealed", "entries is missing");
 
     // The data moves to a volume, and the old folder stays.
     solo.stop(0);
@@ -224,8 +226,14 @@ fn a_backup_is_checked_before_it_is_named_and_afterwards() {
     backup
         .current_dir(solo.dir())
         .args(["backup", "council/node-1", "moved"])
-        .env("JURAT_DATA", place("volume"));
+        .env("JURAT_DATA", place("volume"))
+        .env("JURAT_HTTP_MINIMUM_INDEX", "1");
     assert_eq!(finish(backup).success().stderr, "");
+    assert_eq!(fs::read_to_string(place("moved/node.env")).unwrap(), "JURAT_HTTP_MINIMUM_INDEX='1'\n");
+    assert_refused(&solo, "council rejoin moved", "moved/node.env");
+
+    fs::create_dir_all(place("moved/data")).unwrap();
+    assert_refused(&solo, "doctor --strict moved", "doesn't start yet");
 }
 
 #[test]

@@ -16,7 +16,7 @@ const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "forks"
 pub(super) const MAX_FILE_BYTES: usize = 64 << 20;
 
 /// Copies the witness's records, the policies and the mirrors' settings to the places that another configuration names.
-/// It replaces no file, and adds the withheld entries to those that are there.
+/// It replaces no file.
 pub(crate) fn carry_over(from: &Config, to: &Config) -> Result<(), Failure> {
     let optional = |config: &Config| {
         let bucket_keys = config.publish.as_ref().and_then(|publish| publish.keys.clone());
@@ -34,13 +34,19 @@ pub(crate) fn carry_over(from: &Config, to: &Config) -> Result<(), Failure> {
             copy(&from.mirrors.join(&log).join(name), &to.mirrors.join(&log).join(name))?;
         }
     }
+    Ok(())
+}
 
-    let mut withheld = read_withheld(from)?;
-    if withheld.0.is_empty() {
-        return Ok(());
+/// Adds one node's withheld entries to another's. Returns the number of those that were new.
+pub(crate) fn add_withheld(from: &Config, to: &Config) -> Result<usize, Failure> {
+    let (mut withheld, own) = (read_withheld(from)?, read_withheld(to)?);
+    let known = own.0.len();
+    withheld.0.extend(own.0);
+    let added = withheld.0.len() - known;
+    if added > 0 {
+        files::write_whole(&Withheld::path(to), withheld.to_text().as_bytes())?;
     }
-    withheld.0.extend(read_withheld(to)?.0);
-    files::write_whole(&Withheld::path(to), withheld.to_text().as_bytes())
+    Ok(added)
 }
 
 pub(super) fn read_withheld(config: &Config) -> Result<Withheld, Failure> {

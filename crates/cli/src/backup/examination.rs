@@ -5,10 +5,13 @@ use std::{path::Path, sync::Arc};
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_member::CouncilHistory;
-use jurat_server::{Config, internal::BatchFile};
+use jurat_server::{
+    Config,
+    internal::{BatchFile, Restored},
+};
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
-use super::{Interruption, KeyText, TILES, copying::read_withheld};
+use super::{HAS_TILES, Interruption, KeyText, TILES, copying::read_withheld, has_line};
 use crate::{
     Failure,
     log_source::LogArguments,
@@ -48,8 +51,7 @@ impl Examined {
     pub(crate) fn doubts(&self) -> Vec<(&'static str, String)> {
         let mut doubts = Vec::new();
         if self.lacks_seat {
-            let found =
-                "its key is not a member's in its history, so it restores only a node that has joined since";
+            let found = "its key has no seat in its history: the node is a former member, or had yet to join";
             doubts.push(("key", found.into()));
         }
         if let Some(CopiedLog { size, dated }) = self.log
@@ -104,6 +106,11 @@ pub(crate) fn examine(
         examined.lacks_seat = seat.is_none_or(|seat| seat.left.is_some());
     }
     if history.council().size() == 1 {
+        if !dir.join(TILES).exists() && Restored::of(&config).is_some_and(|mark| has_line(&mark, HAS_TILES)) {
+            return Err(Failure::Unreachable(format!(
+                "the folder {TILES} with the log's entries is missing"
+            )));
+        }
         examined.log = Some(check_log(&dir.join(TILES), &history, interruption)?);
     }
     Ok(examined)

@@ -7,29 +7,46 @@ use jurat_server::{
     internal::{Restored, Withheld},
 };
 
+use super::VARIABLES;
 use crate::{Failure, files, names, output::Output};
 
 /// Tells the operator what the node has forgotten, and what to do about it.
 pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
     let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?.0.len();
-    let dir = names::shown(dir);
-
     output.complain(&format!(
-        "{dir} is restored from a backup of {}. It becomes the node, so it must be a copy of that backup",
+        "{} is restored from a backup of {}, which withholds {withheld} entries. It becomes the node, so it must be a copy \
+         of that backup",
+        names::shown(dir),
         restored.time
     ));
-    output.complain(&format!(
-        "lost: later withholdings. The backup withholds {withheld} entries, and the node will serve all others: repeat \
-         'jurat log withhold {dir} INDEX' before you start it"
-    ));
-    output.complain("lost: messages, files, gates, and later changes of the settings");
+    output.complain_of(since_backup(dir, config, dir));
+    Ok(())
+}
+
+/// Returns a line for each thing that a backup can't give a node.
+pub(crate) fn since_backup(backup: &Path, config: &Config, node: &Path) -> Vec<String> {
+    let mut lines = vec![
+        format!(
+            "lost: later withholdings. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you \
+             start it",
+            names::shown(node)
+        ),
+        "lost: messages, files, gates, and later changes of the settings".into(),
+    ];
     if fs::read_dir(&config.witness).is_ok_and(|mut logs| logs.next().is_some()) {
-        output.complain(
+        lines.push(
             "lost: later checkpoints that the node has witnessed. It could cosign a fork of them: tell the operators and \
-             readers of those logs",
+             readers of those logs"
+                .into(),
         );
     }
-    Ok(())
+    if backup.join(VARIABLES).exists() {
+        lines.push(format!(
+            "the old node had the variables in {}, which no node reads: set them before you start this one",
+            names::shown(&backup.join(VARIABLES))
+        ));
+    }
+    lines
 }
 
 /// Lets the node start.

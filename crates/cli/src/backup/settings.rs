@@ -2,12 +2,35 @@
 
 use std::{ops::Range, path::Path};
 
+use clap::Args as _;
 use jurat_log::restore_text;
 use jurat_server::Config;
 use toml::de::{DeTable, DeValue};
 
 use super::copying::{MAX_FILE_BYTES, read_small};
 use crate::{Failure, names};
+
+/// The variables that only say where a node's files are.
+const PLACES: [&str; 7] = [
+    "JURAT_KEY",
+    "JURAT_GENESIS",
+    "JURAT_DATA",
+    "JURAT_WITNESS",
+    "JURAT_MIRRORS",
+    "JURAT_HTTP_CHECKPOINT_POLICY",
+    "JURAT_OUTGOING_ROOTS",
+];
+
+/// Returns the settings that `jurat run` would take from variables, as lines for a shell or for systemd.
+pub(crate) fn variables() -> String {
+    let run = crate::run::Arguments::augment_args(clap::Command::new("run"));
+    let line = |argument: &clap::Arg| {
+        let name = argument.get_env()?.to_str().filter(|name| !PLACES.contains(name))?;
+        let value = std::env::var(name).ok().filter(|value| !value.is_empty())?;
+        Some(format!("{name}='{}'\n", value.replace('\'', r"'\''")))
+    };
+    run.get_arguments().filter_map(line).collect()
+}
 
 /// The text of a configuration. A key is named as in `http.listen`.
 pub(crate) struct Settings(pub(crate) String);

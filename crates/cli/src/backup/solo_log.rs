@@ -5,7 +5,7 @@ use std::{fs::File, io::BufWriter, path::Path, sync::Arc, time::Duration};
 use jurat_crypto::NetworkId;
 use jurat_server::{
     Config,
-    internal::{BatchFile, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches},
+    internal::{BatchFile, DiskSpace, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches},
 };
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
 
@@ -44,7 +44,16 @@ impl SoloLog<'_> {
         }
 
         let log = LogArguments::latest_of(data.join("log")).open(None)?;
-        crate::log::copy_log(&log, tiles, output, &|| self.interruption.check())?;
+        let before = DiskSpace::of(data);
+        let may_go_on = || {
+            if before.zip(DiskSpace::of(data)).is_some_and(|(before, now)| has_crossed_limit(before, now)) {
+                let reason =
+                    "the copy would take the room that the node needs: put the backup on another disk";
+                return Err(Failure::Unreachable(reason.into()));
+            }
+            self.interruption.check()
+        };
+        crate::log::copy_log(&log, tiles, output, &may_go_on)?;
 
         // A backup without dates is better than none, and the check of the copy reports the lack.
         if let Err(failure) = self.copy_batches(&BatchFile::beside(tiles), log.size().value()) {
@@ -116,6 +125,27 @@ impl SoloLog<'_> {
                 }
                 next += 1;
             }
+        }
+    }
+}
+
+/// Returns true if the node's disk has fallen below a limit at which it turns writers away. A disk that was below it
+/// already is no reason to refuse a backup.
+fn has_crossed_limit(before: DiskSpace, now: DiskSpace) -> bool {
+    [now.reserve, now.floor].into_iter().any(|limit| now.free < limit && limit <= before.free)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_stops_where_it_takes_the_nodes_room() {
+        let disk = |free| DiskSpace { free, reserve: 100, floor: 10 };
+        for (before, now, stops) in
+            [(500, 100, false), (500, 99, true), (99, 10, false), (99, 9, true), (9, 9, false)]
+        {
+            assert_eq!(has_crossed_limit(disk(before), disk(now)), stops, "{before} {now}");
         }
     }
 }

@@ -19,6 +19,9 @@ use crate::{Failure, client::Client, files, names, output::Output, passphrase::P
 const PENDING: &str = "This node lacks the withheld list, the witness's records and the settings of the node that it \
     replaces. Repeat 'jurat council replace' with --from, or remove this file if they are lost.\n";
 
+/// The beginning of the line in which a successor's mark names the directory from which it has inherited.
+const INHERITED_FROM: &str = "Its files are in ";
+
 /// The remains of the node that an organisation replaces.
 #[derive(Debug, Default, Args)]
 pub(super) struct PredecessorArguments {
@@ -74,22 +77,37 @@ impl Successor<'_> {
                 return Ok(Progress::default());
             }
             files::write_whole(&marks.pending, PENDING.as_bytes())?;
-            let text = format!("This node replaces {} of the same organisation.\n", self.former.member.link);
-            files::write_whole(&marks.predecessor, text.as_bytes())?;
+            self.write_mark(&marks, "")?;
         }
 
-        if let Some(from) = &self.given.from
-            && marks.pending.exists()
-        {
-            self.inherit(from)?;
-            std::fs::remove_file(&marks.pending)
-                .map_err(|error| files::unwritable(&marks.pending, &error))?;
+        if let Some(from) = &self.given.from {
+            if marks.pending.exists() {
+                self.inherit(from)?;
+                std::fs::remove_file(&marks.pending)
+                    .map_err(|error| files::unwritable(&marks.pending, &error))?;
+            } else {
+                self.catch_up(from, &config)?;
+            }
+            let from = from.canonicalize().unwrap_or_else(|_| from.clone());
+            self.write_mark(&marks, &format!("{INHERITED_FROM}{}\n", from.display()))?;
         }
         let mut progress =
             Progress { remaining: marks.not_carried_over().into_iter().collect(), failure: None };
         progress.failure = self.move_federation(&mut progress.remaining).err();
         Ok(progress)
     }
+
+    fn write_mark(&self, marks: &Succession, more: &str) -> Result<(), Failure> {
+        let text =
+            format!("This node replaces {} of the same organisation.\n{more}", self.former.member.link);
+        files::write_whole(&marks.predecessor, text.as_bytes())
+    }
+}
+
+/// Returns the directory from which a successor has inherited.
+fn inherited_from(config: &Config) -> Option<PathBuf> {
+    let mark = std::fs::read_to_string(Succession::of(config).predecessor).ok()?;
+    mark.lines().find_map(|line| line.strip_prefix(INHERITED_FROM)).map(PathBuf::from)
 }
 
 impl Progress {
@@ -135,7 +153,10 @@ pub(super) fn continue_after(
         // The given node may be the one that has just left.
         let mut node = client.clone();
         node.add_spare(&crate::node_dir::local_url(&config));
-        let given = &PredecessorArguments::default();
+        // The old node has run on while the members signed, and may have withheld more.
+        let from =
+            inherited_from(&config).filter(|from| inheritance::read_former(from, former, history).is_ok());
+        let given = &PredecessorArguments { from, keys: Vec::new() };
         let node = Some(node);
         Successor { dir, seed: &seed, former, history, node, given, passphrase: &passphrase, output }
             .take_over()

@@ -16,7 +16,12 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
         Ok(examined) => examined,
         Err(failure) => {
             let found = format!("this backup of {time} can't restore its node: {}", failure.message());
-            return vec![Finding::wrong("backup", found, "make a new one with 'jurat backup'")];
+            let first = if passphrase.is_some() { "check the passphrase, or " } else { "" };
+            return vec![Finding::wrong(
+                "backup",
+                found,
+                format!("{first}make a new one with 'jurat backup'"),
+            )];
         }
     };
     let Examined { name, key, log, .. } = &examined;
@@ -25,7 +30,8 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
         let found = format!("{name} is restored from a backup of {time}, and doesn't start yet");
         Finding::wrong("backup", found, "run 'jurat council rejoin': docs/recovery.md")
     } else {
-        Finding::ok("backup", format!("this is a backup of {name} as of {time}, and its files are sound"))
+        let sound = "its files are sound, and a copy starts after 'jurat council rejoin'";
+        Finding::ok("backup", format!("this is a backup of {name} as of {time}: {sound}"))
     }];
     findings.push(match key {
         KeyState::Plain => Urgency::Note
@@ -36,11 +42,20 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
             )
             .into(),
         KeyState::Opened => Finding::ok("key", "it is sealed, and this passphrase opens it"),
-        KeyState::Unopened => {
-            Finding::warning("key", "it is sealed, and was not opened", "give --passphrase-file to check it")
-        }
+        KeyState::Unopened => Finding::warning(
+            "key",
+            "the backup's key is sealed, and was not opened",
+            "give --passphrase-file to check it",
+        ),
     });
-    findings.extend(log.map(|log| Finding::ok("log", format!("all {} entries are sound", log.size))));
+    findings.extend(log.map(|log| {
+        match log.size {
+            0 => Urgency::Note
+                .of("log", "it has no entries, so it restores the log only with --reach", "make a new backup")
+                .into(),
+            size => Finding::ok("log", format!("all {size} entries are sound")),
+        }
+    }));
     let doubts = examined.doubts().into_iter();
     findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
     findings

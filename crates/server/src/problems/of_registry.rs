@@ -8,8 +8,9 @@ use jurat_api::{
     },
     registry_json::FederationShown,
 };
+use jurat_engine::unix_millis;
 use jurat_member::{CouncilHistory, Seat};
-use jurat_trust::{KeyBytes, Registry, RulesVersion, Status};
+use jurat_trust::{KeyBytes, KeyStanding, MILLIS_PER_DAY, Registry, RulesVersion, Status};
 use serde::Deserialize;
 
 use crate::succession::{Succession, predecessor_of};
@@ -86,11 +87,33 @@ pub(super) fn of_federation(
     };
 
     let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
-    let former = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin);
-    let mut problems: Vec<_> = former.map(|seat| Succession::unretired(&federation.id, seat)).collect();
+    let mut problems = Vec::new();
+    for former in history.seats().filter(|seat| seat.left.is_some()) {
+        let report = registry.key_report(&link(former));
+        if report.federation.is_none_or(|holder| holder.id != federation.id) {
+            continue;
+        }
+        // A retirement leaves a key an hour by default, but a thief can give it a year.
+        let works_on = match report.standing {
+            KeyStanding::InGrace(revocation) => revocation.grace_until.0 > unix_millis() + MILLIS_PER_DAY,
+            _ => is_admin(&former),
+        };
+        problems.extend(works_on.then(|| Succession::unretired(&federation.id, former)));
+        if let Some(successor) = report.successor {
+            problems.extend(Succession::rotated(&federation.id, former, &successor.to_string(), history));
+        }
+    }
+    if registry.key_report(&link(own)).stolen_since.is_some() {
+        problems.push(Warning.of(
+            "federation",
+            "this node's key is reported as stolen, and still holds its seat",
+            "replace the node: docs/operating.md, \"A new key for your own node\"",
+        ));
+    }
 
     // A solo log ends with its key, whatever becomes of its federation.
-    let spares = federation.admin_keys.len().saturating_sub(problems.len() + 1);
+    let nodes = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin).count() + 1;
+    let spares = federation.admin_keys.len().saturating_sub(nodes);
     if is_admin(&own) && spares < usize::from(federation.threshold) && history.council().size() > 1 {
         problems.push(no_spare(&federation));
     }

@@ -73,7 +73,15 @@ impl Successor<'_> {
             self.output.say(&format!("the new node's key is an admin key of {id}"));
         }
 
-        if self.former.left.is_some() && is_admin(&federation, old) {
+        let retired =
+            federation.retired_keys.iter().find(|shown| shown.key == KeyBytes::from(old).to_string());
+        if let Some(successor) = retired.and_then(|shown| shown.successor.as_ref()) {
+            remaining.extend(Succession::rotated(&id, self.former, successor, self.history));
+        }
+        // Whoever has the old key can give it a long grace, which only the third rules let admins end.
+        let is_in_grace =
+            retired.is_some_and(|shown| shown.works) && rules(node)? >= RegistryRules::Third.number();
+        if self.former.left.is_some() && (is_admin(&federation, old) || is_in_grace) {
             remaining.push(Succession::unretired(&id, self.former));
             let others = given
                 .into_iter()
@@ -82,12 +90,12 @@ impl Successor<'_> {
             let Some(signers) = signers.get(..federation.threshold.into()) else { return Ok(()) };
             self.submit(node, &id, Act::RevokeKey { key: *old, grace_until: soonest_end(node)? }, signers)?;
             remaining.pop();
-            self.output.say(&format!(
-                "the old node's key is retired. If it was stolen, look for keys that aren't yours in 'jurat federation show \
-                 {id}', and run 'jurat federation revoke-key {} --stolen-since DATE'",
-                KeyBytes::from(old)
-            ));
+            self.output.say("the old node's key is retired");
         }
+        self.output.say(&format!(
+            "if the old key was stolen, run '{}', and revoke each key in 'jurat federation show {id}' that isn't yours",
+            Succession::report_of_theft(&id, self.former)
+        ));
         Ok(())
     }
 
@@ -136,6 +144,13 @@ fn is_admin(federation: &FederationShown, key: &VerifyingKey) -> bool {
 
 /// Returns the end of the shortest grace period that the rules in force allow.
 fn soonest_end(node: &Client) -> Result<OrderedTime, Failure> {
-    let rules = ask_node::<Summary>(node, &Query::Summary)?.answer.rules;
-    Ok(OrderedTime(if rules < RegistryRules::Second.number() { now().0 + FIRST_RULES_GRACE } else { 0 }))
+    Ok(OrderedTime(if rules(node)? < RegistryRules::Second.number() {
+        now().0 + FIRST_RULES_GRACE
+    } else {
+        0
+    }))
+}
+
+fn rules(node: &Client) -> Result<u8, Failure> {
+    Ok(ask_node::<Summary>(node, &Query::Summary)?.answer.rules)
 }

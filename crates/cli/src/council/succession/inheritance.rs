@@ -2,16 +2,17 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
+use jurat_client::key_file;
 use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
 use jurat_member::{CouncilHistory, Member, Seat};
-use jurat_server::Config;
+use jurat_server::{Config, internal::Restored};
 use jurat_store::{StdFs, WitnessDir};
 
 use super::Successor;
 use crate::{
     Failure,
-    backup::{Settings, carry_over, sync_folders},
+    backup::{Settings, add_withheld, carry_over, losses, sync_folders, variables},
     council::node_files::with_addresses,
     files, names,
 };
@@ -33,7 +34,10 @@ const OWN: [&str; 11] = [
 
 /// Reads the configuration in a directory, which must be that of this member.
 pub(super) fn read_former(from: &Path, former: &Seat, history: &CouncilHistory) -> Result<Config, Failure> {
-    let config = Config::read(from).map_err(Failure::unreachable)?;
+    let written = Config::read(from).map_err(Failure::unreachable)?;
+    // A node's files are where its variables say, but a backup has gathered them.
+    let config =
+        if Restored::of(&written).is_some() { written } else { crate::run::config_in_environment(from)? };
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     if config.name != former.member.name || genesis != *history.genesis() {
         return Err(Failure::Usage(format!(
@@ -55,13 +59,15 @@ impl Successor<'_> {
         let has_run = Config::read(self.dir).is_ok_and(|own| own.data.exists());
         let config = self.inherit_settings(from, &former, has_run)?;
         carry_over(&former, &config)?;
-        self.adopt_witness_records(&config)?;
+        let withheld = add_withheld(&former, &config)?;
+        let witnessed = self.adopt_witness_records(&config)?;
         sync_folders(&config.witness)?;
 
         self.output.say(&format!(
-            "carried over from {}: the withheld list, the witness's records and the settings",
+            "carried over from {}: {withheld} withheld entries, the records of {witnessed} witnessed logs, and node.toml",
             names::shown(from)
         ));
+        self.tell_of_gaps(from, &former, &config);
         if has_run {
             self.output.say("restart the new node, so that it uses these settings");
         }
@@ -71,6 +77,42 @@ impl Successor<'_> {
             );
         }
         Ok(())
+    }
+
+    /// Adds the entries that the old node has withheld since the first copy.
+    pub(super) fn catch_up(&self, from: &Path, config: &Config) -> Result<(), Failure> {
+        let former = read_former(from, self.former, self.history)?;
+        let added = add_withheld(&former, config)?;
+        self.output
+            .say(&format!("carried over from {}: {added} further withheld entries", names::shown(from)));
+        if WitnessDir::new(Arc::new(StdFs), &former.witness)
+            .origins()
+            .is_ok_and(|origins| !origins.is_empty())
+        {
+            self.output.complain(
+                "warning: the witness's records stay those of the first copy. Until each log has sent the new node a \
+                 checkpoint, it could cosign a fork of what the old one has cosigned since",
+            );
+        }
+        Ok(())
+    }
+
+    /// Warns of what the old node had and the new one lacks.
+    fn tell_of_gaps(&self, from: &Path, former: &Config, config: &Config) {
+        if let Some(restored) = Restored::of(former) {
+            self.output.complain(&format!("{} is a backup of {}", names::shown(from), restored.time));
+            self.output.complain_of(losses::since_backup(from, former, self.dir));
+        } else if !variables().is_empty() {
+            self.output.complain(
+                "warning: settings in JURAT_ variables are not carried over: set them for the new node too",
+            );
+        }
+        if key_file::is_sealed(&former.key) && !key_file::is_sealed(&config.key) {
+            self.output.complain(&format!(
+                "warning: the old key is sealed, but the new one is not: 'jurat passphrase {}' seals it",
+                names::shown(self.dir)
+            ));
+        }
     }
 
     fn inherit_settings(&self, from: &Path, former: &Config, has_run: bool) -> Result<Config, Failure> {
@@ -100,8 +142,9 @@ impl Successor<'_> {
         })
     }
 
-    /// Cosigns the former witness's records with the new key, since a witness refuses any other record.
-    fn adopt_witness_records(&self, config: &Config) -> Result<(), Failure> {
+    /// Cosigns the former witness's records with the new key, since a witness refuses any other record. Returns the
+    /// number of logs.
+    fn adopt_witness_records(&self, config: &Config) -> Result<usize, Failure> {
         let own = Member::of_seed(config.name.clone(), self.history.genesis().origin(), self.seed);
         let own = own.map_err(Failure::unreachable)?.cosign;
         let dir = WitnessDir::new(Arc::new(StdFs), &config.witness);
@@ -122,7 +165,7 @@ impl Successor<'_> {
             self.output
                 .say("give the logs that this node witnesses its new keys: 'jurat witness keys' prints them");
         }
-        Ok(())
+        Ok(origins.len())
     }
 
     /// Replaces the former witness's lines. The time stays, since a backup can't tell what the witness saw later.
