@@ -100,7 +100,7 @@ fn restore_the_second_member(calendar: Calendar, council: &Council) {
     for member in [0, 2, 3] {
         council.run_with(member, |node| calendar.give(node));
     }
-    until_true("a quorum", || council.status(0).is_ok_and(|status| status["has_quorum"] == true));
+    until_true("a quorum", || council.status(0).is_some_and(|status| status["has_quorum"] == true));
 
     let rejoin = format!(
         "council rejoin ../council/node-2 --passphrase-file passphrase.txt --council {}",
