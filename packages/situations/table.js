@@ -38,6 +38,12 @@ export function answerTo(source, route) {
   return answers[route] ?? answerTo(base, route);
 }
 
+/** Only the proofs at earlier sizes are recorded with theirs. @param {string} source @param {string} route */
+function withSize(source, route, size) {
+  const earlier = `${route}?size=${size}`;
+  return source in recorded.sources && answerTo(source, earlier) !== 404 ? earlier : route;
+}
+
 /** Serves `/SOURCE/ROUTE` on the loopback interface. @param {typeof answerTo} answerFor */
 export async function serve(answerFor = answerTo) {
   const server = createServer((request, response) => {
@@ -48,7 +54,7 @@ export async function serve(answerFor = answerTo) {
       .map((name) => `${name}=${searchParams.get(name)}`);
     const route = `/${path.join("/")}${query.length > 0 ? "?" : ""}${query.join("&")}`;
 
-    const answer = path.length > 0 ? answerFor(source, route) : 404;
+    const answer = path.length > 0 ? answerFor(source, withSize(source, route, searchParams.get("size"))) : 404;
     if (typeof answer === "number") response.writeHead(answer).end();
     else response.end(typeof answer === "string" ? answer : Buffer.from(answer.base64, "base64"));
   });

@@ -25,7 +25,7 @@
  * @property {{ since: number | null }} [ownClaim]
  * @property {{ since: number | null }} [adminsClaim]
  *
- * @typedef {{ admin: string, status: string, recorded: number, isAdmitted: boolean }} Federation
+ * @typedef {{ admin: string, status: string, ended: number, isAdmitted: boolean }} Federation
  * @typedef {{ kind: string, chapter: number, [detail: string]: any }} Event
  *
  * @typedef {object} Question
@@ -85,7 +85,10 @@ export class Model {
         [claim]: { since },
       });
     /** @param {Partial<Federation>} change */
-    const record = (change) => Object.assign(this.federations[federation], change, { recorded: at });
+    const record = (change) => {
+      const changed = Object.assign(this.federations[federation], change);
+      changed.ended = changed.status === "active" ? NEVER : Math.min(changed.ended, at);
+    };
 
     const effects = {
       attest: () => this.statements.push({ ...event, at, withdrawals: [], isCopied: false, isErased: false }),
@@ -93,7 +96,7 @@ export class Model {
       erase: () => Object.assign(statement, { isErased: true }),
       withdraw: () => statement.withdrawals.push({ at, chapter, key }),
       register: () => {
-        this.federations[federation] = { admin: key, status: "active", recorded: at, isAdmitted: false };
+        this.federations[federation] = { admin: key, status: "active", ended: NEVER, isAdmitted: false };
         Object.assign(this.key(key), { federation, role: "admin", enrolled: at });
       },
       enrol: () => Object.assign(this.key(key), { federation, role: "attestor", enrolled: at }),
@@ -126,8 +129,7 @@ export class Model {
 
   /** The event after which a key's federation vouches for nothing. @param {string} name */
   endOfFederation(name) {
-    const federation = this.federations[this.key(name).federation];
-    return federation && federation.status !== "active" ? federation.recorded : NEVER;
+    return this.federations[this.key(name).federation]?.ended ?? NEVER;
   }
 
   /** @param {Statement} statement @param {Question} question */

@@ -11,17 +11,17 @@ import { isFolder } from "./model.js";
 import { Python, Reader, VERIFIERS } from "./readers.js";
 import { ALBUM, Stage } from "./stage.js";
 
-/** These few stories reach all that is wanted. After a change of draw.js, it may take another seed. */
-const DEFAULT_SEED = 7;
-const DEFAULT_STORIES = 12;
+/** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
+const DEFAULT_SEEDS = [11, 18, 27, 38, 42, 49, 54];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 
 const { JURAT_STORY_SEED, JURAT_STORIES, JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
-const first = Number(JURAT_STORY_SEED ?? DEFAULT_SEED);
-const count = Number(JURAT_STORIES ?? DEFAULT_STORIES);
+const first = Number(JURAT_STORY_SEED ?? 1);
+const count = Number(JURAT_STORIES ?? DEFAULT_SEEDS.length);
 assert.ok(Number.isSafeInteger(first) && Number.isSafeInteger(count) && count > 0, "the seed and count are numbers");
-const seeds = Array.from({ length: count }, (_, offset) => first + offset);
+const isDefault = JURAT_STORY_SEED === undefined && JURAT_STORIES === undefined;
+const seeds = isDefault ? DEFAULT_SEEDS : Array.from({ length: count }, (_, offset) => first + offset);
 
 /** Some questions must have these traits, and some events these kinds. */
 const WANTED = [
@@ -140,7 +140,7 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   }
 });
 
-if (count >= (JURAT_STORY_SEED === undefined ? DEFAULT_STORIES : MANY_STORIES)) {
+if (isDefault || count >= MANY_STORIES) {
   test("the stories reach every kind of event and every outcome", () => {
     const chapters = seeds.flatMap(drawStory);
     const questions = chapters.flatMap((chapter) => chapter.questions);

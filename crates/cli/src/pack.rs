@@ -147,7 +147,7 @@ fn collect(packer: &Packer, arguments: &Arguments, output: Output) -> Result<Dra
     draft.map_err(|error| match error {
         PackError::Failed(failure) => failure,
         PackError::NotValid { .. } => Failure::False(format!(
-            "{error}; attest it, leave it out, or give --receipts if it was attested with -o"
+            "{error}; attest it, leave it out, or give --receipts if it was attested with -o, and --node if in another log"
         )),
         PackError::NoManifest(_) => Failure::False(format!("{error}; 'jurat verify' says why")),
         PackError::SecretKey(_) => Failure::False(format!("{error}: attest its folder again with --exclude")),

@@ -4,6 +4,7 @@ mod answers;
 mod attestor_key;
 mod keys;
 mod node;
+mod record_proof;
 mod records;
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
@@ -37,6 +38,7 @@ pub use attestor_key::{AttestorKey, describe_federation};
 pub(crate) use keys::{Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, by_attestor};
+pub(crate) use record_proof::{Prover, RecordProof};
 pub(crate) use records::Records;
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
@@ -102,8 +104,8 @@ impl Lookup {
         lookup.node.announce(lookup.size());
         // Records prove something only if the members vouch for the checkpoint.
         if anchor.is_some() {
-            let node = lookup.node.clone();
-            lookup.keys.prove_with(move |subject, checkpoint| node.proof(subject, checkpoint));
+            let prover = Prover::new(lookup.node.clone(), &lookup.log);
+            lookup.keys.prove_with(move |subject| prover.ask(subject));
         }
         Ok(Self { claims: Claims::Node, ..lookup })
     }

@@ -5,7 +5,11 @@ use std::{cell::OnceCell, fmt, time::SystemTime};
 use jurat_council::CouncilHistory;
 use jurat_log::Policy;
 
-use crate::{Anchor, Failure, Log, Verdict, Verifier, Vkey, anchor::Signers};
+use crate::{
+    Anchor, Failure, Log, Verdict, Verifier, Vkey,
+    anchor::Signers,
+    lookup::{Answers, Keys},
+};
 
 type Open<'a> = Box<dyn Fn(&mut Verifier) -> Result<Log, Failure> + 'a>;
 
@@ -58,6 +62,12 @@ impl<'a> PinnedLog<'a> {
             Some(Ok((verifier, _))) => verifier,
             _ => &self.verifier,
         }
+    }
+
+    /// Returns the log's answers about keys, if it is open.
+    pub(crate) fn keys(&self) -> Option<&Keys> {
+        let (_, log) = self.opened.get()?.as_ref().ok()?;
+        log.lookup.as_ref().ok()?.keys()
     }
 
     pub(crate) fn confirm(&self, verdict: Verdict) -> Result<Verdict, Failure> {

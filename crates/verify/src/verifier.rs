@@ -166,7 +166,11 @@ impl Verifier {
     }
 
     pub(crate) fn has_pins(&self) -> bool {
-        self.requires_signer || !self.attestors.is_empty() || !self.federations.is_empty()
+        self.requires_signer || self.trusts_anybody()
+    }
+
+    pub(crate) fn trusts_anybody(&self) -> bool {
+        !self.attestors.is_empty() || !self.federations.is_empty()
     }
 
     /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.

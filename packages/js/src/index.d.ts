@@ -413,7 +413,8 @@ export interface Key {
 
 /**
  * Returns the standing statement by which a pinned key vouches for a file or folder, and otherwise rejects with
- * `NotTrusted`. It says yes exactly when `jurat verify --strict` does. The statement may be another than the receipt's.
+ * `NotTrusted`. Given the same evidence, it says yes exactly when `jurat verify --strict` does; for a folder, give it
+ * the newest manifest. The statement may be another than the receipt's.
  * `evidence` is one receipt, or a list, which may be empty if there is a `node`.
  */
 export function trusted(

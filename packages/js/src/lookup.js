@@ -78,7 +78,7 @@ export class Lookup {
       this.records = null;
     }
     // Only with a proof is it known that the members vouch for the subject map.
-    if (proof !== null) this.records ??= new Records(this.source, head.checkpoint);
+    if (proof !== null) this.records ??= new Records(this.source, head.checkpoint, this.tiles);
     return { ...head, sha256, proof, tiles: this.tiles, records: this.records };
   }
 

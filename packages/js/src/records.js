@@ -11,7 +11,14 @@ import { isIncluded } from "./tree.js";
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { DatedStanding } from "./index.js" */
 /** @import { Source } from "./source.js" */
-/** @typedef {{ index: number, body?: Uint8Array, areFifth?: boolean }} Last The index is -1 if there is no entry. */
+/** @import { Tiles } from "./tiles.js" */
+/**
+ * @typedef {object} Last
+ * @property {number} index -1 if there is no entry.
+ * @property {Uint8Array} [body]
+ * @property {boolean} [areFifth]
+ * @property {Uint8Array} [earlier] The chain over the entries before it.
+ */
 /** @typedef {ReturnType<typeof readKey>} KeyRecord */
 
 const [START, FEDERATION, KEY] = [0, 1, 2];
@@ -25,6 +32,10 @@ const HEAD_BYTES = 42;
 const MAX_ROTATIONS = 16;
 /** Number of failures after which a node is asked for no more records. Strangers can bring thousands of keys. */
 const MAX_FAILURES = 16;
+/** Maximum number of a federation's earlier records that are read to find its end. */
+const MAX_EARLIER = 16;
+/** Maximum number of entries that are searched for the start of a record's batch. */
+const MAX_BATCH = 4096;
 
 export const topics = {
   start: Uint8Array.of(START),
@@ -37,13 +48,16 @@ export const subjectOf = (topic) => hex(concat(utf8("standing"), hash(topic).sub
 
 /** The records of a log at one certified checkpoint. */
 export class Records {
-  /** @param {Source} source @param {Checkpoint} checkpoint */
-  constructor(source, checkpoint) {
+  /** @param {Source} source @param {Checkpoint} checkpoint @param {Tiles} tiles */
+  constructor(source, checkpoint, tiles) {
     this.source = source;
     this.checkpoint = checkpoint;
     /** @type {Map<string, Last | null>} */
     this.known = new Map();
     this.failures = 0;
+    this.tiles = tiles;
+    /** The ends of federations, by id; null if unproven. @type {Map<string, number | null>} */
+    this.ends = new Map();
   }
 
   /**
@@ -63,8 +77,9 @@ export class Records {
     const federation = holder && last?.body ? readFederation(holder.id, last.body) : null;
     if (holder && !federation) return undefined;
     // The admins of a federation that has ended can't be relied on to retire a key or report it stolen.
-    const ends = [record.term.retired_index, last && federation?.status !== "active" ? last.index : null];
-    const retired = Math.min(...ends.map((end) => end ?? Infinity));
+    const end = last && federation && federation.status !== "active" ? await this.end(federation.id, last) : Infinity;
+    if (end === null) return undefined;
+    const retired = Math.min(record.term.retired_index ?? Infinity, end);
 
     const now = Math.max(Date.parse(asOf ?? "") || 0, Number(this.checkpoint.batch?.time));
     const revoked = revocation && (now <= revocation.until ? "in-grace" : "revoked");
@@ -84,6 +99,41 @@ export class Records {
       log_size: Number(this.checkpoint.size),
       proven: Boolean(holder || revocation) || !hasGap,
     };
+  }
+
+  /** Returns the first of a federation's trailing records that are not active. @param {string} id @param {Last} last */
+  async end(id, last) {
+    if (!this.ends.has(id)) this.ends.set(id, await this.findEnd(id, last).catch((error) => reportOf(error) && null));
+    return this.ends.get(id) ?? null;
+  }
+
+  /** @param {string} id @param {Last} last */
+  async findEnd(id, last) {
+    let later = last;
+    for (let read = 0; read < MAX_EARLIER; read += 1) {
+      const record = await this.before(topics.federation(id), later);
+      if (!record?.body) break;
+      if (readFederation(id, record.body).status === "active") return later.index;
+      later = record;
+    }
+    return null;
+  }
+
+  /**
+   * Returns the record before another. A node proves only the last record at a certified size, so it is asked about the
+   * log without the later record's batch, which begins with an ordered time.
+   * @param {Uint8Array} topic
+   * @param {Last} later
+   */
+  async before(topic, later) {
+    for (let size = later.index - 1; size > Math.max(0, later.index - MAX_BATCH); size -= 1) {
+      if (!equal((await this.tiles.entry(BigInt(size))).subarray(0, 2), [1, 5])) continue;
+      const answer = await this.source.json(`api/v1/subjects/${subjectOf(topic)}/proof?size=${size}`);
+      const record = later.earlier && readLast(answer, topic, later.earlier);
+      if (record) await this.tiles.prove(BigInt(record.index), record.entry);
+      return record;
+    }
+    return null;
   }
 
   /** @param {Uint8Array} key @param {Last} start */
@@ -131,21 +181,30 @@ export class Records {
       return { index: -1, areFifth: isCertified && toOctets(input).startsWith("jurat/v5/registry\n") };
     }
 
-    const last = fieldsOf(answer.last);
-    const [index, earlier] = [last.index, parseHexHash(last.earlier)];
-    if (typeof index !== "number" || !Number.isSafeInteger(index) || index < 0 || !earlier) return null;
-    if (!equal(chainOf([BigInt(index)], earlier), entries.chain)) return null;
-
-    const entry = fromBase64(textOf(last.entry)) ?? BLANK;
-    const hashes = itemsOf(last.hashes).map(parseHexHash);
-    const end = HEAD_BYTES + topic.length;
-    const isRecord = equal(entry.subarray(0, 2), [1, 7]) && equal(entry.subarray(HEAD_BYTES, end), topic);
-    const inclusion = { ...checkpoint, leaf: hash([0], entry), index: BigInt(index), hashes };
-    return {
-      index,
-      body: isRecord && !hashes.includes(null) && isIncluded(inclusion) ? entry.subarray(end) : undefined,
-    };
+    const last = readLast(answer, topic, entries.chain);
+    if (!last) return null;
+    const hashes = itemsOf(fieldsOf(answer.last).hashes).map(parseHexHash);
+    const inclusion = { ...checkpoint, leaf: hash([0], last.entry), index: BigInt(last.index), hashes };
+    return !hashes.includes(null) && isIncluded(inclusion) ? last : { index: last.index };
   }
+}
+
+/**
+ * Returns the entry in an answer if a chain ends with its index. Its bytes are not proven yet.
+ * @param {Record<string, unknown>} answer
+ * @param {Uint8Array} topic
+ * @param {Uint8Array} chain
+ */
+function readLast(answer, topic, chain) {
+  const last = fieldsOf(answer.last);
+  const [index, earlier] = [last.index, parseHexHash(last.earlier)];
+  if (typeof index !== "number" || !Number.isSafeInteger(index) || index < 0 || !earlier) return null;
+  if (!equal(chainOf([BigInt(index)], earlier), chain)) return null;
+
+  const entry = fromBase64(textOf(last.entry)) ?? BLANK;
+  const end = HEAD_BYTES + topic.length;
+  const isRecord = equal(entry.subarray(0, 2), [1, 7]) && equal(entry.subarray(HEAD_BYTES, end), topic);
+  return { index, earlier, entry, body: isRecord ? entry.subarray(end) : undefined };
 }
 
 /** @param {string} id @param {Uint8Array} body */

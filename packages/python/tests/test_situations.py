@@ -33,6 +33,9 @@ class Recording(http.server.BaseHTTPRequestHandler):
         _, source, path = url.path.split("/", 2)
         query = "&".join(pair for pair in url.query.split("&") if pair.startswith(("subject=", "after=")))
         route = f"/{path}?{query}".removesuffix("?")
+        # Only the proofs at earlier sizes are recorded with theirs.
+        if url.query.startswith("size=") and answer_to(source, f"{route}?{url.query}") != 404:
+            route += f"?{url.query}"
         self.server.routes.add(route)
 
         answer = self.server.tampered.get(route) or answer_to(source, route)

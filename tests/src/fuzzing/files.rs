@@ -50,7 +50,7 @@ pub(super) fn pack_seeds() -> Vec<Seed> {
 
 pub(super) fn bag_info(input: &[u8]) -> Option<()> {
     for (subject, proof) in jurat_verify::internal::pack::records::parse_records(input)? {
-        assert_eq!(proof.proven.sha256.parse().ok(), Some(subject));
+        assert_eq!(proof.answer.proven.sha256.parse().ok(), Some(subject));
     }
     Some(())
 }

@@ -299,25 +299,49 @@ fn a_pack_is_judged_as_its_node_would_judge() {
         }
     }
 
-    // Without one of its records a pack is in doubt. Without all, it is like an old one, and says so.
+    // A stranger's manifest hides no file that is missing from a subfolder.
+    solo.files("site/docs/index site/docs/errata");
+    submit("attest site --manifest --key desk.key");
+    solo.remove("site/docs/errata");
+    submit("attest site --manifest --key eve.key");
+    assert_says(&solo.verify("site/docs --strict --federation fed:node-1 --node {node}"), 1, "1 missing");
+
+    // Without one of its records a pack is in doubt. Without all, it fails while it says that it has them.
     let info = String::from_utf8(bag["bag-info.txt"].clone()).unwrap();
     let forged_without = |is_dropped: &dyn Fn(&str) -> bool| {
         let kept: String = info.split_inclusive('\n').filter(|line| !is_dropped(line)).collect();
-        let scope = verdict_after(&solo, &bag, |bag| drop(bag.insert("bag-info.txt".into(), kept.into())));
+        verdict_after(&solo, &bag, |bag| drop(bag.insert("bag-info.txt".into(), kept.into())));
         let lines = solo.verify("forged.zip --pack --attestor laptop.pub").json_lines();
-        (
-            scope["pack"]["has_keys"].clone(),
-            lines.into_iter().find(|line| line["file"] == "forged.zip/forged").unwrap(),
-        )
+        lines.into_iter().find(|line| line["file"] == "forged.zip/forged").unwrap()
     };
     let records: Vec<_> = info.lines().filter(|line| line.starts_with("Jurat-Record:")).collect();
     assert!(records.len() > 2, "{info}");
     for record in records {
-        let (_, line) = forged_without(&|line| line.starts_with(record));
+        let line = forged_without(&|line| line.starts_with(record));
         assert!(line["outcome"] == "stolen" || line["doubt"] == "key-unproven", "{line}");
     }
-    let (has_keys, line) = forged_without(&|line| line.starts_with("Jurat-Record:"));
-    assert_eq!([&has_keys, &line["not_asked"]], [&json!(false), &json!(["keys"])]);
+    let without = |bag: &mut Bag, name: &str, start: &str| {
+        let text = String::from_utf8(bag[name].clone()).unwrap();
+        let kept: String = text.split_inclusive('\n').filter(|line| !line.starts_with(start)).collect();
+        bag.insert(name.into(), kept.into());
+    };
+    for start in ["Jurat-Record:", "Jurat-"] {
+        assert_eq!(verdict_after(&solo, &bag, |bag| without(bag, "bag-info.txt", start))["failed"], "pack");
+    }
+
+    // Otherwise it is like an old one, and says so. It clears no finding, and shows no federation.
+    let scope = verdict_after(&solo, &bag, |bag| {
+        without(bag, "bag-info.txt", "Jurat-");
+        without(bag, "data/SUMMARY.txt", "Jurat-");
+    });
+    assert_eq!(scope["pack"]["has_keys"], false);
+    let line = |file: &str, pins: &str| {
+        let lines = solo.verify(&format!("forged.zip --pack {pins}")).json_lines();
+        lines.into_iter().find(|line| line["file"] == format!("forged.zip/{file}")).unwrap()
+    };
+    assert_eq!(line("forged", "--attestor laptop.pub")["not_asked"], json!(["keys"]));
+    assert_eq!(line("debunked", "--attestor desk.pub --attestor laptop.pub")["doubt"], "voided-finding");
+    assert_eq!(line("foreign", "--federation fed:node-1")["valid"], false);
     let old = solo.run("verify forged.zip --pack --policy council/policy");
     assert_says(&old, 1, "it can't show thefts");
     assert_says(&old, 1, "another key withdraws it in entry");

@@ -4,8 +4,8 @@ use std::{cell::Cell, fs, path::Path};
 
 use jurat_tests::{ATTESTED, Attestor, TiledLog, tiled_policy};
 use jurat_verify::{
-    Anchor, Digest, Failure, Found, Location, Outcome, PLAIN_TYPE, PinnedLog, Query, Selection, Sighting,
-    Survey, Tally, Verdict, Verifier, Warning, Watch,
+    Anchor, Digest, Failure, FederationId, Found, Location, Outcome, PLAIN_TYPE, PinnedLog, Query, Selection,
+    Sighting, Survey, Tally, Verdict, Verifier, Warning, Watch,
 };
 
 use crate::verify::paper::{Claim, Paper};
@@ -81,6 +81,30 @@ fn a_receipt_chooses_its_log_and_the_gravest_outcome_counts() {
         let changed = verdict(&file, &logs);
         assert!(changed.outcome() == Outcome::Invalid && !changed.is_of_unknown_log(), "{changed}");
     }
+}
+
+#[test]
+fn a_doubt_in_one_log_is_not_outweighed_by_another() {
+    let (first, second) = (Paper::new("log.example/paper", 1), Paper::new("other.example/paper", 20));
+    let file = first.path("file");
+    first.attest("file", "file.jurat", &claim("desk", "{}"));
+    second.attest("file", first.path("file.0f1e2d3c.jurat"), &claim("lab", "{}"));
+    let outcome =
+        |other: Verifier| verdict(&file, &[verifier(&first, "desk"), other].map(PinnedLog::new)).outcome();
+
+    let nobody = Verifier::new(Anchor::parse(second.policy()).unwrap()).require_signer();
+    assert_eq!(outcome(nobody.clone()), Outcome::Trusted);
+    assert_eq!(outcome(nobody.trust_federation(FederationId::new("fed:lab").unwrap())), Outcome::Unchecked);
+
+    // The second log's receipt loses its cosignatures, and keeps the log's own signature.
+    let path = first.path("file.0f1e2d3c.jurat");
+    let receipt = fs::read_to_string(&path).unwrap();
+    fs::write(
+        path,
+        receipt.split_inclusive('\n').filter(|line| !line.contains("/node-")).collect::<String>(),
+    )
+    .unwrap();
+    assert_ne!(outcome(verifier(&second, "lab")), Outcome::Trusted);
 }
 
 #[test]

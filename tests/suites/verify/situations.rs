@@ -53,7 +53,11 @@ impl Recording {
             .filter(|field| field.starts_with("subject=") || field.starts_with("after="))
             .collect();
         let route = format!("{path}?{}", kept.join("&"));
-        match self.inherited(|source| &source["answers"][route.trim_end_matches('?')]) {
+        // Only the proofs at earlier sizes are recorded with theirs.
+        let is_earlier =
+            query.starts_with("size=") && !self.inherited(|source| &source["answers"][target]).is_null();
+        let route = if is_earlier { target } else { route.trim_end_matches('?') };
+        match self.inherited(|source| &source["answers"][route]) {
             Value::String(text) => Ok(text.clone().into()),
             Value::Object(binary) => {
                 Ok(BASE64.decode(binary["base64"].as_str().unwrap().as_bytes()).unwrap())

@@ -6,7 +6,6 @@ use std::{
 };
 
 use jurat_api::{
-    internal::SubjectAnswer,
     registry_json::{AsOf, KeyQuery, KeyShown},
     time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
@@ -14,7 +13,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
 use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, Status, internal::Term};
 
-use super::{AttestorKey, Node, Records};
+use super::{AttestorKey, Node, RecordProof, Records};
 use crate::{Failure, Statement, replay::Replayed};
 
 /// All that a log shows about keys at one checkpoint.
@@ -37,7 +36,7 @@ pub(crate) struct Membership {
     pub(crate) term: Term,
 }
 
-/// Returns a key's term, given the last record of its federation if that says that the federation is not active. Its admins
+/// Returns a key's term, given the end of its federation: the first of its trailing records that are not active. Its admins
 /// can't be relied on to retire a key or report it stolen from then on, so the key counts as retired.
 pub(crate) fn ending_at(term: Term, end_of_federation: Option<u64>) -> Term {
     Term { retired: term.retired.into_iter().chain(end_of_federation).min(), ..term }
@@ -60,7 +59,7 @@ impl Keys {
     /// Takes the records of standing from `ask`, which returns the unchecked proof about a subject.
     pub(crate) fn prove_with(
         &mut self,
-        ask: impl Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<RecordProof, Failure> + Send + 'static,
     ) {
         self.records = Some(Box::new(Records::new(self.checkpoint.clone(), ask)));
     }

@@ -93,7 +93,12 @@ impl Node {
 
     /// Returns the node's proof about a subject, unchecked.
     pub(crate) fn proof(&self, subject: &Digest, checkpoint: &Checkpoint) -> Result<SubjectAnswer, Failure> {
-        self.get(&format!("/api/v1/subjects/{subject}/proof?size={}", checkpoint.size()))
+        self.proof_at(subject, checkpoint.size().value())
+    }
+
+    /// Like [`proof`](Self::proof), for the log at any certified size.
+    pub(super) fn proof_at(&self, subject: &Digest, size: u64) -> Result<SubjectAnswer, Failure> {
+        self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))
     }
 
     /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,

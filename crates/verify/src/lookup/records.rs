@@ -9,7 +9,7 @@ use data_encoding::BASE64;
 use jurat_api::internal::{LastEntry, SubjectAnswer};
 use jurat_council::internal::{standing_in, standing_subject};
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, InclusionProof, LeafIndex, UnixMillis, leaf_hash};
+use jurat_log::{BatchStamp, Checkpoint, InclusionProof, LeafIndex, SubjectEntries, UnixMillis, leaf_hash};
 use jurat_trust::{
     FederationId, KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion, Status, Voucher,
     internal::{KeyRecord, Standing, Topic},
@@ -18,6 +18,7 @@ use jurat_trust::{
 use super::{
     keys::{Membership, ending_at},
     node::entries_in,
+    record_proof::{RecordProof, has_ended},
 };
 use crate::Failure;
 
@@ -27,7 +28,7 @@ const MAX_ROTATIONS: usize = 16;
 const MAX_FAILURES: u32 = 16;
 
 /// Returns the unchecked proof about a subject.
-type Ask = dyn Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send;
+type Ask = dyn Fn(&Digest) -> Result<RecordProof, Failure> + Send;
 
 /// The records of a log at one certified checkpoint. Each method returns `None` if the source doesn't prove the answer.
 pub(crate) struct Records {
@@ -50,14 +51,14 @@ struct Start {
 enum Last {
     /// There is none. The node may have proven the rules too.
     Absent { are_fifth: bool },
-    /// Its index, and its record if the node proved one.
-    At(u64, Option<Box<Standing>>),
+    /// Its index, its record if the node proved one, and the end of a federation if it proved one.
+    At { index: u64, record: Option<Box<Standing>>, end: Option<u64> },
 }
 
 impl Records {
     pub(crate) fn new(
         checkpoint: Checkpoint,
-        ask: impl Fn(&Digest, &Checkpoint) -> Result<SubjectAnswer, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<RecordProof, Failure> + Send + 'static,
     ) -> Self {
         Self {
             source: Box::new(ask),
@@ -72,27 +73,29 @@ impl Records {
     fn key(&self, key: &KeyBytes) -> Option<KeyRecord> {
         let start = self.start()?;
         match self.last(Topic::Key(*key))? {
-            Last::At(index, record) if index >= start.index => match *record? {
+            Last::At { index, record, .. } if index >= start.index => match *record? {
                 Standing::Key(record) => Some(record),
                 _ => None,
             },
             // Under earlier rules, anyone could attest a reserved subject.
-            Last::At(..) | Last::Absent { .. } => Some(KeyRecord::blank(*key)),
+            Last::At { .. } | Last::Absent { .. } => Some(KeyRecord::blank(*key)),
         }
     }
 
-    /// Returns the last record of a federation, with its index.
-    fn federation(&self, id: &FederationId) -> Option<(u64, Voucher)> {
-        let Last::At(index, record) = self.last(Topic::Federation(id.clone()))? else { return None };
-        if let Standing::Federation(federation) = *record? { Some((index, federation)) } else { None }
+    /// Returns the last record of a federation, with its end if that is proven.
+    fn federation(&self, id: &FederationId) -> Option<(Option<u64>, Voucher)> {
+        let Last::At { record, end, .. } = self.last(Topic::Federation(id.clone()))? else { return None };
+        if let Standing::Federation(federation) = *record? { Some((end, federation)) } else { None }
     }
 
     pub(super) fn membership(&self, key: &KeyBytes) -> Option<Membership> {
         let record = self.key(key)?;
         let mut end = None;
         if let Some((id, _)) = &record.holder {
-            let (index, federation) = self.federation(id)?;
-            end = (federation.status != Status::Active).then_some(index);
+            let (proven, federation) = self.federation(id)?;
+            if federation.status != Status::Active {
+                end = Some(proven?);
+            }
         }
         Some(Membership { term: ending_at(record.term, end), holder: record.holder })
     }
@@ -126,7 +129,7 @@ impl Records {
         *self.start.get_or_init(|| match self.last(Topic::Start)? {
             // Under these rules, a log without records has accepted no operation.
             Last::Absent { are_fifth } => are_fifth.then_some(Start { index: 0, has_gap: false }),
-            Last::At(index, record) => match *record? {
+            Last::At { index, record, .. } => match *record? {
                 Standing::Start { has_gap } => Some(Start { index, has_gap }),
                 _ => None,
             },
@@ -142,8 +145,8 @@ impl Records {
             return None;
         }
         let subject = standing_subject(topic);
-        let answer = (self.source)(&subject, &self.checkpoint);
-        let SubjectAnswer { proven, last, registry } =
+        let answer = (self.source)(&subject);
+        let RecordProof { answer: SubjectAnswer { proven, last, registry }, before } =
             answer.inspect_err(|_| self.failures.update(|count| count + 1)).ok()?;
 
         let Some(entries) = entries_in(&proven, &subject, &self.checkpoint).ok()? else {
@@ -154,9 +157,28 @@ impl Records {
         let last = last?;
         let index = LeafIndex::new(last.index).ok()?;
         let record = self.included(&last, index).filter(|record| record.topic() == *topic);
-        entries
-            .end_with(last.earlier.parse().ok()?, index)
-            .then(|| Last::At(last.index, record.map(Box::new)))
+        let end = self.end(topic, &last, &before);
+        entries.end_with(last.earlier.parse().ok()?, index).then(|| Last::At {
+            index: last.index,
+            record: record.map(Box::new),
+            end,
+        })
+    }
+
+    /// Returns the index of the record after the last active one in `before`, if none is missing up to `last`.
+    fn end(&self, topic: &Topic, last: &LastEntry, before: &[LastEntry]) -> Option<u64> {
+        let mut later = last;
+        for entry in before {
+            let index = LeafIndex::new(entry.index).ok()?;
+            let chain = SubjectEntries::chain(Some(entry.earlier.parse().ok()?), &[index]);
+            let is_next = later.earlier.parse::<Digest>().ok()? == chain;
+            let record = self.included(entry, index).filter(|record| is_next && record.topic() == *topic)?;
+            if !has_ended(&record) {
+                return Some(later.index);
+            }
+            later = entry;
+        }
+        None
     }
 
     fn included(&self, last: &LastEntry, index: LeafIndex) -> Option<Standing> {

@@ -10,6 +10,7 @@ use crate::{
         Enclosing, parent,
         sidecar::{is_aside, with_own_name},
     },
+    lookup::Keys,
     manifest::{
         Loaded,
         folder::{Differences, Folder},
@@ -65,6 +66,7 @@ impl Matcher<'_> {
         &mut self,
         dir: &Path,
         omissions: &mut Omissions,
+        keys: Option<&Keys>,
     ) -> Result<Option<Vec<Assessment>>, Failure> {
         let root = omissions.enter(dir);
         for Enclosing { folder, manifests, name } in
@@ -96,8 +98,7 @@ impl Matcher<'_> {
                 let is_hidden = is_aside(&endorsed.manifest.path, &folder);
                 states.add(dir, endorsed, &differences, is_hidden, |_| {});
             }
-            let settled = states.settle(self.verifier, None);
-            return Ok(Some(settled.into_iter().filter(|one| one.holds.is_none()).collect()));
+            return Ok(Some(states.faults_of_part(self.verifier, keys)));
         }
         Ok(None)
     }

@@ -151,8 +151,23 @@ impl States {
         assessments
     }
 
+    /// Returns the failures of a part of a folder. Its files have verdicts of their own, so a signer who may be a stranger
+    /// can show a fault, but not hide one.
+    pub(super) fn faults_of_part(mut self, verifier: &Verifier, keys: Option<&Keys>) -> Vec<Assessment> {
+        let faults = |states: &Self| -> Vec<Assessment> {
+            states.settle(verifier, keys).into_iter().filter(|one| one.holds.is_none()).collect()
+        };
+        let found = faults(&self);
+        if !found.is_empty() {
+            return found;
+        }
+        self.attested
+            .retain(|one| verifier.trusts(&one.holds.verified.attestor.key().into(), one.index(), keys));
+        faults(&self)
+    }
+
     /// Returns the assessments that follow from the genuine receipts.
-    pub(super) fn settle(&self, verifier: &Verifier, keys: Option<&Keys>) -> Vec<Assessment> {
+    fn settle(&self, verifier: &Verifier, keys: Option<&Keys>) -> Vec<Assessment> {
         let mut all: Vec<_> = self.attested.iter().collect();
         all.sort_by_key(|one| one.age());
 

@@ -128,11 +128,11 @@ impl Survey {
         }
         for dir in &*walked {
             let compare = |log| {
-                let faults = panel.with(log, |matcher| matcher.subfolder(dir, omissions));
+                let faults = panel.with(log, |matcher| matcher.subfolder(dir, omissions, logs[log].keys()));
                 Some((log, faults.unwrap_or_else(|failure| Some(unread(dir, &failure)))?))
             };
-            // As with a whole folder, it is enough to match the manifest in one log.
-            match (0..logs.len()).filter_map(compare).min_by_key(|(_, faults)| !faults.is_empty()) {
+            // An older manifest in one log must not hide a fault in another.
+            match (0..logs.len()).filter_map(compare).min_by_key(|(_, faults)| faults.is_empty()) {
                 None => *may_lack_files = true,
                 Some((_, faults)) if faults.is_empty() => {}
                 Some((log, assessments)) => {
@@ -176,12 +176,18 @@ impl<'a> Panel<'a> {
         if self.open(&views)? {
             views = self.views(target);
         }
-        let verdicts = views.into_iter().map(|view| self.conclude(&target.file, view));
-        let verdicts = verdicts.collect::<Result<Vec<_>, _>>()?;
-        verdicts.into_iter().min_by_key(rank).ok_or_else(|| Failure::Usage("no log is pinned".into()))
+        let mut verdicts = Vec::new();
+        for view in views {
+            let trusts_anybody = self.logs[view.log].verifier().trusts_anybody();
+            let verdict = self.conclude(&target.file, view)?;
+            verdicts.push((rank(&verdict, trusts_anybody), verdict));
+        }
+        let gravest = verdicts.into_iter().min_by_key(|(rank, _)| *rank);
+        gravest.map(|(_, verdict)| verdict).ok_or_else(|| Failure::Usage("no log is pinned".into()))
     }
 
-    /// Returns the views of the logs in which a receipt of the target holds, or else of the one that explains the failure.
+    /// Returns the views of the logs from which the target has receipts. If none of them holds, that is only the log that
+    /// explains the failure.
     fn views(&mut self, target: &Target) -> Vec<View> {
         let logs = 0..self.logs.len();
         let view = |log| {
@@ -210,7 +216,13 @@ impl<'a> Panel<'a> {
         for view in &mut views {
             view.assessments.retain(|one| !(fails_on_checkpoint(one) && genuine.contains(&one.source)));
         }
-        views.retain(|view| view.assessments.iter().any(|one| one.holds.is_some()));
+        // A receipt that fails in its own log, perhaps for lack of a later epoch, may be the one that was withdrawn.
+        views.retain(|view| {
+            let mut all = view.assessments.iter();
+            all.clone().any(|one| one.holds.is_some())
+                || (all.any(|one| !one.report.is_absent && !one.is_beside_the_point())
+                    && self.is_named_by(view))
+        });
         views
     }
 
@@ -243,10 +255,11 @@ impl<'a> Panel<'a> {
     }
 }
 
-/// Orders the verdicts of several logs on one file, the decisive one first. A log in which only strangers have spoken
-/// comes last, so that they can't cast doubt on a file by attesting it there.
-fn rank(verdict: &Verdict) -> (bool, u8) {
-    let is_of_strangers = verdict.statement().is_none() && verdict.outcome() != Outcome::Invalid;
+/// Orders the verdicts of several logs on one file, the decisive one first. A log in which nobody is trusted comes
+/// last, so that strangers can't cast doubt on a file by attesting it there. In any other, a doubt may hide bad news.
+fn rank(verdict: &Verdict, trusts_anybody: bool) -> (bool, u8) {
+    let is_of_strangers =
+        !trusts_anybody && verdict.statement().is_none() && verdict.outcome() != Outcome::Invalid;
     (is_of_strangers, verdict.outcome() as u8)
 }
 

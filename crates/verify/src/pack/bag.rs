@@ -188,6 +188,13 @@ impl Bag {
         Ok(bytes)
     }
 
+    /// Reads the first bytes of an entry.
+    pub(super) fn read_start(&mut self, place: usize, length: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.entry(place)?.take(length).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+
     /// Opens an entry. One byte beyond its stated size is read, so that hidden content changes the digest.
     fn entry(&mut self, place: usize) -> io::Result<Box<dyn Read + '_>> {
         Ok(match &mut self.container {

@@ -18,7 +18,7 @@ use crate::{
     Anchor, Failure,
     evidence::sidecar::MANIFEST_SUFFIX,
     files,
-    lookup::{Lookup, Node, Records},
+    lookup::{Lookup, Node, Prover, Records},
     manifest,
     source::SharedSource,
     tiles::prove_failure,
@@ -84,9 +84,9 @@ impl<'a> Collector<'a> {
     /// that a reader's own questions get, so the pack has exactly what a reader needs.
     pub(super) fn add_records(&mut self) -> Result<(), Failure> {
         let (recorder, recorded) = mpsc::channel();
-        let node = self.node.clone();
-        let records = Records::new(self.lookup.log.checkpoint.clone(), move |subject, checkpoint| {
-            let answer = node.proof(subject, checkpoint);
+        let prover = Prover::new(self.node.clone(), &self.lookup.log);
+        let records = Records::new(self.lookup.log.checkpoint.clone(), move |subject| {
+            let answer = prover.ask(subject);
             // The receiver outlives this closure.
             let _ = recorder.send((*subject, answer.clone()));
             answer
@@ -99,14 +99,15 @@ impl<'a> Collector<'a> {
             }
             // A request that fails must not leave a pack that looks as if the log had no records.
             for (subject, answer) in recorded.try_iter() {
-                let mut answer = answer?;
+                let mut record = answer?;
+                let proven = &mut record.answer.proven;
                 // A reader checks each proof under the pack's own checkpoint.
-                if let Some((proof, _)) = answer.proven.proof.split_once("\n\n") {
-                    answer.proven.proof = format!("{proof}\n");
+                if let Some((proof, _)) = proven.proof.split_once("\n\n") {
+                    proven.proof = format!("{proof}\n");
                 }
-                answer.proven.sha256 = subject.to_string();
+                proven.sha256 = subject.to_string();
                 if has_records {
-                    self.contents.records.insert(subject, answer);
+                    self.contents.records.insert(subject, record);
                 }
             }
         }

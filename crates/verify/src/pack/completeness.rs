@@ -163,7 +163,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let time = CosignedTimes::of(&verified.endorsement, &policy).map(|times| times.as_of);
     let records = contents.records.clone();
     let mut keys = Keys::new(checkpoint.clone(), time, None);
-    keys.prove_with(move |subject, _| {
+    keys.prove_with(move |subject| {
         records.get(subject).cloned().ok_or_else(|| Failure::unreachable("the pack lacks the record"))
     });
     Ok(Recording {

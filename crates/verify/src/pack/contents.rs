@@ -8,7 +8,7 @@ use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
 
 use super::{
     bag::{Bag, BagWriter},
-    records::{RecordProofs, parse_records},
+    records::{RecordProofs, is_marked, parse_records},
 };
 use crate::{evidence::sidecar::MANIFEST_SUFFIX, manifest};
 
@@ -18,6 +18,8 @@ pub const PAGE: &str = "verify.html";
 pub const SUMMARY: &str = "SUMMARY.txt";
 /// Maximum size of all receipts, proofs and manifests of a pack together, in bytes.
 const MAX_EVIDENCE_BYTES: usize = 256 << 20;
+/// Number of bytes at the head of a summary in which it says that the pack has records.
+const SUMMARY_HEAD_BYTES: u64 = 128;
 
 /// The unverified contents of a pack.
 #[derive(Default)]
@@ -49,6 +51,12 @@ impl Contents {
         let mut bag = Bag::open(path)?;
         let records = parse_records(&bag.info)
             .ok_or_else(|| io::Error::other("a record in bag-info.txt is damaged"))?;
+        let summary = bag.payload.get(SUMMARY).map(|(place, _)| *place);
+        let head = summary.map(|place| bag.read_start(place, SUMMARY_HEAD_BYTES)).transpose()?;
+        if records.is_empty() && (is_marked(&bag.info) || head.is_some_and(|head| is_marked(&head))) {
+            return Err(io::Error::other("its records of keys were taken out of bag-info.txt"));
+        }
+
         let mut contents = Self { records, ..Self::default() };
         let mut room = MAX_EVIDENCE_BYTES;
         for (name, (place, digest)) in std::mem::take(&mut bag.payload) {

@@ -3,20 +3,32 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
-use jurat_api::internal::SubjectAnswer;
 use jurat_crypto::Digest;
 
+use crate::lookup::RecordProof;
+
 const LABEL: &str = "Jurat-Record:";
+/// The line by which a pack says that it has records, in `bag-info.txt` and at the head of its summary.
+const MARK: &str = "Jurat-Keys: recorded";
 
 /// A node's unchecked proofs about the subjects that are reserved for records, by subject.
-pub type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
+pub type RecordProofs = BTreeMap<Digest, RecordProof>;
 
 /// Returns the lines for `bag-info.txt`.
 pub(super) fn to_lines(proofs: &RecordProofs) -> serde_json::Result<String> {
-    proofs
-        .values()
-        .map(|proof| Ok(format!("{LABEL} {}\n", BASE64.encode(&serde_json::to_vec(proof)?))))
-        .collect()
+    let lines =
+        proofs.values().map(|proof| Ok(format!("{LABEL} {}\n", BASE64.encode(&serde_json::to_vec(proof)?))));
+    lines.chain([Ok(mark_of(proofs))]).collect()
+}
+
+/// Returns the line with the [`MARK`], or nothing if there are no records.
+pub(super) fn mark_of(proofs: &RecordProofs) -> String {
+    if proofs.is_empty() { String::new() } else { format!("{MARK}\n") }
+}
+
+/// Returns true if a text says that its pack has records.
+pub(super) fn is_marked(text: &[u8]) -> bool {
+    String::from_utf8_lossy(text).split(['\r', '\n']).any(|line| line == MARK)
 }
 
 /// Reads the records in a `bag-info.txt`, or returns `None` if one is damaged. An archive may have added lines of its
@@ -33,8 +45,8 @@ pub fn parse_records(info: &[u8]) -> Option<RecordProofs> {
         while let Some(more) = lines.next_if(|line| line.starts_with([' ', '\t'])) {
             value += more.trim();
         }
-        let proof: SubjectAnswer = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
-        proofs.insert(proof.proven.sha256.parse().ok()?, proof);
+        let proof: RecordProof = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
+        proofs.insert(proof.answer.proven.sha256.parse().ok()?, proof);
     }
     Some(proofs)
 }
@@ -48,11 +60,11 @@ mod tests {
         let subject = Digest::of(b"a key");
         let json = format!(r#"{{"sha256":"{subject}","log_size":1,"entries":0,"proof":"the proof"}}"#);
         let line = to_lines(&[(subject, serde_json::from_str(&json).unwrap())].into()).unwrap();
-        let (start, rest) = line.trim_end().split_at(50);
+        let (start, rest) = line.lines().next().unwrap().split_at(50);
 
         let edited =
             format!("Source-Organization: The\r\n  Archive\r\n{start}\r\n\t{rest}\r\nPayload-Oxum: 1.1\r\n");
-        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].proven.proof, "the proof");
+        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].answer.proven.proof, "the proof");
         assert!(parse_records(start.as_bytes()).is_none());
     }
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use serde_json::value::RawValue;
 
-use super::Pack;
+use super::{Pack, records::mark_of};
 use crate::{
     Statement, Verdict,
     assessment::Assessment,
@@ -24,8 +24,11 @@ A valid statement shows that a key signed a file's digest by a certain time. It 
 the file is true, or who holds the key: anyone can give a key any name.";
 
 pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
-    let mut text =
-        format!("EVIDENCE FROM A JURAT LOG\n\n{}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n", pack.scope());
+    let mark = mark_of(&pack.contents.records);
+    let mut text = format!(
+        "EVIDENCE FROM A JURAT LOG\n{mark}\n{}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n",
+        pack.scope()
+    );
     for (name, digest) in &pack.contents.files {
         text += &format!("{digest}  {}\n", names::shown(name.as_ref()));
     }

@@ -23,7 +23,7 @@ pub(super) struct Standings {
     pub(super) due: VecDeque<Vec<u8>>,
     /// The index of the first record.
     pub(super) start: Option<u64>,
-    /// The federations that are not active, each with the entry that caused its last record.
+    /// The federations that are not active, each with the entry that ended it.
     ended: BTreeMap<FederationId, u64>,
     epoch: Option<Epoch>,
 }
@@ -73,7 +73,7 @@ impl Standings {
             if federation.status == Status::Active {
                 self.ended.remove(&federation.id);
             } else {
-                self.ended.insert(federation.id, index);
+                self.ended.entry(federation.id).or_insert(index);
             }
         }
     }

@@ -382,10 +382,10 @@ impl Inquiry<'_> {
         is_suspect(statement)
     }
 
-    /// Returns true if a finding has a withdrawal that no thief or leaver can have made. Where nothing is known about
-    /// keys, any withdrawal will do.
+    /// Returns true if a finding has a withdrawal that no thief or leaver can have made. A pack without records of keys
+    /// can't show that.
     fn is_cleared(&self, finding: &Statement) -> bool {
-        let Some((answers, keys)) = self.answers.zip(self.keys) else { return true };
+        let Some((answers, keys)) = self.answers.zip(self.keys) else { return false };
         let was_enrolled = keys.was_enrolled(finding, &self.case.verifier.federations);
 
         let is_clean = |index| {

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::Verdict;
 use crate::{
     Outcome, Statement, names,
+    outcome::Fate,
     statement::{claim, shortened},
     withdrawal::Status,
 };
@@ -62,6 +63,14 @@ impl Verdict {
         }
         if let Some(finding) = self.finding().filter(|_| self.outcome() != Outcome::Disputed) {
             warnings.push(format!("its signer logged a finding: {finding}"));
+        }
+        // The first statement has the earliest date, but a later one may correct its words.
+        if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
+            && let Some(last) =
+                self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
+            && let Some(words) = last.words().filter(|words| decisive.words().as_ref() != Some(words))
+        {
+            warnings.push(format!("a later statement stands too: entry {} says {words}", last.index));
         }
 
         for line in &self.lines {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Verdict;
-use crate::{Failure, Outcome, advice::Advice, assessment::Assessment, report::Report};
+use crate::{Failure, Outcome, Question, advice::Advice, assessment::Assessment, report::Report};
 
 /// Sums up verdicts, as the exit code of `jurat verify` does.
 #[derive(Debug)]
@@ -91,11 +91,12 @@ impl Tally {
 
 #[doc(hidden)]
 impl Verdict {
-    /// Returns the [lines](Self::lines) that a tally counts. Offline, a trusted federation's attestor looks like any
-    /// stranger, so the receipts of unpinned keys don't pass.
+    /// Returns the [lines](Self::lines) that a tally counts. Without records of keys, a trusted federation's attestor looks
+    /// like any stranger, so the receipts of unpinned keys don't pass.
     pub fn counted_lines(&self) -> Vec<Assessment> {
         let mut lines = self.lines();
-        if self.log_asked || self.is_by_pack || self.case.verifier.federations.is_empty() {
+        let pack_has_keys = self.is_by_pack && !self.not_asked().contains(&Question::Keys);
+        if self.log_asked || pack_has_keys || self.case.verifier.federations.is_empty() {
             return lines;
         }
         let is_open = |line: &Assessment| line.report.valid && !line.report.pinned;

@@ -231,6 +231,27 @@ fn each_story_has_the_outcome_of_the_rules() {
 }
 
 #[test]
+fn a_later_caption_is_shown_beside_the_first() {
+    assert!(Story::of(&[Vouch(Desk), Vouch(Stranger)]).at_node().warnings().is_empty());
+    let warnings = Story::of(&[Vouch(Desk), Vouch(Desk)]).at_node().warnings();
+    assert_eq!(warnings, [r#"a later statement stands too: entry 1 says "1""#]);
+}
+
+#[test]
+fn the_end_of_a_federation_needs_the_record_before_it() {
+    let mut story = Story::of(&[Enrol(Ana), Vouch(Ana)]);
+    let topics = [Topic::Federation(paper())];
+    let mut earlier = Files::default();
+    story.log.answer(&mut earlier, Vec::new(), &topics);
+    assert!(story.administer(Act::Dissolve, &[Admin.key()]));
+    assert_eq!(story.at_node().doubt(), Some(Doubt::KeyUnproven));
+
+    let mut node = story.node(None);
+    node.0.extend(earlier.0);
+    assert_eq!(story.verdict(node, false, Duration::ZERO).outcome(), Outcome::Trusted);
+}
+
+#[test]
 fn a_log_that_is_kept_goes_stale() {
     let story = Story::of(&[Vouch(Desk)]);
     let [fresh, old] =

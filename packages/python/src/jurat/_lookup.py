@@ -72,7 +72,7 @@ class Lookup:
 
     def records(self, checkpoint: Checkpoint) -> Records:
         if checkpoint.root not in self._last_records:
-            self._last_records = {checkpoint.root: Records(self.source, checkpoint)}
+            self._last_records = {checkpoint.root: Records(self.source, checkpoint, self.tiles(checkpoint))}
         return self._last_records[checkpoint.root]
 
 

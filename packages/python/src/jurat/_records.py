@@ -12,6 +12,7 @@ from ._receipt import is_included
 from ._source import Source, unusable
 from ._subject_map import chain_of, read_proof
 from ._text import Failure, from_base64, parse_hex_hash, sha256, to_base64
+from ._tiles import Tiles
 from ._time import format_milliseconds, is_before
 
 START, FEDERATION, KEY = b"\x00", b"\x01", b"\x02"
@@ -25,6 +26,10 @@ HEAD_BYTES = 42
 MAX_ROTATIONS = 16
 # Number of failures after which a node is asked for no more records. Strangers can bring thousands of keys.
 MAX_FAILURES = 16
+# Maximum number of a federation's earlier records that are read to find its end.
+MAX_EARLIER = 16
+# Maximum number of entries that are searched for the start of a record's batch.
+MAX_BATCH = 4096
 Value = TypeVar("Value")
 
 
@@ -34,6 +39,8 @@ class _Last:
     """-1 if there is no entry."""
     body: bytes | None = None
     are_fifth: bool = False
+    earlier: bytes = b""
+    """The chain over the entries before it."""
 
 
 class _KeyRecord:
@@ -67,6 +74,10 @@ class _KeyRecord:
         return None if theirs is None else "federation", theirs
 
 
+def _subject_of(topic: bytes) -> str:
+    return (b"standing" + sha256(topic)[8:]).hex()
+
+
 def _read_federation(id: str, body: bytes) -> Voucher:
     reader = Reader(body, "registry")
     name = reader.text()
@@ -77,11 +88,13 @@ def _read_federation(id: str, body: bytes) -> Voucher:
 class Records:
     """The records of a log at one certified checkpoint."""
 
-    def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
+    def __init__(self, source: Source, checkpoint: Checkpoint, tiles: Tiles) -> None:
         self._source = source
         self._checkpoint = checkpoint
         self._known: dict[bytes, _Last | None] = {}
         self._failures = 0
+        self._tiles = tiles
+        self._ends: dict[str, int | None] = {}
 
     def standing(self, key: bytes, as_of: str | None) -> Standing | None:
         """A key's standing, if its federation and term are proven. `proven` says whether its revocation is too."""
@@ -96,8 +109,10 @@ class Records:
                 return None
             federation = _read_federation(record.holder[0], last.body)
             # The admins of a federation that has ended can't be relied on to retire a key or report it stolen.
-            if federation.status != "active" and (retired is None or last.index < retired):
-                retired = last.index
+            if federation.status != "active":
+                if (end := self._end(federation.id, last)) is None:
+                    return None
+                retired = end if retired is None else min(retired, end)
 
         state, revoked_at, until = "in-use" if federation else "unknown", None, None
         if record.revocation:
@@ -128,6 +143,39 @@ class Records:
         start = self._last(START)
         return start is not None and start.index < index
 
+    def _end(self, id: str, last: _Last) -> int | None:
+        """The first of a federation's trailing records that are not active, if that is proven."""
+        if id not in self._ends:
+            try:
+                self._ends[id] = self._find_end(id, last)
+            except Failure:
+                self._ends[id] = None
+        return self._ends[id]
+
+    def _find_end(self, id: str, later: _Last) -> int | None:
+        for _ in range(MAX_EARLIER):
+            record = self._before(FEDERATION + prefixed(id), later)
+            if not record.body:
+                break
+            if _read_federation(id, record.body).status == "active":
+                return later.index
+            later = record
+        return None
+
+    def _before(self, topic: bytes, later: _Last) -> _Last:
+        """The record before another.
+
+        A node proves only the last record at a certified size, so it is asked about the log without the later record's
+        batch, which begins with an ordered time.
+        """
+        for size in range(later.index - 1, max(0, later.index - MAX_BATCH), -1):
+            if self._tiles.entry(size).startswith(b"\x01\x05"):
+                answer = self._source.json(f"api/v1/subjects/{_subject_of(topic)}/proof?size={size}")
+                record, entry = self._read_last(answer, topic, later.earlier)
+                self._tiles.prove(record.index, entry)
+                return record
+        raise unusable("the record's batch has no start")
+
     def _key(self, key: bytes, start: _Last) -> _KeyRecord | None:
         last = self._last(KEY + key)
         if not last:
@@ -156,7 +204,7 @@ class Records:
 
     def _ask(self, topic: bytes) -> _Last:
         checkpoint = self._checkpoint
-        subject = (b"standing" + sha256(topic)[8:]).hex()
+        subject = _subject_of(topic)
         answer = self._source.json(f"api/v1/subjects/{subject}/proof?size={checkpoint.size}")
         proof = read_proof(text_of(answer.get("proof")).encode())
         if proof.sha256 != subject:
@@ -168,16 +216,20 @@ class Records:
             is_certified = f"jurat.registry {to_base64(sha256(hashed))}" in checkpoint.extensions
             return _Last(-1, are_fifth=is_certified and hashed.startswith(b"jurat/v5/registry\n"))
 
+        last, entry = self._read_last(answer, topic, proof.entries.chain)
+        hashes = [parse_hex_hash(each) or b"" for each in items_of(fields_of(answer.get("last")).get("hashes"))]
+        is_proven = is_included(sha256(b"\x00", entry), last.index, checkpoint.size, checkpoint.root, hashes)
+        return last if is_proven else _Last(last.index)
+
+    def _read_last(self, answer: dict[str, object], topic: bytes, chain: bytes) -> tuple[_Last, bytes]:
+        """The entry in an answer, with whose index a chain must end. Its bytes are not proven yet."""
         last = fields_of(answer.get("last"))
         index, earlier = last.get("index"), parse_hex_hash(last.get("earlier"))
-        if not isinstance(index, int) or not 0 <= index < checkpoint.size or not earlier:
+        if not isinstance(index, int) or not 0 <= index < self._checkpoint.size or not earlier:
             raise unusable("the proof names no last entry")
-        if chain_of([index], earlier) != proof.entries.chain:
+        if chain_of([index], earlier) != chain:
             raise unusable("the proof's entry is not the last one")
 
         entry = from_base64(text_of(last.get("entry"))) or b""
-        hashes = [parse_hex_hash(each) or b"" for each in items_of(last.get("hashes"))]
         is_record = entry.startswith(b"\x01\x07") and entry.startswith(topic, HEAD_BYTES)
-        if is_record and is_included(sha256(b"\x00", entry), index, checkpoint.size, checkpoint.root, hashes):
-            return _Last(index, entry[HEAD_BYTES + len(topic) :])
-        return _Last(index)
+        return _Last(index, entry[HEAD_BYTES + len(topic) :] if is_record else None, earlier=earlier), entry

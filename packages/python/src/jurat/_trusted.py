@@ -69,7 +69,8 @@ def trusted(
 ) -> Statement:
     """Returns the standing statement by which a pinned key vouches for a file or folder, or raises `NotTrusted`.
 
-    It says yes exactly when `jurat verify --strict` does. The statement may be another than the receipt's.
+    Given the same evidence, it says yes exactly when `jurat verify --strict` does; for a folder, give it the newest
+    manifest. The statement may be another than the receipt's.
     `evidence` is one receipt, or a list, which may be empty if there is a `node`. See `verify` for the options.
     """
     question = Question(file, name, Pins(attestors, federations), type)
