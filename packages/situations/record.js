@@ -8,10 +8,12 @@ import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { utf8 } from "../js/src/bytes.js";
 import { attest, digest, fetchFederation, generateKey, withdraw } from "../js/src/index.js";
 import { MANIFEST_TYPE } from "../js/src/manifest.js";
+import { PLAIN_TYPE } from "../js/src/nature.js";
 import { topics } from "../js/src/records.js";
-import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
+import { STATEMENT_TYPE, signedMessage, withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
 import { Log } from "../js/test/log.js";
@@ -115,9 +117,15 @@ class Newsroom extends Log {
   async copy(id) {
     const attestation = attestationIn(this.receipts[id]);
     const body = writeEnvelope(writeVkey("copy.example", LOG, attestation.attestor.key), attestation);
+    this.keep(`${id}.copy`, await this.post(body));
+  }
+
+  /** Logs an envelope, and returns its receipt. @param {BodyInit} body */
+  async post(body) {
     const headers = { "content-type": "application/json" };
     const response = await fetch(`${this.url}/api/v1/attestations?wait=receipt`, { method: "POST", headers, body });
-    this.keep(`${id}.copy`, (await response.json()).receipt);
+    if (!response.ok) throw new Error(await response.text());
+    return (await response.json()).receipt;
   }
 
   /** Has the program attest a manifest. @param {string} id @param {string} line @param {Record<string, string>} contents */
@@ -365,7 +373,14 @@ async function flood(log) {
   await log.start();
   files["flooded.json"] = log.anchor;
   files.buried = "buried\n";
-  for (let n = 0; n < 110; n += 1) await attest(files.buried, keys.stranger, log.url, log.anchor, { predicate: { n } });
+  // `attest` would read all the earlier statements each time.
+  const subject = [{ digest: { sha256: await digest(files.buried) } }];
+  for (let n = 0; n < 110; n += 1) {
+    const statement = { _type: STATEMENT_TYPE, subject, predicateType: PLAIN_TYPE, predicate: { n } };
+    const unsigned = { payloadType: "application/vnd.in-toto+json", payload: utf8(JSON.stringify(statement)) };
+    const signature = keys.stranger.sign(signedMessage(unsigned));
+    await log.post(writeEnvelope(keys.stranger.vkey, { ...unsigned, signature }));
+  }
   await log.say("buried.finding", "desk", FINDING);
   keepSource("flooded", await answersOf(log.url, log.about("buried")));
 }

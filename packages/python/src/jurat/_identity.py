@@ -212,8 +212,11 @@ def fetch_federation(id: str, node: str) -> Federation:
     keys: list[Standing] = []
     for _ in range(MAX_PAGES):
         page = Source(node).json(f"api/v1/federations/{urllib.parse.quote(id, safe='')}/attestors?skip={len(keys)}")
-        if _read_voucher(page.get("federation")).id != id:
+        federation = _read_voucher(page.get("federation"))
+        if federation.id != id:
             raise unusable("the node's answer is not about this federation")
+        if federation.status != "active":
+            raise unusable(f"{id} has ended, and a list can't say when: pin its id instead")
         date = {name: page[name] for name in ("time", "log_size") if name in page}
         keys += (read_standing(fields_of(key) | date) for key in items_of(page.get("attestors")))
         if "next" not in page:
