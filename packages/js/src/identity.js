@@ -201,7 +201,8 @@ export async function fetchFederation(id, node, { signal } = {}) {
     const page = await source.json(`api/v1/federations/${encodeURIComponent(id)}/attestors?skip=${keys.length}`);
     const federation = readVoucher(page.federation);
     if (federation.id !== id) throw unusable("the node's answer is not about this federation");
-    if (federation.status !== "active") throw unusable(`${id} has ended, and a list can't say when: pin its id instead`);
+    if (federation.status !== "active")
+      throw unusable(`${id} has ended, and a list can't say when: pin its id instead`);
     for (const key of itemsOf(page.attestors)) keys.push(readStanding(key));
     if (!page.next) return { ...federation, ...dateOf(page), keys };
   }
