@@ -2,11 +2,13 @@
 //! retired.
 
 use jurat_api::internal::Trouble;
+use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
-use jurat_crypto::{KeyUse, SigningKey, VerifyingKey};
+use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::internal::Succession;
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, Operation, OrderedTime, RegistryRules, SignedOperation, Status,
+    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,
+    SignedOperation, Status,
 };
 
 use super::Successor;
@@ -14,9 +16,9 @@ use crate::{
     Failure,
     client::Client,
     names,
-    operation::signing_key,
     operation_arguments::now,
     registry::{OpenRegistry, ask_node, if_offered},
+    signer,
 };
 
 /// Time for which a retired key still works under the first rules, which refuse a time in the past, in milliseconds.
@@ -33,13 +35,17 @@ impl Successor<'_> {
         let holder = |key: &VerifyingKey| -> Result<_, Failure> {
             Ok(if_offered(registry.key(key))?.and_then(|shown| shown.federation).map(|holder| holder.id))
         };
-        let link = self.seed.signing_key(KeyUse::Link);
+        let link = Signer::from(SecretKey::Key {
+            name: self.former.member.link.name().clone(),
+            kind: SignatureType::Ed25519,
+            key: self.seed.signing_key(KeyUse::Link),
+        });
         let old = self.former.member.link.key();
-        let given: Vec<SigningKey> = self
+        let given: Vec<Signer> = self
             .given
             .keys
             .iter()
-            .map(|path| signing_key(path, self.passphrase))
+            .map(|path| signer::open(path, self.passphrase))
             .collect::<Result<_, _>>()?;
 
         // A member that joined by a proposal has a federation that doesn't know its link key.
@@ -73,7 +79,15 @@ impl Successor<'_> {
             self.output.say(&format!("the new node's key is an admin key of {id}"));
         }
 
-        if self.former.left.is_some() && is_admin(&federation, old) {
+        let retired =
+            federation.retired_keys.iter().find(|shown| shown.key == KeyBytes::from(old).to_string());
+        if let Some(successor) = retired.and_then(|shown| shown.successor.as_ref()) {
+            remaining.extend(Succession::rotated(&id, self.former, successor, self.history));
+        }
+        // Whoever has the old key can give it a long grace, which only the third rules let admins end.
+        let is_in_grace =
+            retired.is_some_and(|shown| shown.works) && rules(node)? >= RegistryRules::Third.number();
+        if self.former.left.is_some() && (is_admin(&federation, old) || is_in_grace) {
             remaining.push(Succession::unretired(&id, self.former));
             let others = given
                 .into_iter()
@@ -82,45 +96,44 @@ impl Successor<'_> {
             let Some(signers) = signers.get(..federation.threshold.into()) else { return Ok(()) };
             self.submit(node, &id, Act::RevokeKey { key: *old, grace_until: soonest_end(node)? }, signers)?;
             remaining.pop();
-            self.output.say(&format!(
-                "the old node's key is retired. If it was stolen, look for keys that aren't yours in 'jurat federation show \
-                 {id}', and run 'jurat federation revoke-key {} --stolen-since DATE'",
-                KeyBytes::from(old)
-            ));
+            self.output.say("the old node's key is retired");
         }
+        self.output.say(&format!(
+            "if the old key was stolen, run '{}', and revoke each key in 'jurat federation show {id}' that isn't yours",
+            Succession::report_of_theft(&id, self.former)
+        ));
         Ok(())
     }
 
     /// Returns as many admin keys as the federation needs, if there are enough. The old node's key is the last resort.
     fn signers(
         &self,
-        mut keys: Vec<SigningKey>,
+        mut keys: Vec<Signer>,
         federation: &FederationShown,
-    ) -> Result<Option<Vec<SigningKey>>, Failure> {
+    ) -> Result<Option<Vec<Signer>>, Failure> {
         let needed = usize::from(federation.threshold);
         if let Some(from) = &self.given.from
             && keys.len() < needed
             && is_admin(federation, self.former.member.link.key())
         {
-            keys.push(signing_key(from, self.passphrase)?);
+            keys.push(signer::open(from, self.passphrase)?);
         }
         keys.truncate(needed);
         Ok((keys.len() == needed).then_some(keys))
     }
 
-    fn submit(
-        &self,
-        node: &Client,
-        id: &FederationId,
-        act: Act,
-        signers: &[SigningKey],
-    ) -> Result<(), Failure> {
+    fn submit(&self, node: &Client, id: &FederationId, act: Act, signers: &[Signer]) -> Result<(), Failure> {
         let last = ask_node::<Sequences>(node, &Query::Sequences(id.clone()))?.answer.sequences;
         let sequence = last.get(&act.domain()).copied().unwrap_or(0).saturating_add(1);
         let operation = Operation { federation: id.clone(), sequence, act };
+        let network = self.history.genesis().network();
+        let message = operation.message(network);
         let mut signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
         for key in signers {
-            signed.sign(key, self.history.genesis().network()).map_err(Failure::unreachable)?;
+            let signature = key.sign_for(network, &message)?;
+            signed
+                .add(OperationSignature { key: key.verifying_key(), signature })
+                .map_err(Failure::unreachable)?;
         }
 
         let request =
@@ -136,6 +149,13 @@ fn is_admin(federation: &FederationShown, key: &VerifyingKey) -> bool {
 
 /// Returns the end of the shortest grace period that the rules in force allow.
 fn soonest_end(node: &Client) -> Result<OrderedTime, Failure> {
-    let rules = ask_node::<Summary>(node, &Query::Summary)?.answer.rules;
-    Ok(OrderedTime(if rules < RegistryRules::Second.number() { now().0 + FIRST_RULES_GRACE } else { 0 }))
+    Ok(OrderedTime(if rules(node)? < RegistryRules::Second.number() {
+        now().0 + FIRST_RULES_GRACE
+    } else {
+        0
+    }))
+}
+
+fn rules(node: &Client) -> Result<u8, Failure> {
+    Ok(ask_node::<Summary>(node, &Query::Summary)?.answer.rules)
 }
