@@ -32,15 +32,24 @@ fn a_council_with_records_opens_whole_with_its_backup_and_settings() {
 
     let verdicts = run("verify -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 90);
-    for evidence in ["photos", "special/erased.txt", "--pack evidence.zip"] {
+    for evidence in ["photos", "special/erased.txt"] {
         run(&format!("verify {evidence} --council council.json"));
     }
+    // After the pack's own line come the withdrawn caption, the corrected one, and the report.
+    let packed = jurat(calendar, &council, "verify --pack evidence.zip --council council.json --json");
+    let valid: Vec<_> = packed.json_lines().iter().map(|line| line["valid"] == true).collect();
+    assert_eq!((valid, packed.code), (vec![true, false, true, true], Some(1)));
     outcomes_by_the_saved_settings(calendar, &council);
 
     let waiting = fs::read_to_string(saved.join("vote-waiting.txt")).unwrap();
     assert_eq!(run(&format!("proposal show {} --node {url}", waiting.trim()))[0]["status"], "pending");
     run(&format!("attest council.json --key sealed.key --passphrase-file passphrase.txt --node {url}"));
     assert_eq!(council.until_same_log(152), 152);
+    // The oldest saved council, on which the list of metrics is checked, has no samples with these labels.
+    let metrics = council.http(0).get("/metrics").unwrap();
+    for sample in ["jurat_member_rejoins{member=\"node-3\"} 1", "jurat_allowance_used_percent{federation="] {
+        assert!(metrics.text().contains(sample), "{sample}");
+    }
     mail(calendar, &council);
 
     for member in 0..4 {
