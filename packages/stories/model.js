@@ -158,12 +158,16 @@ export class Model {
   view(question, source) {
     const { about, attestors, federations } = question;
     let evidence = question.held.map((number) => this.statements[number]);
-    // A pack takes the private manifest of the folder around a file only if that is named.
-    if (source === "pack" && about === "photo") evidence = evidence.filter(({ form }) => form !== "private-folder");
+    if (source === "pack" && about === "photo") {
+      // A folder's manifest names other files. A pack takes it only if it is public, and a finding or its signer's first.
+      const allowed = evidence.filter(({ form }) => form !== "private-folder");
+      const isFirst = (/** @type {Statement} */ one) => allowed.every(({ key, at }) => key !== one.key || at >= one.at);
+      evidence = allowed.filter((one) => !isFolder(one) || isFinding(one) || isFirst(one));
+    }
 
     const isSecret = source === "node" && evidence.some(isPrivate) && !evidence.some(isEntry);
     const hasPins = attestors.length + federations.length > 0;
-    const isSearched = source !== "offline" && !isSecret && (about === "photo" || hasPins);
+    const isSearched = source !== "offline" && !isSecret && (about === "photo" || hasPins || source === "pack");
     const logged = isSearched ? this.statements.filter(isEntry) : [];
 
     // A pack has the log's receipts, and not the reader's.
@@ -191,7 +195,7 @@ export class Model {
     if (question.isChanged) return answer("invalid");
 
     // Without pins, withdrawal and theft are judged for the receipts' signers.
-    const signers = (source === "pack" ? seen : held).map(({ key }) => key);
+    const signers = (source === "pack" && question.about === "photo" ? seen : held).map(({ key }) => key);
     const pins = {
       attestors: hasPins ? question.attestors : signers,
       federations: isOffline ? [] : question.federations,

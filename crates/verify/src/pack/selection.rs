@@ -181,7 +181,7 @@ impl Selection {
         }
 
         // Any other manifest tells of other names, so it is packed only if the file has no evidence without it, if it
-        // is a finding, or if it is public and proves the earliest date.
+        // is a finding, or if it is public and proves its signer's earliest date.
         let is_packed = |path: &Path| {
             target.named.manifests.contains(path)
                 || located(path).is_some_and(|path| self.chosen.contains(&path))
@@ -204,11 +204,19 @@ impl Selection {
                 self.add_other_manifest(name, manifest, matcher)?;
             }
         }
-        if let Some(Some(earliest)) = unpacked.first()
-            && !earliest.private
-            && !self.sources.contains_key(&paths::spell(&place_of(earliest, name)))
-        {
-            self.add_other_manifest(name, earliest, matcher)?;
+        // The packer doesn't know whom the reader trusts, so a stranger's receipt must not displace another's manifest.
+        let mut dated_signers = HashSet::new();
+        for (assessment, manifest) in holding.iter().zip(&unpacked) {
+            if manifest.is_some_and(|manifest| manifest.private) {
+                continue;
+            }
+            let is_earliest = dated_signers.insert(&assessment.report.fingerprint);
+            if is_earliest
+                && let Some(manifest) = manifest
+                && !self.sources.contains_key(&paths::spell(&place_of(manifest, name)))
+            {
+                self.add_other_manifest(name, manifest, matcher)?;
+            }
         }
         Ok(())
     }
