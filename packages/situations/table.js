@@ -44,11 +44,16 @@ function withSize(source, route, size) {
   return source in recorded.sources && answerTo(source, earlier) !== 404 ? earlier : route;
 }
 
-/** Serves `/SOURCE/ROUTE` on the loopback interface. @param {typeof answerTo} answerFor */
-export async function serve(answerFor = answerTo) {
+/**
+ * Serves `/SOURCE/ROUTE` on the loopback interface.
+ * @param {typeof answerTo} answerFor
+ * @param {(name: string) => string} sourceNamed Returns the source that a name in a URL stands for.
+ */
+export async function serve(answerFor = answerTo, sourceNamed = (name) => name) {
   const server = createServer((request, response) => {
     const { pathname, searchParams } = new URL(request.url, "http://127.0.0.1");
-    const [, source, ...path] = pathname.split("/");
+    const [, name, ...path] = pathname.split("/");
+    const source = sourceNamed(name);
     const query = ["subject", "after"]
       .filter((name) => searchParams.has(name))
       .map((name) => `${name}=${searchParams.get(name)}`);

@@ -21,7 +21,10 @@ const TONES = {
 
 /** The page that is open, and the source that answers beside it. */
 const current = {};
-const server = await serve((_, route) => (route === "/page" ? current.html : answerTo(current.source, route)));
+const server = await serve(
+  (source, route) => (route === "/page" ? current.html : answerTo(source, route)),
+  () => current.source,
+);
 const browser = await launch();
 const page = await browser.newPage({ viewport: { width: 375, height: 667 } });
 after(async () => {
