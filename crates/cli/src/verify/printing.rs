@@ -6,7 +6,7 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_verify::{Doubt, Log, Outcome, Tally, Verdict, Verifier, internal::Report};
+use jurat_verify::{Doubt, Log, Outcome, Question, Tally, Verdict, Verifier, internal::Report};
 
 use super::{Arguments, answer, indirect, words};
 use crate::{Failure, advice::with_flags, names, network::tell_once, output::Output};
@@ -94,6 +94,7 @@ impl<'a> Printer<'a> {
             report.conclusion.outcome = Some(outcome);
             report.conclusion.doubt = (!report.checked).then_some(Doubt::NoEvidence);
             report.conclusion.outcome_reason.clone_from(&report.reason);
+            report.conclusion.not_asked = vec![Question::Findings, Question::Withdrawals, Question::Keys];
         }
         add_advice(&mut report);
         self.tally.count_report(&report);
