@@ -61,7 +61,7 @@ fn documentation() -> Vec<Step> {
 
 fn fresh_stories() -> Vec<Step> {
     let seed = RandomState::new().hash_one(()) % 1_000_000_000;
-    let line = stories().env("JURAT_STORY_SEED", seed.to_string()).env("JURAT_STORIES", "100");
+    let line = stories().env("JURAT_STORY_SEED", seed.to_string()).env("JURAT_STORIES", "200");
     [install_packages(), vec![Step::new("stories", line)]].concat()
 }
 
