@@ -21,6 +21,7 @@ const MAX_BUNDLES: usize = 16;
 
 /// The proof of the last record about a subject.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(not(feature = "pack"), allow(unreachable_pub, reason = "only packs export it"))]
 pub struct RecordProof {
     /// The node's answer.
     #[serde(flatten)]
