@@ -34,7 +34,7 @@ pub struct Attested {
     pub logged: LoggedReceipt,
     /// The content of the manifest, if the claim has one. Nobody can make a private one again.
     pub manifest: Option<Vec<u8>>,
-    /// What the attestor should know, such as that this very statement has been withdrawn.
+    /// Warnings for the attestor, such as that this very statement has been withdrawn.
     pub warnings: Vec<Warning>,
     attestation: Attestation,
     is_private: bool,

@@ -10,14 +10,14 @@ use serde_json::json;
 
 use crate::{Failure, Signer, Warning, checksums, files, manifest, names, secrets};
 
-/// What you say about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
+/// Your claim about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct Claim {
     pub(crate) predicate_type: String,
     /// The text of a JSON object.
     pub(crate) predicate: Option<String>,
-    /// What messages call the predicate.
+    /// The name of the predicate in messages.
     label: String,
     with_names: bool,
     form: Form,

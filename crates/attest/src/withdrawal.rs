@@ -27,7 +27,7 @@ use crate::{
 pub struct Withdrawal<'a> {
     /// The statements to withdraw, oldest first. There is at least one.
     pub targets: Vec<Target>,
-    /// What the attestor should know, such as the statements that stay.
+    /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
     council: &'a Council,
     log: CheckedLog,
@@ -55,7 +55,7 @@ pub struct Target {
 pub struct Withdrawn {
     /// The statements, oldest first, each with the receipt of its withdrawal.
     pub statements: Vec<(Target, LoggedReceipt)>,
-    /// What the attestor should know, such as the statements that stay.
+    /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
 }
 

@@ -31,7 +31,7 @@ pub struct Saved {
     pub earlier_receipt: Option<PathBuf>,
     /// The receipt as the node sent it, with the entry's place in the log.
     pub logged: LoggedReceipt,
-    /// What the attestor should know. A [`Batch`](crate::Batch) reports its warnings as events instead.
+    /// Warnings for the attestor. A [`Batch`](crate::Batch) reports its warnings as events instead.
     pub warnings: Vec<Warning>,
 }
 

@@ -50,7 +50,7 @@ pub(super) struct Unsigned<'a> {
     placed: vec::IntoIter<(Selected, Place)>,
 }
 
-/// What the caller wants of the files.
+/// The caller's choices for the files.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Receipts,

@@ -40,7 +40,7 @@ pub(super) struct Held {
     pub(super) path: PathBuf,
     pub(super) receipt: Receipt,
     pub(super) attestation: Attestation,
-    /// What it says, if it is a plain statement, or endorses a plain manifest of one file.
+    /// Its claim, if it is a plain statement, or endorses a plain manifest of one file.
     pub(super) plain: Option<Plain>,
 }
 
