@@ -80,11 +80,6 @@ fn test_packages(packages: &BTreeSet<Package>) -> Vec<Step> {
     steps
 }
 
-/// Returns the step that compiles each crate alone, and programs outside the workspace that use them.
-pub(crate) fn single_crates() -> Step {
-    step("crates", &format!("packaging/crates.sh {}", target_dir().display()))
-}
-
 /// Returns the steps of the named parts, or of all.
 pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
     if let Some(name) = names.iter().find(|name| !PARTS.contains(&name.as_str())) {
@@ -102,7 +97,8 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
         steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
         let benchmarks =
             step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings");
-        steps.extend([benchmarks, single_crates()].map(Step::in_background));
+        let crates = step("crates", &format!("packaging/crates.sh {} --quick", target_dir().display()));
+        steps.extend([benchmarks, crates].map(Step::in_background));
     }
     if is_wanted("fuzz") {
         steps.extend(install(&[CXX, CARGO_FUZZ]));

@@ -3,7 +3,6 @@
 use std::hash::{BuildHasher, RandomState};
 
 use crate::{
-    checks::single_crates,
     command::CommandLine,
     fuzzing::{SHORT_FUZZING, fuzz_runs},
     platforms::platforms,
@@ -52,6 +51,11 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
         }
     }
     Ok(steps)
+}
+
+/// Returns the step that compiles each crate alone, and programs outside the workspace that use them.
+fn single_crates() -> Step {
+    step("crates", &format!("packaging/crates.sh {}", target_dir().display()))
 }
 
 fn documentation() -> Vec<Step> {
