@@ -12,7 +12,7 @@ use clap::Subcommand;
 
 use super::{Failure, output::Output};
 
-pub(super) use log_choice::replay_all;
+pub(super) use log_choice::{history_for, replay_all};
 pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node, if_offered};
 pub(super) use typed_key::TypedKey;
 use typed_proposal::LEAST_DIGITS;
