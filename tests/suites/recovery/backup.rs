@@ -4,10 +4,11 @@ use std::{
     fs,
     os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, symlink},
     path::Path,
-    process::Command,
+    process::{Command, Stdio},
 };
 
 use jurat_tests::{Council, Node, Place, Ports, command, finish, until_true};
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::{assert_refused, attest, copy, run, start, until_epoch};
 
@@ -298,5 +299,28 @@ fn root_leaves_files_that_the_service_can_open_and_gives_it_no_others() {
     run(&council, "log fsck jurat/node --repair").success();
     for name in ["secret", "council", "council/policy"] {
         assert_eq!(place(name).metadata().unwrap().uid(), operator, "{name}");
+    }
+}
+
+#[test]
+fn a_signal_leaves_nothing_of_a_backup() {
+    let solo = Council::found_at(vec![Place::default()]);
+    solo.run(0);
+    solo.until_answers(0);
+    attest(&solo, 0, "first");
+    let before = names(solo.dir());
+
+    for signal in [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT] {
+        // The command can't finish while it waits for the node's entries.
+        solo.pause(0);
+        let mut backup = command();
+        backup.current_dir(solo.dir()).args(["backup", "council/node-1", "saved"]).stderr(Stdio::null());
+        let mut backup = backup.spawn().unwrap();
+        until_true("the unfinished copy", || names(solo.dir()) != before);
+        kill_process(Pid::from_child(&backup), signal).unwrap();
+        solo.resume(0);
+
+        assert_eq!(backup.wait().unwrap().code(), Some(3), "{signal:?}");
+        assert_eq!(names(solo.dir()), before, "{signal:?}");
     }
 }

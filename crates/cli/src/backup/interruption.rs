@@ -16,7 +16,7 @@ impl Interruption {
         let signalled = {
             let _inside = runtime.enter();
             let interrupted = crate::run::interrupted();
-            let hung_up = hung_up();
+            let hung_up = hung_up_or_quit();
             runtime.spawn(async {
                 tokio::select! {
                     () = interrupted => {}
@@ -36,19 +36,26 @@ impl Interruption {
     }
 }
 
-/// Waits for the end of the terminal. The signal is caught from this call on.
+/// Waits for the end of the terminal, or for its key that quits. The signals are caught from this call on.
 #[cfg(unix)]
-fn hung_up() -> impl Future<Output = ()> {
-    let hangups = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
-    async {
-        match hangups {
-            Ok(mut hangups) => _ = hangups.recv().await,
+fn hung_up_or_quit() -> impl Future<Output = ()> {
+    use tokio::signal::unix::{SignalKind, signal};
+
+    let [hung_up, quit] = [SignalKind::hangup(), SignalKind::quit()].map(signal).map(|signals| async {
+        match signals {
+            Ok(mut signals) => _ = signals.recv().await,
             Err(_) => std::future::pending().await,
+        }
+    });
+    async {
+        tokio::select! {
+            () = hung_up => {}
+            () = quit => {}
         }
     }
 }
 
 #[cfg(not(unix))]
-fn hung_up() -> impl Future<Output = ()> {
+fn hung_up_or_quit() -> impl Future<Output = ()> {
     std::future::pending()
 }
