@@ -11,7 +11,6 @@ use std::{
 use jurat_client::{Client, LoggedReceipt};
 use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Policy};
-use jurat_verify::internal::Signers;
 
 use self::{checks::SignatureChecker, workers::Workers};
 use crate::{Anchor, Failure, Signer};
@@ -48,18 +47,19 @@ impl Council {
     /// Names a council by its history or policy, and by the URLs of its nodes, separated by commas. Nothing is sent to a log
     /// that the anchor doesn't accept, and every receipt is checked against it.
     ///
-    /// If the nodes fail, those whose URLs are in the anchor are asked.
+    /// If the nodes fail, those whose URLs are in the anchor are asked. A fresh receipt has no outside witnesses, so those
+    /// that were [required](Anchor::require_witnesses) on top of a history are not checked.
     pub fn new(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
         let mut client = Client::new(nodes, TIMEOUT)?;
-        for spare in nodes_in(&present_policy(&anchor)?) {
+        for spare in nodes_in(&anchor.present_policy()?) {
             client.add_spare(spare);
         }
-        Self::of(client, Some(anchor))
+        Self::of(client, Some(anchor.without_witnesses()))
     }
 
     /// Like [`new`](Self::new), with only the nodes whose URLs are in the anchor. A history lacks those of the founders.
     pub fn listed_in(anchor: Anchor) -> Result<Self, Failure> {
-        let policy = present_policy(&anchor)?;
+        let policy = anchor.present_policy()?;
         let Some(first) = nodes_in(&policy).next() else {
             return Err(Failure::Usage("the history or policy does not name the nodes of one log".into()));
         };
@@ -121,18 +121,6 @@ impl Council {
 
     fn anchor(&self) -> MutexGuard<'_, Option<Anchor>> {
         self.anchor.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Returns the policy itself, or that of a history's last epoch.
-fn present_policy(anchor: &Anchor) -> Result<Policy, Failure> {
-    match anchor.signers() {
-        Signers::Policy(policy) => Ok(policy.clone()),
-        Signers::Council(history) => {
-            let policy =
-                history.policy_of(history.epoch()).map_err(|error| Failure::False(error.to_string()))?;
-            policy.ok_or_else(|| Failure::False("the council has no policy".into()))
-        }
     }
 }
 

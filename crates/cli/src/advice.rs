@@ -11,6 +11,11 @@ const WORDINGS: &[(Advice, &str)] = &[
         Advice::UseHistory,
         "verify with --council COUNCIL.json, from a node's /api/v1/council, instead of --policy",
     ),
+    (Advice::AddHistory, "add --council COUNCIL.json, from a node's /api/v1/council, beside --policy"),
+    (
+        Advice::AskWitnesses,
+        "'jurat witness ask' gets them for a receipt, and a node with http.checkpoint_policy for its checkpoint",
+    ),
     (Advice::KeepBoth, "keep both with 'jurat council show SOURCE --keep council.json'"),
     (Advice::Replay, "'jurat verify --registry' reads the whole log"),
     (Advice::IsProof, "this is a proof from 'jurat find --prove', not a receipt: give it with --proof"),

@@ -41,10 +41,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
     log: Option<OsString>,
     /// Refuse a log whose checkpoint this policy does not accept
-    #[arg(short = 'p', long, value_name = "FILE", conflicts_with_all = PROOF_FLAGS)]
+    #[arg(short = 'p', long, value_name = "FILE", conflicts_with = "size")]
     policy: Option<PathBuf>,
-    /// Or one that the members in this history of the council have not signed
-    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy", conflicts_with_all = PROOF_FLAGS)]
+    /// Or one that the members in this history of the council have not signed; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "size")]
     council: Option<PathBuf>,
     /// Keep showing what a key signs, from where the last run stopped; the key may be in a file
     #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
@@ -174,9 +174,21 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
     let digest = files::digest_or_hex(&arguments.what)?;
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
-    let size = arguments.size.map_or_else(String::new, |size| format!("?size={size}"));
-    let proven: ProvenSubject =
+
+    // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+    let mut served = None;
+    if let Some(mut anchor) = arguments.anchor()? {
+        signers::update(&mut anchor, node.as_ref())?;
+        served = Some(log_source::LogArguments::latest_of(node).open(Some(&anchor))?);
+    }
+    let size = served.as_ref().map(|log| log.size().value()).or(arguments.size);
+    let size = size.map_or_else(String::new, |size| format!("?size={size}"));
+    let mut proven: ProvenSubject =
         log_source::node(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
+    if let Some(log) = &served {
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
+        proven.proof = proof.with_checkpoint(&log.note).to_string();
+    }
     files::write_whole(out, proven.proof.as_bytes())?;
     output.result(&proven, || {
         let time =

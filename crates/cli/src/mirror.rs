@@ -306,7 +306,7 @@ pub(super) fn chosen_log(
     let named = rules.council.as_deref().map(Path::new);
     let anchor = signers::read(rules.policy.as_deref(), named, rules.network)?
         .ok_or_else(|| Failure::Usage("say whose checkpoints are accepted: --policy or --council".into()))?;
-    let (policy, council) = (signers::present_policy(&anchor)?, anchor.history().cloned());
+    let (policy, council) = (anchor.present_policy()?, anchor.history().cloned());
     if let (None, Some(weakness), Some(path)) =
         (&council, policy.council_weakness(), named.or(rules.policy.as_deref()))
     {

@@ -45,8 +45,8 @@ pub(super) struct Arguments {
     /// Check the node's answers against this policy [default: the node's own history]
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or against this history of the council
-    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    /// Or against this history of the council; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Refuse any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]

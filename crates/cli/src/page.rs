@@ -51,11 +51,11 @@ pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or the council's history, as a node serves it at /api/v1/council
-    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    /// Or the council's history, as a node serves it at /api/v1/council; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Pin this vkey, or the one in a file; readers see the label
     #[arg(long, value_name = "[LABEL=]VKEY")]
@@ -114,6 +114,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Some(Signers::Council(history)) => PageSettings::of_history(history),
         None => PageSettings::default(),
     };
+    if let Some(anchor) = &trust {
+        settings.witnesses = anchor.witness_policy().map(ToString::to_string);
+    }
     settings.made = Some(rfc3339(now().0));
     settings.log = arguments.lookup.first().cloned();
     settings.spare_logs = arguments.lookup.iter().skip(1).cloned().collect();

@@ -18,6 +18,7 @@ use jurat_client::{
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_member::CouncilHistory;
 use jurat_trust::FederationId;
+use jurat_verify::Anchor;
 
 use crate::{
     Failure,
@@ -33,6 +34,7 @@ use crate::{
     passphrase::PassphraseArguments,
     public_key::PublicKey,
     registry::ask_node,
+    signers,
     verify::public_key,
 };
 
@@ -69,6 +71,9 @@ pub(super) struct Arguments {
     /// Also trust the attestors of this federation, whom 'jurat verify --online' looks up; repeatable
     #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
+    /// Require this policy's outside witnesses in the default log, on top of its history
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
     /// Stop trusting this key or federation in all logs, or unpin this log; by its name, id or file; repeatable
     #[arg(long, value_name = "SIGNER|LOG")]
     forget: Vec<OsString>,
@@ -79,11 +84,12 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let (path, _) = config_path()
         .ok_or_else(|| Failure::Usage("there is no home directory: name a file with JURAT_CONFIG".into()))?;
-    let Arguments { sources, key, attestor, federation, forget, .. } = arguments;
+    let Arguments { sources, key, attestor, federation, policy, forget, .. } = arguments;
     if !(sources.is_empty()
         && key.is_none()
         && attestor.is_empty()
         && federation.is_empty()
+        && policy.is_none()
         && forget.is_empty())
     {
         remember(arguments, &path, output)?;
@@ -131,9 +137,27 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
         text.add(List::Keys, &vkey.to_string())?;
     }
     trusted.iter().try_for_each(|key| text.add(List::Keys, key))?;
+    if let Some(policy) = &arguments.policy {
+        text.set("policy", &keep_policy(policy, &changed)?)?;
+    }
     text.write(path)?;
     output.complain_of(notes);
     Ok(())
+}
+
+/// Copies a policy beside the settings, so that the demand doesn't depend on a file that others may replace. Returns the
+/// name of the copy.
+fn keep_policy(file: &Path, settings: &Defaults) -> Result<String, Failure> {
+    let history = settings.default_pin().history()?;
+    let history =
+        history.ok_or_else(|| Failure::Usage("--policy adds to a history: name a node's URL too".into()))?;
+    let name = format!("witnesses-{:.16}.policy", history.genesis().network().to_string());
+
+    let policy = signers::read_file(file)?;
+    Anchor::from(history).require_witnesses(&policy)?;
+    let copy = files::directory_of(&settings.file).join(&name);
+    places::replace(&copy, &policy.present_policy()?.to_bytes(), places::Readers::Usual)?;
+    Ok(name)
 }
 
 /// Describes a federation that the user wants to trust. An unknown id is refused, since anyone could register it.

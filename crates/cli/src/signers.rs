@@ -9,8 +9,7 @@ use clap::{ArgGroup, Args};
 use jurat_client::internal::is_url;
 use jurat_log::{Checkpoint, Note, Policy, TreeSize};
 use jurat_member::MAX_HISTORY_BYTES;
-pub(crate) use jurat_verify::internal::checkpoint;
-use jurat_verify::{Anchor, internal::Signers};
+use jurat_verify::Anchor;
 
 use crate::{
     Failure, files,
@@ -24,8 +23,8 @@ pub(crate) struct SignerArguments {
     /// Refuse a checkpoint that this policy does not accept
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or one that the council with this history has not certified
-    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    /// Or one that the council with this history has not certified; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
 }
 
@@ -40,7 +39,7 @@ pub(crate) fn required() -> ArgGroup {
     ArgGroup::new("trusted").args(["council", "policy"]).required(true).multiple(true)
 }
 
-/// Reads the value of `--council` or else of `--policy`. A file's content decides whether it is a history or a policy.
+/// Reads `--council`, `--policy`, or a history with a policy's witnesses. A file's content decides which it is.
 /// Only `--council` also takes a URL or a directory: someone who asks for a policy must not get a history from there.
 pub(crate) fn read(
     policy: Option<&Path>,
@@ -61,7 +60,14 @@ pub(crate) fn read(
         }
         None => {}
     }
-    Ok(Some(anchor))
+    let Some(policy) = policy else { return Ok(Some(anchor)) };
+    let both = anchor.require_witnesses(&read_file(policy)?);
+    both.map(Some).map_err(|failure| failure.about(&"--policy with --council"))
+}
+
+/// Returns a history with a policy's witnesses, or the policy alone if it describes another council.
+pub(crate) fn beside(history: &Anchor, policy: Anchor) -> Anchor {
+    history.require_witnesses(&policy).unwrap_or(policy)
 }
 
 /// Reads a file with a history or a policy.
@@ -75,24 +81,13 @@ fn parse_file(path: &Path, malformed: fn(String) -> Failure) -> Result<Anchor, F
     Anchor::of_file(&content, &names::shown(path)).map_err(|failure| malformed(failure.message().into()))
 }
 
-/// Returns the policy itself, or that of a history's last epoch.
-pub(crate) fn present_policy(anchor: &Anchor) -> Result<Policy, Failure> {
-    match anchor.signers() {
-        Signers::Policy(policy) => Ok(policy.clone()),
-        Signers::Council(history) => {
-            let policy =
-                history.policy_of(history.epoch()).map_err(|error| Failure::False(error.to_string()))?;
-            policy.ok_or_else(|| Failure::False("the council has no policy".into()))
-        }
-    }
-}
-
-/// Returns the policy by which a checkpoint is checked.
+/// Returns the policy that lists the witnesses of a checkpoint.
 pub(crate) fn policy_for(anchor: &Anchor, note: &Note) -> Result<Policy, Failure> {
     // The checkpoint of an empty log names no epoch.
     let checkpoint =
         Checkpoint::parse(note.text()).ok().filter(|checkpoint| checkpoint.size() != TreeSize::EMPTY);
-    Ok(anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?.policy)
+    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
+    Ok(rule.witnesses.unwrap_or(rule.policy))
 }
 
 /// Like [`Anchor::update`], for any place with a history, such as a node's directory.

@@ -115,11 +115,12 @@ pub(super) struct Arguments {
     /// The policy of the council, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch
-    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch. With both,
+    /// the policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Also check for withdrawals, findings and thefts: reads the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]

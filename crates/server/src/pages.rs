@@ -22,6 +22,9 @@ pub struct PageSettings {
     policies: Vec<EpochPolicy>,
     /// The council's history, which lets the page follow later epochs.
     history: Option<String>,
+    /// The text of a policy whose outside witnesses are required on top of that history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witnesses: Option<String>,
     /// Time at which the page was made, in RFC 3339.
     pub made: Option<String>,
     /// URL at which readers may look things up, or `.` for the page's own folder.

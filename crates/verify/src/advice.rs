@@ -9,6 +9,10 @@ pub enum Advice {
     NewerHistory,
     /// The policy is of another epoch, or too weak.
     UseHistory,
+    /// A policy with outside witnesses is of another epoch, or proves too little alone.
+    AddHistory,
+    /// A checkpoint lacks the reader's witnesses.
+    AskWitnesses,
     /// Two histories conflict.
     KeepBoth,
     /// The source leaves a question open.
@@ -28,6 +32,8 @@ impl fmt::Display for Advice {
         f.write_str(match self {
             Self::NewerHistory => "any source of the log has a newer history",
             Self::UseHistory => "verify with the council's history instead of a policy",
+            Self::AddHistory => "require the policy's witnesses on top of the council's history",
+            Self::AskWitnesses => "they must cosign its checkpoint, or a later one",
             Self::KeepBoth => "keep both histories as evidence",
             Self::Replay => "a replay of the whole log can tell",
             Self::IsProof => "this is a proof about a subject, not a receipt",

@@ -9,7 +9,7 @@ use jurat_log::{
 };
 use jurat_pbft::Epoch;
 
-use crate::{Failure, Source, advice::Advice, secrets::without_values};
+use crate::{Failure, Source, advice::Advice, secrets::without_values, witnesses::Witnesses};
 
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 
@@ -18,7 +18,11 @@ const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 /// Prefer the history, `council.json`. It is right for receipts of every epoch, and a policy for those of one. Get it
 /// from someone you trust, or compare its [network](Self::network) with the id that you know.
 #[derive(Debug, Clone)]
-pub struct Anchor(Arc<Signers>);
+pub struct Anchor {
+    signers: Arc<Signers>,
+    /// The reader's demand on top of a history.
+    witnesses: Option<Arc<Witnesses>>,
+}
 
 /// The signers that a receipt must have.
 #[derive(Debug)]
@@ -33,9 +37,35 @@ pub enum Signers {
 #[derive(Debug, Clone)]
 #[doc(hidden)]
 pub struct Rule {
+    /// A checkpoint that this accepts must also pass [`check_witnesses`](Self::check_witnesses).
     pub policy: Policy,
+    /// The cosignatures that the reader requires on top of a history.
+    pub witnesses: Option<Policy>,
     /// The epoch and the network's id, if the council's history is known.
     pub council: Option<(Epoch, String)>,
+}
+
+impl Rule {
+    /// Checks the reader's witnesses on a note that the policy has accepted, and adds them to its cosigners.
+    pub fn check_witnesses(&self, note: &str, endorsement: &mut Endorsement) -> Result<(), FailedCheck> {
+        let Some(witnesses) = &self.witnesses else { return Ok(()) };
+        let refusal = |reason: String| FailedCheck { check: Check::Quorum.as_str(), reason, checked: true };
+        let note = Note::parse(note.as_bytes()).map_err(|error| refusal(error.to_string()))?;
+        let witnessed = witnesses.check(&note).map_err(|error| match error {
+            EndorsementError::NoQuorum { .. } => refusal(format!(
+                "the council has signed, but your witnesses have given {error}; {}",
+                Advice::AskWitnesses
+            )),
+            _ => refusal(error.to_string()),
+        })?;
+
+        for cosigner in witnessed.cosigners {
+            if !endorsement.cosigners.contains(&cosigner) {
+                endorsement.cosigners.push(cosigner);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// A failed check, with the reason.
@@ -50,13 +80,13 @@ pub struct FailedCheck {
 
 impl From<Policy> for Anchor {
     fn from(policy: Policy) -> Self {
-        Self(Arc::new(Signers::Policy(policy)))
+        Self { signers: Arc::new(Signers::Policy(policy)), witnesses: None }
     }
 }
 
 impl From<CouncilHistory> for Anchor {
     fn from(history: CouncilHistory) -> Self {
-        Self(Arc::new(Signers::Council(Box::new(history))))
+        Self { signers: Arc::new(Signers::Council(Box::new(history))), witnesses: None }
     }
 }
 
@@ -79,6 +109,20 @@ impl Anchor {
                 .map_err(|error| Failure::False(format!("neither a history nor a policy: {error}")))
         };
         parsed.map_err(|failure| failure.map(|reason| format!("{name} is {}", without_values(&reason))))
+    }
+
+    /// Requires the outside witnesses of a policy on top of this history. Unlike the policy alone, the result proves
+    /// times and absence even for a log of one member, and holds in every epoch.
+    ///
+    /// The policy has either no `log` lines, or those and the group `council` of one of the history's epochs. That
+    /// group then stands for the members of each checkpoint's own epoch. Any other policy is refused.
+    pub fn require_witnesses(&self, policy: &Self) -> Result<Self, Failure> {
+        let (Some(history), Signers::Policy(policy), None) =
+            (self.history(), policy.signers(), &self.witnesses)
+        else {
+            return Err(Failure::Usage("requiring witnesses takes one history and one policy".into()));
+        };
+        Ok(Self { witnesses: Some(Arc::new(Witnesses::of(policy, history)?)), ..self.clone() })
     }
 
     /// The network's id in hex. A policy names none.
@@ -108,7 +152,30 @@ impl Anchor {
 #[doc(hidden)]
 impl Anchor {
     pub fn signers(&self) -> &Signers {
-        &self.0
+        &self.signers
+    }
+
+    /// Returns the policy whose witnesses are required on top of the history.
+    pub fn witness_policy(&self) -> Option<&Policy> {
+        self.witnesses.as_deref().map(|witnesses| &witnesses.given)
+    }
+
+    /// Drops the demand for witnesses, whom a node doesn't ask before it gives a receipt.
+    #[must_use]
+    pub fn without_witnesses(self) -> Self {
+        Self { witnesses: None, ..self }
+    }
+
+    /// Returns the policy itself, or that of a history's last epoch.
+    pub fn present_policy(&self) -> Result<Policy, Failure> {
+        match self.signers() {
+            Signers::Policy(policy) => Ok(policy.clone()),
+            Signers::Council(history) => {
+                let policy =
+                    history.policy_of(history.epoch()).map_err(|error| Failure::False(error.to_string()))?;
+                policy.ok_or_else(|| Failure::False("the council has no policy".into()))
+            }
+        }
     }
 
     pub fn epoch(&self) -> Option<Epoch> {
@@ -130,7 +197,7 @@ impl Anchor {
         }
 
         if offered.epoch() > known.epoch() {
-            *self = offered.into();
+            self.signers = Self::from(offered).signers;
         }
         Ok(())
     }
@@ -140,10 +207,12 @@ impl Anchor {
         let about = |reason: String| format!("the checkpoint: {reason}");
         let checkpoint = Checkpoint::parse(note.text()).ok();
         let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
-        let endorsement = rule.policy.check(note).map_err(|error| {
+        let mut endorsement = rule.policy.check(note).map_err(|error| {
             let FailedCheck { reason, checked, .. } = self.explain(&error.into(), checkpoint.as_ref());
             if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
         })?;
+        rule.check_witnesses(&note.to_string(), &mut endorsement)
+            .map_err(|failed| Failure::False(about(failed.reason)))?;
         let times = CosignedTimes::of(&endorsement, &rule.policy);
         Ok((endorsement, times))
     }
@@ -160,7 +229,9 @@ impl Anchor {
     /// another check fails, whatever the policy.
     pub fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
         let history = match self.signers() {
-            Signers::Policy(policy) => return Ok(Ok(Rule { policy: policy.clone(), council: None })),
+            Signers::Policy(policy) => {
+                return Ok(Ok(Rule { policy: policy.clone(), witnesses: None, council: None }));
+            }
             Signers::Council(history) => history,
         };
         let epoch = match checkpoint.map_or(Ok(Epoch(0)), |checkpoint| history.epoch_of(checkpoint)) {
@@ -171,7 +242,9 @@ impl Anchor {
         };
         let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
         let council = Some((epoch, history.genesis().network().to_string()));
-        Ok(policy.map(|policy| Rule { policy, council }).ok_or_else(|| format!("no policy of epoch {epoch}")))
+        let Some(policy) = policy else { return Ok(Err(format!("no policy of epoch {epoch}"))) };
+        let witnesses = self.witnesses.as_ref().map(|witnesses| witnesses.policy(&policy)).transpose()?;
+        Ok(Ok(Rule { policy, witnesses, council }))
     }
 
     /// Explains a failed check, and mentions possible faults of the policy.
@@ -202,13 +275,17 @@ impl Anchor {
     fn reason(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> String {
         let stamp = checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok().flatten());
         match (self.signers(), stamp) {
-            (Signers::Policy(_), Some(stamp))
+            (Signers::Policy(_), _) if matches!(failed, Failed::NotAgreed) => {
+                format!("{failed}, or {}", Advice::AddHistory)
+            }
+            (Signers::Policy(policy), Some(stamp))
                 if stamp.epoch > 0 && matches!(failed.check(), Check::LogSignature | Check::Quorum) =>
             {
+                // A history in place of the policy would drop the demand for outside witnesses.
+                let advice = if has_only_members(policy) { Advice::UseHistory } else { Advice::AddHistory };
                 format!(
-                    "{failed}; the checkpoint is of epoch {} of its council, whose members have changed: {}",
-                    stamp.epoch,
-                    Advice::UseHistory
+                    "{failed}; the checkpoint is of epoch {} of its council, whose members have changed: {advice}",
+                    stamp.epoch
                 )
             }
             (Signers::Council(_), _)

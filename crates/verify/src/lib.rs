@@ -25,6 +25,7 @@ mod threads;
 mod verdict;
 mod verifier;
 mod watch;
+mod witnesses;
 
 // These modules are public only through `internal`.
 #[doc(hidden)]

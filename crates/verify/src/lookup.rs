@@ -303,6 +303,7 @@ impl Answers for Lookup {
             return None;
         }
 
+        // The reader's witnesses have cosigned the log that extends this checkpoint, so it needs none of its own.
         let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
         let verified = verify_leaf(receipt.as_bytes(), &leaf, &policy).ok()?;
         Some(CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than)

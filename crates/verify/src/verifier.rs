@@ -104,7 +104,7 @@ impl Verifier {
             Err(failure) => return unchecked(failure.message()),
         };
 
-        let verified = match verify_receipt(bytes, sha256, &rule.policy) {
+        let mut verified = match verify_receipt(bytes, sha256, &rule.policy) {
             Ok(verified) => verified,
             Err(failed) => {
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
@@ -116,6 +116,12 @@ impl Verifier {
                 return if is_foreign { Judged::Foreign(report) } else { Judged::Fails(report) };
             }
         };
+
+        let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
+        if let Err(FailedCheck { check, reason, .. }) = rule.check_witnesses(note, &mut verified.endorsement)
+        {
+            return Judged::Fails(Report::bad(file, check, reason));
+        }
 
         let claim = Nature::of(verified.statement.predicate_type(), verified.statement.predicate());
         match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {

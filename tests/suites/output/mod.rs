@@ -4,6 +4,7 @@
 
 mod commands;
 mod evidence;
+mod import;
 mod keys;
 mod library;
 mod lost;
@@ -15,6 +16,7 @@ mod publishing;
 mod receipts;
 mod secrets;
 mod sequences;
+mod witnessed;
 
 use std::{fs, path::Path, process::Command};
 

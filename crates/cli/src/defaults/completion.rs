@@ -16,6 +16,8 @@ use crate::{
 const WORK_OFFLINE: &[&str] = &["verify", "operation sign", "operation show"];
 /// Commands that require a history or a policy.
 const NEED_ANCHOR: &[&str] = &["verify", "log export", "log import", "registry replay"];
+/// Commands that require the remembered witnesses of the remembered node. A writer doesn't: a fresh receipt has none.
+const ASK_WITNESSED_NODE: &[&str] = &["find", "pack"];
 /// Commands that reach no node, and do more with a history.
 const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
 /// Commands whose only argument is a history.
@@ -78,9 +80,17 @@ impl Defaults {
             && typed.words.iter().any(|word| word.to_string_lossy().split('=').next() == Some("--log"));
         let is_required = NEED_ANCHOR.contains(&path) || (reads_log && queries_registry(typed));
 
+        let takes_policy = is_required || reads_log || path == "witness ask";
+        let takes_witnesses =
+            takes_policy || (is_pinned && ASK_WITNESSED_NODE.contains(&path) && !typed.has("size"));
+        if takes_witnesses && !self.has_policy_of_environment && self.default_pin().witnessed().is_some() {
+            typed.add("council", self.council.as_ref());
+            return typed.add("policy", self.policy.as_ref());
+        }
+
         // A policy goes first, since it may demand outside witnesses.
         let needs_history = path == "verify" && typed.has("network");
-        if self.policy.is_some() && (is_required || reads_log || path == "witness ask") {
+        if self.policy.is_some() && takes_policy {
             return typed.add("policy", self.policy.as_ref().filter(|_| !needs_history));
         }
 

@@ -45,6 +45,13 @@ impl Pin {
         self.council.as_ref().map(read_history).transpose()
     }
 
+    /// Returns the history with the policy's witnesses, if both are pinned and describe one council.
+    pub(crate) fn witnessed(&self) -> Option<Anchor> {
+        // A pipe can be read only once.
+        let policy = signers::read_file(self.policy.as_deref().filter(|file| file.is_file())?).ok()?;
+        Anchor::from(self.history().ok()??).require_witnesses(&policy).ok()
+    }
+
     /// Returns true if an anchor describes this log.
     pub(crate) fn is_log_of(&self, anchor: &Anchor) -> Result<bool, Failure> {
         if self.history()?.is_some_and(|history| anchor.is_of_same_log(&history.into())) {

@@ -12,7 +12,6 @@ use crate::{
     defaults::Defaults,
     history::{fetch_history, read_history},
     output::Output,
-    signers,
 };
 
 /// The value of `--lookup` for a log that is published beside the page.
@@ -83,7 +82,7 @@ async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
     // The first line of a checkpoint names its log, even if the log is still empty.
     let text = String::from_utf8_lossy(&body);
     let served = text.lines().next().unwrap_or_default();
-    if !signers::present_policy(anchor)?.origins().any(|origin| origin.as_str() == served) {
+    if !anchor.present_policy()?.origins().any(|origin| origin.as_str() == served) {
         return Err(Failure::False(format!("it serves another log, {served}")));
     }
     if let Some(ours) = anchor.history()
@@ -97,7 +96,7 @@ async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
 
 /// Says if the page depends on a single source, and offers the members that it doesn't ask.
 pub(super) fn advise(urls: &[String], anchor: Option<&Anchor>, output: Output) {
-    let policy = anchor.and_then(|anchor| signers::present_policy(anchor).ok());
+    let policy = anchor.and_then(|anchor| anchor.present_policy().ok());
     let has_several_members = policy.as_ref().is_some_and(|policy| policy.logs().len() > 1);
     if urls.is_empty() {
         output.say("the page has no log to ask about withdrawals and findings; see --lookup");

@@ -46,6 +46,9 @@ impl LogChoice {
         let mut council = signers::read(None, self.council.as_deref().map(Path::new), self.network)?;
         let mut policy = self.policy.as_deref().map(signers::read_file).transpose()?;
         council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(anchor, log))?;
+        if let Some((council, policy)) = council.as_ref().zip(policy.as_mut()) {
+            *policy = signers::beside(council, policy.clone());
+        }
         let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(|| {
             Failure::Usage(
                 "say who must have signed the log: --policy FILE, or --council council.json".into(),
@@ -69,7 +72,7 @@ pub(crate) fn replay_all(log: &OsStr, anchor: &Anchor) -> Result<Lookup, Failure
 }
 
 /// Returns the reader's history, or else the one that is where the log is.
-fn history_for(
+pub(crate) fn history_for(
     anchor: &Anchor,
     log: &OsStr,
     network: Option<TypedNetwork>,

@@ -43,7 +43,7 @@ struct LogSettings {
     network: Option<String>,
     /// Its last epoch.
     epoch: Option<u64>,
-    /// The default policy, which goes before the history.
+    /// The default policy. It adds its witnesses to the history, or goes before a history of another council.
     #[serde(serialize_with = "names::serialize_optional")]
     policy: Option<PathBuf>,
     /// The URLs of the nodes, without passwords.
@@ -54,6 +54,8 @@ struct LogSettings {
     trusted_keys: Vec<String>,
     /// The federations whose attestors you trust.
     trusted_federations: Vec<FederationId>,
+    #[serde(skip)]
+    is_witnessed: bool,
     #[serde(skip)]
     words: Vec<&'static str>,
     #[serde(skip)]
@@ -92,6 +94,7 @@ impl LogSettings {
             policy: pin.policy.clone(),
             nodes: nodes.iter().flat_map(|nodes| nodes.split(',')).map(Into::into).collect(),
             federation: pin.federation.clone(),
+            is_witnessed: pin.witnessed().is_some(),
             words: genesis.map(|genesis| spoken(genesis.network())).unwrap_or_default(),
             signers: trusted.iter().map(describe_key).chain(federations).collect(),
             trusted_keys: trusted.into_iter().map(super::written_out).collect(),
@@ -103,7 +106,12 @@ impl LogSettings {
         let [council, policy] = [&self.council, &self.policy].map(|path| path.as_deref().map(names::shown));
         let network = self.network.iter().cloned().chain(self.words.chunks(8).map(|line| line.join(" ")));
         let history = council.zip(self.epoch).map(|(file, epoch)| format!("{file}, up to epoch {epoch}"));
-        let policy = policy.map(|file| format!("{file}, which 'jurat verify' uses in place of a history"));
+        let role = if self.is_witnessed {
+            "whose witnesses must cosign too"
+        } else {
+            "which 'jurat verify' uses in place of a history"
+        };
+        let policy = policy.map(|file| format!("{file}, {role}"));
         [
             ("log", Vec::from_iter(self.origin.clone()), no_log),
             ("network", network.collect(), ""),

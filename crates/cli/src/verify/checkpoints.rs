@@ -1,7 +1,10 @@
 //! The check of a lone receipt or proof, in the log that its checkpoint names.
 
-use jurat_log::{Checkpoint, Failed, Policy};
-use jurat_verify::{Anchor, internal::FailedCheck};
+use jurat_log::{Endorsement, Failed, Policy, VerifiedLeaf, VerifiedSubject};
+use jurat_verify::{
+    Anchor,
+    internal::{FailedCheck, checkpoint},
+};
 
 use super::Arguments;
 use crate::{Failure, advice::with_flags, secrets::without_values};
@@ -9,10 +12,27 @@ use crate::{Failure, advice::with_flags, secrets::without_values};
 /// The thing that was verified, with the policy that applied.
 type Checked<T> = Result<(T, Policy), FailedCheck>;
 
-/// Verifies something with the policy that applies to its checkpoint.
-pub(super) fn check<T>(
+/// Something that was verified under a checkpoint.
+pub(super) trait Endorsed {
+    fn endorsement(&mut self) -> &mut Endorsement;
+}
+
+impl Endorsed for VerifiedLeaf {
+    fn endorsement(&mut self) -> &mut Endorsement {
+        &mut self.endorsement
+    }
+}
+
+impl Endorsed for VerifiedSubject {
+    fn endorsement(&mut self) -> &mut Endorsement {
+        &mut self.endorsement
+    }
+}
+
+/// Verifies something by the rule that applies to its checkpoint, which is in `note`.
+pub(super) fn check<T: Endorsed>(
     arguments: &Arguments,
-    checkpoint: Option<&Checkpoint>,
+    note: &str,
     verify: impl Fn(&Policy) -> Result<T, Failed>,
 ) -> Result<Checked<T>, Failure> {
     let mut anchors = match arguments.anchors() {
@@ -24,25 +44,30 @@ pub(super) fn check<T>(
         }
     };
     // If it fails in all logs, the one that it names gives the reason.
-    anchors.sort_by_key(|anchor| checkpoint.is_none_or(|own| !anchor.has_origin(own.origin().as_str())));
-    let results = anchors.iter().map(|anchor| check_in(anchor, checkpoint, &verify));
+    let checkpoint = checkpoint(note);
+    anchors.sort_by_key(|anchor| {
+        checkpoint.as_ref().is_none_or(|own| !anchor.has_origin(own.origin().as_str()))
+    });
+    let results = anchors.iter().map(|anchor| check_in(anchor, note, &verify));
     let results = results.collect::<Result<Vec<_>, _>>()?;
     results.into_iter().min_by_key(Result::is_err).ok_or_else(|| Failure::Usage("no --policy".into()))
 }
 
-fn check_in<T>(
+fn check_in<T: Endorsed>(
     anchor: &Anchor,
-    checkpoint: Option<&Checkpoint>,
+    note: &str,
     verify: impl Fn(&Policy) -> Result<T, Failed>,
 ) -> Result<Checked<T>, Failure> {
-    Ok(match anchor.rule(checkpoint)? {
-        Err(reason) => Err(FailedCheck { check: "epoch", reason, checked: true }),
-        Ok(rule) => match verify(&rule.policy) {
-            Ok(verified) => Ok((verified, rule.policy)),
-            Err(failed) => {
-                let failed = anchor.explain(&failed, checkpoint);
-                Err(FailedCheck { reason: with_flags(&failed.reason), ..failed })
-            }
-        },
-    })
+    let checkpoint = checkpoint(note);
+    let rule = match anchor.rule(checkpoint.as_ref())? {
+        Ok(rule) => rule,
+        Err(reason) => return Ok(Err(FailedCheck { check: "epoch", reason, checked: true })),
+    };
+    let checked = match verify(&rule.policy) {
+        Ok(mut verified) => {
+            rule.check_witnesses(note, verified.endorsement()).map(|()| (verified, rule.policy))
+        }
+        Err(failed) => Err(anchor.explain(&failed, checkpoint.as_ref())),
+    };
+    Ok(checked.map_err(|failed| FailedCheck { reason: with_flags(&failed.reason), ..failed }))
 }

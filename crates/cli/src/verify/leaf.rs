@@ -11,7 +11,7 @@ use super::{
     Arguments, checkpoints,
     lines::{complaint, cosigned_by, name, no_later_than, ordered},
 };
-use crate::{Failure, files, names, output::Output, signers};
+use crate::{Failure, files, names, output::Output};
 
 /// The verdict on the receipt of an entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -52,9 +52,8 @@ pub(super) fn run(
     let text = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
     let text = files::restore_signed(text, files::is_receipt);
     let parsed = Receipt::parse(&text).ok();
-    let checkpoint = parsed.and_then(|receipt| signers::checkpoint(receipt.checkpoint()));
-    let verified =
-        checkpoints::check(arguments, checkpoint.as_ref(), |policy| verify_leaf(&text, leaf, policy))?;
+    let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
+    let verified = checkpoints::check(arguments, note, |policy| verify_leaf(&text, leaf, policy))?;
     let mut verdict = LeafVerdict {
         leaf_hash: leaf.to_string(),
         valid: verified.is_ok(),

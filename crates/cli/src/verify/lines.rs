@@ -25,9 +25,10 @@ pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) ->
 pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
     match no_later_than(endorsement, policy) {
         Some(time) => line("ordered", &format!("no later than {time}, by the members' clocks")),
-        None if endorsement.checkpoint.extension_lines().next().is_some() => {
-            line("ordered", "this policy proves no time: too few of the council's own cosignatures count")
-        }
+        None if endorsement.checkpoint.extension_lines().next().is_some() => line(
+            "ordered",
+            "this policy proves no time: too few of the council's own cosignatures count; add --council",
+        ),
         None => String::new(),
     }
 }

@@ -11,7 +11,7 @@ use super::{
     Arguments, absence, checkpoints,
     lines::{as_of, complaint, cosigned_by, name},
 };
-use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output, signers};
+use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output};
 
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -52,10 +52,9 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     let sha256 = files::digest_or_hex(what.as_os_str())?;
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
-    let checkpoint =
-        SubjectProof::parse(&text).ok().and_then(|proof| signers::checkpoint(proof.checkpoint()?));
-    let verified =
-        checkpoints::check(arguments, checkpoint.as_ref(), |policy| verify_subject(&text, &sha256, policy))?;
+    let parsed = SubjectProof::parse(&text).ok();
+    let note = parsed.as_ref().and_then(SubjectProof::checkpoint).unwrap_or_default();
+    let verified = checkpoints::check(arguments, note, |policy| verify_subject(&text, &sha256, policy))?;
     let mut verdict = SubjectVerdict {
         sha256: sha256.to_string(),
         valid: verified.is_ok(),

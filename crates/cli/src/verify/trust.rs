@@ -119,9 +119,12 @@ impl Arguments {
             {
                 continue;
             }
-            // A policy goes first, since it may demand outside witnesses.
-            let council = if pin.policy.is_some() { None } else { pin.council.as_deref() };
-            let anchor = read(pin.policy.as_deref(), council, None)?;
+            let anchor = match pin.witnessed() {
+                Some(anchor) => anchor,
+                // A policy goes first, since it may demand outside witnesses.
+                None if pin.policy.is_some() => read(pin.policy.as_deref(), None, None)?,
+                None => read(None, pin.council.as_deref(), None)?,
+            };
             choices.push(Choice { anchor, pin: Some(pin), is_default: place == 0 });
         }
         if !choices.is_empty() {

@@ -53,6 +53,9 @@ pub(crate) struct Arguments {
     /// Change the receipts only if they satisfy this policy afterwards
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: PathBuf,
+    /// The council's history, with which the policy holds in every epoch
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    council: Option<PathBuf>,
 }
 
 /// A receipt, as `--json` prints it.
@@ -95,7 +98,8 @@ struct Group {
 }
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut anchor = crate::signers::read_file(&arguments.policy)?;
+    let anchor = crate::signers::read(Some(&arguments.policy), arguments.council.as_deref(), None)?;
+    let mut anchor = anchor.ok_or_else(|| Failure::Usage("no --policy".into()))?;
     crate::signers::update(&mut anchor, &arguments.log)?;
     let log = LogArguments::latest_of(&arguments.log).open_certified()?;
     let clients: Vec<Client> = arguments

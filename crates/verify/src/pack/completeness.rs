@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, EndorsementError, Failed, Policy, Receipt, Subject, SubjectProof, SubjectRoot,
+    Attestation, Checkpoint, EndorsementError, Failed, Note, Policy, Receipt, Subject, SubjectProof,
+    SubjectRoot,
     internal::{CosignedTimes, Redaction, Tombstone, withdrawal_subject},
     validate_attestation, verify_receipt, verify_subject,
 };
@@ -186,15 +187,21 @@ fn under_anchor<T>(
     verify: impl FnOnce(&Policy) -> Result<T, Failed>,
 ) -> Result<(T, Policy), Failure> {
     let checkpoint = checkpoint(note);
-    let policy = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?.policy;
-    let failed = match verify(&policy) {
-        Ok(verified) => return Ok((verified, policy)),
+    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
+    let failed = match verify(&rule.policy) {
+        Ok(verified) => {
+            let note = Note::parse(note.as_bytes()).map_err(wrong)?;
+            match rule.witnesses.as_ref().map(|witnesses| witnesses.check(&note)) {
+                None | Some(Ok(_)) => return Ok((verified, rule.policy)),
+                Some(Err(error)) => error.into(),
+            }
+        }
         Err(failed) => failed,
     };
 
     // The packer can't know which witnesses a reader will demand, and these cosign only some checkpoints.
     let lacks_cosignatures = matches!(failed, Failed::Endorsement(EndorsementError::NoQuorum { .. }));
-    if lacks_cosignatures && !has_only_members(&policy) {
+    if lacks_cosignatures && !has_only_members(rule.witnesses.as_ref().unwrap_or(&rule.policy)) {
         return Err(Failure::Unreachable(format!(
             "{failed}; your policy demands outside witnesses, so ask for a pack that was made with that policy"
         )));

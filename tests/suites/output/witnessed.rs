@@ -1,0 +1,124 @@
+//! Outside witnesses on top of a history: demanding one never proves less.
+
+use jurat_tests::{Finished, Node, Ports, finish, until_true};
+use jurat_verify::{Anchor, Digest, Outcome, Verifier};
+use serde_json::Value;
+
+use super::{Solo, assert_says};
+
+/// The JavaScript and Python packages play the same policies.
+#[test]
+fn a_policy_adds_its_witnesses_in_every_epoch_or_is_refused() {
+    let parse = |json| serde_json::from_str::<Value>(json).unwrap();
+    let council = parse(include_str!("../../../packages/receipts/changed-council.json"));
+    let witnessed = parse(include_str!("../../../packages/receipts/witnessed.json"));
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    let history = Anchor::parse(council["history"].to_string()).unwrap();
+    let first = Anchor::parse(council["history"]["genesis"].to_string()).unwrap();
+
+    for sample in witnessed["policies"].as_array().unwrap() {
+        let parts = witnessed["parts"].as_object().unwrap().iter();
+        let policy = parts.fold(text(&sample["text"]), |policy, (part, is)| policy.replace(part, &text(is)));
+        let expected = text(&sample["expected"]);
+        let required = first.require_witnesses(&Anchor::parse(policy).unwrap());
+        assert_eq!(required.is_err(), expected == "is refused", "{sample}");
+        let Ok(mut anchor) = required else { continue };
+        anchor.extend(history.history().unwrap().clone()).unwrap();
+
+        for (file, line) in witnessed["lines"].as_object().unwrap() {
+            let holds = |anchor: &Anchor, receipt: &str| {
+                let digest = Digest::of(file.as_bytes());
+                let verdict =
+                    Verifier::new(anchor.clone()).verify_digest("file", &digest, receipt.as_bytes());
+                verdict.outcome() == Outcome::UnknownSigner
+            };
+            let receipt = text(&council["receipts"][file]);
+            assert_eq!(holds(&anchor, &receipt), expected == "adds nothing", "{sample}");
+            assert_eq!(holds(&anchor, &(receipt + &text(line))), expected != "is never met", "{sample}");
+        }
+    }
+}
+
+#[test]
+fn a_witnessed_log_of_one_member_proves_times_and_absence() {
+    const BOTH: &str = "--council council.json --policy both.policy";
+    let mut solo = Solo::start();
+    let ports = Ports::reserve();
+    let partner = format!("http://127.0.0.1:{}", ports.base());
+    solo.run(&format!("council new ben --members 1 --origin ben.example/log --base-port {}", ports.base()))
+        .success();
+    let _ben = Node::start(&[], &solo.path().join("ben/node-1"), &solo.path().join("ben.log"), |_| {});
+    until_true("the witness", || solo.run(&format!("status --node {partner}")).code == Some(0));
+
+    let own = solo.read("council/policy");
+    let log_key = own.lines().find_map(|line| line.strip_prefix("log ")?.split(' ').next()).unwrap();
+    solo.run(&format!("witness trust ben/node-1 {log_key}")).success();
+    let keys = solo.run("witness keys ben/node-1 --json").success().json();
+    let witness = format!("witness outside {} {partner}", keys["vkey"].as_str().unwrap());
+    let demand = format!("{witness}\ngroup both all council outside\nquorum both");
+    solo.write("both.policy", own.replace("quorum council", &demand));
+    solo.write("ana.pub", &solo.run("vkey ana.key").success().stdout);
+    solo.run("council show {node} --keep council.json").success();
+
+    // Receipts.
+    let time = |run: Finished| run.success().json_lines()[0]["no_later_than"].clone();
+    solo.attest("report.txt").success();
+    let logged_by = time(solo.run("verify report.txt --council council.json --json"));
+    assert!(logged_by.is_string());
+    assert_says(&solo.run(&format!("verify report.txt {BOTH}")), 1, "jurat witness ask");
+    solo.run(&format!("witness ask report.txt.jurat --log {{node}} --witness {partner} {BOTH}")).success();
+    assert_eq!(time(solo.run(&format!("verify report.txt {BOTH} --json"))), logged_by);
+    assert_eq!(time(solo.run("verify report.txt --policy both.policy --json")), Value::Null);
+    assert_says(
+        &solo.run("verify report.txt --council ben/genesis.json --policy both.policy"),
+        2,
+        "doesn't fit",
+    );
+
+    // A node that doesn't ask the witness proves nothing to this reader.
+    let strict = format!("verify report.txt --strict --attestor ana.pub --node {{node}} {BOTH}");
+    assert_says(&solo.run(&strict), 3, "your witnesses");
+    assert_says(&solo.run(&format!("find report.txt --node {{node}} {BOTH}")), 1, "your witnesses");
+    solo.run("pack report.txt --node {node} -o plain.zip").success();
+    assert_says(&solo.run(&format!("verify --pack plain.zip {BOTH}")), 3, "demands outside witnesses");
+    solo.run("find ana.pub --node {node} --prove -o plain.proof").success();
+    assert_says(
+        &solo.run(&format!("verify ana.pub --proof plain.proof --absent {BOTH}")),
+        1,
+        "your witnesses",
+    );
+
+    solo.node.take().unwrap().stop();
+    let policy = solo.path().join("both.policy");
+    solo.node =
+        Some(Node::start(&[], &solo.path().join("council/node-1"), &solo.path().join("node.log"), |node| {
+            node.arg("--http-checkpoint-policy").arg(&policy);
+        }));
+    until_true("a witnessed checkpoint", || solo.run(&strict).code == Some(0));
+
+    // The settings stand for both flags.
+    let remembering = |line: &str| {
+        let mut command = solo.command(line);
+        command.env("JURAT_CONFIG", solo.path().join("reader/config.toml"));
+        finish(command)
+    };
+    assert_says(&remembering("use {node} --key ana.key --policy ben/policy"), 2, "doesn't fit");
+    assert_says(&remembering("use {node} --key ana.key --policy both.policy"), 0, "must cosign too");
+    assert_eq!(time(remembering("verify report.txt --strict --online --json")), logged_by);
+    for line in [
+        "find report.txt",
+        "find ana.pub --prove -o absent.proof",
+        "verify ana.pub --proof absent.proof --absent",
+        "pack report.txt -o witnessed.zip",
+        "verify --pack witnessed.zip",
+        "attest both.policy",
+    ] {
+        remembering(line).success();
+    }
+    assert_says(&remembering("verify both.policy"), 1, "your witnesses");
+    assert_says(
+        &solo.run("verify ana.pub --proof absent.proof --absent --policy both.policy"),
+        1,
+        "beside --policy",
+    );
+}
