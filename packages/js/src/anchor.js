@@ -7,6 +7,7 @@ import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
 import { parseSaved } from "./saved.js";
 import { formatMilliseconds, formatSeconds, provenTimes } from "./time.js";
+import { Witnesses } from "./witnesses.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { History } from "./history.js" */
@@ -36,6 +37,18 @@ export class Anchor {
     this.origins = [...new Set(this.policy.logs.map(({ name }) => name))];
     this.witnesses = this.policy.witnesses.map(({ label }) => label);
     this.fewest = missing(this.policy, new Map());
+    /** @type {Witnesses | null} The reader's demand on top of a history. */
+    this.required = null;
+  }
+
+  /** Returns this history with another demand for witnesses. @param {Witnesses | null} required @returns {Anchor} */
+  requiring(required) {
+    if (required === this.required) return this;
+    return Object.assign(Object.create(Anchor.prototype), this, {
+      required,
+      witnesses: [...this.policy.witnesses, ...(required?.keys ?? [])].map(({ label }) => label),
+      fewest: missing(this.policy, new Map()) + (required?.fewest ?? 0),
+    });
   }
 
   /**
@@ -57,7 +70,10 @@ export class Anchor {
     return (/** @type {Note} */ note) => {
       try {
         const policy = epoch === this.epoch ? this.policy : policyOf(history, epoch);
-        return { ...endorse(note, checkpoint, policy), council: { epoch, network: history.network } };
+        return {
+          ...endorse(note, checkpoint, policy, "", this.required),
+          council: { epoch, network: history.network },
+        };
       } catch (error) {
         if (!(error instanceof TooFewSigners) || claimed <= epoch) throw error;
         const problem = `the checkpoint claims epoch ${claimed}, and this history ends with epoch ${epoch}`;
@@ -84,7 +100,17 @@ export function updateAnchor(anchor, history) {
 
   const epoch = firstConflict(known.history, offered.history);
   if (epoch >= 0) throw new Failure("history", `the histories conflict from epoch ${epoch} on: keep both as evidence`);
-  return offered.history.epochs.length > known.history.epochs.length ? offered : known;
+  return offered.history.epochs.length > known.history.epochs.length ? offered.requiring(known.required) : known;
+}
+
+/** @param {api.Text | api.Anchor} history @param {api.Text | api.Anchor} policy */
+export function requireWitnesses(history, policy) {
+  const known = readAnchor(history);
+  const added = readAnchor(policy);
+  if (!known.history || known.required || added.history) {
+    throw new Unreadable("policy", "requiring witnesses takes one history and one policy");
+  }
+  return known.requiring(new Witnesses(added.policy, known.history));
 }
 
 /** @type {typeof api.describePolicy} */
@@ -98,8 +124,9 @@ export function describePolicy(anchor) {
  * @param {Note} note
  * @param {Checkpoint} checkpoint
  * @param {Policy} policy
+ * @param {Witnesses | null} required
  */
-function endorse(note, { origin, size, batch }, policy, hint = "") {
+function endorse(note, { origin, size, batch }, policy, hint = "", required = null) {
   if (!policy.logs.some(({ name }) => name === origin)) {
     throw new Unrelated("log-signature", `the policy lists no log ${origin}`);
   }
@@ -121,15 +148,16 @@ function endorse(note, { origin, size, batch }, policy, hint = "") {
   if (weak) throw new Failure("policy", weak);
 
   const isAgreed = membersAgree(policy, origin, logs, cosigned);
+  const lines = Array.from(cosigned, ([{ label }, time]) => ({ name: label, time }));
+  for (const [{ name, text }, time] of required?.check(note, origin) ?? []) {
+    if (!policy.witnesses.some((member) => member.text === text)) lines.push({ name, time });
+  }
   const fields = {
     origin,
     log_size: Number(size),
     batch_time: batch && isAgreed ? formatMilliseconds(batch.time) : null,
-    cosigners: Array.from(cosigned.keys(), ({ label }) => label),
-    cosignatures: Array.from(cosigned, ([{ label }, time]) => ({
-      name: label,
-      time: time ? formatSeconds(time) : null,
-    })),
+    cosigners: lines.map(({ name }) => name),
+    cosignatures: lines.map(({ name, time }) => ({ name, time: time ? formatSeconds(time) : null })),
   };
   return { fields, isAgreed, ...provenTimes(policy, origin, [...cosigned], isAgreed) };
 }

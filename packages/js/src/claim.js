@@ -102,9 +102,11 @@ export const checkFolder = (entries, { receipt, manifest }, anchor, options, onl
  * @param {api.Demands} options
  */
 export async function checkLogged(lookup, search, entry, options) {
+  // The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
+  const council = lookup.anchor.requiring(null);
   /** @param {string} receipt */
   const check = async (receipt) =>
-    withType(await checkReceipt({ sha256: search.sha256 }, receipt, lookup.anchor, options), options);
+    withType(await checkReceipt({ sha256: search.sha256 }, receipt, council, options), options);
   try {
     const claim = search.proof && (await check(await lookup.receipt(entry)));
     if (claim && claim.signed.index === Number(entry.index)) return claim;

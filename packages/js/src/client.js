@@ -110,7 +110,8 @@ class Writer {
   constructor(key, source, anchor) {
     this.key = key;
     this.source = source;
-    this.anchor = anchor;
+    // A fresh receipt has no outside witnesses.
+    this.anchor = anchor.requiring(null);
   }
 
   /**

@@ -501,6 +501,13 @@ export function withdrawAll(
 /** Reads a policy, or verifies a council's history from its genesis on. Throws if it is neither. */
 export function readAnchor(anchor: Text | Anchor, options?: { network?: string }): Anchor;
 
+/**
+ * Requires a policy's outside witnesses on top of a history, in every epoch. Unlike the policy alone, the result proves
+ * times and absence even for a log of one member. Throws unless the policy has the `log` lines and the group `council` of
+ * one of the history's epochs, or no `log` lines. Writing doesn't check the witnesses, since a fresh receipt has none.
+ */
+export function requireWitnesses(history: Text | Anchor, policy: Text | Anchor): Anchor;
+
 /** Returns the longer of two histories. Throws if they are of different networks, or conflict. */
 export function updateAnchor(anchor: Text | Anchor, history: Text | Anchor): Anchor;
 

@@ -1,4 +1,4 @@
-export { describePolicy, readAnchor, updateAnchor } from "./anchor.js";
+export { describePolicy, readAnchor, requireWitnesses, updateAnchor } from "./anchor.js";
 export { attest, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
 export { fetchFederation, fingerprint } from "./identity.js";

@@ -67,8 +67,12 @@ export class Lookup {
    * @param {string} sha256
    */
   async open(sha256) {
-    const answer = await this.source.file(`api/v1/subjects/${sha256}/proof`);
-    const proof = answer && textOf(objectIn(answer).proof);
+    // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+    const served = this.anchor.required?.fewest ? await this.latest() : null;
+    const query = served ? `?size=${served.checkpoint.size}` : "";
+    const answer = await this.source.file(`api/v1/subjects/${sha256}/proof${query}`);
+    let proof = answer && textOf(objectIn(answer).proof);
+    if (served && proof !== null) proof = `${proof.split("\n\n")[0]}\n\n${served.note}`;
     const head =
       proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
 

@@ -10,7 +10,7 @@ const MAX_ITEMS = 256;
 
 /**
  * @typedef {import("./vkey.js").Vkey & { label: string }} Witness
- * @typedef {{ logs: import("./vkey.js").Vkey[], witnesses: Witness[] }} Policy
+ * @typedef {{ logs: import("./vkey.js").Vkey[], witnesses: Witness[], named: Map<string, any> }} Policy
  */
 
 /** Reads a policy file as people have it. @returns {Policy} */

@@ -8,6 +8,7 @@ import { fromOctets } from "../../js/src/bytes.js";
 /**
  * @typedef {object} Settings
  * @property {string | null} [history] The text of council.json.
+ * @property {string} [witnesses] The text of a policy whose outside witnesses are required on top of it.
  * @property {string | null} [made]
  * @property {string | null} [log] The address of a node or a published log.
  * @property {string[]} [spare_logs] The addresses to turn to if that one gives no good answer.

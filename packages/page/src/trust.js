@@ -1,6 +1,6 @@
 // Whom a page trusts: the council and the signers that it was built with.
 
-import { readAnchor, updateAnchor } from "../../js/src/anchor.js";
+import { readAnchor, requireWitnesses, updateAnchor } from "../../js/src/anchor.js";
 import { equal, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
 import { parseCheckpoint } from "../../js/src/checkpoint.js";
 import { failed } from "../../js/src/claim.js";
@@ -41,11 +41,30 @@ const storageName = () => `jurat-history-${council.anchor?.network}`;
 /** Reads the built-in anchor, and the newest history that this browser has seen. */
 export function loadAnchor() {
   try {
-    if (hasOwnAnchor) council.anchor = readAnchor(settings.history ?? epochs[epochs.length - 1].policy);
+    if (settings.history && settings.witnesses) council.anchor = requireWitnesses(settings.history, settings.witnesses);
+    else if (hasOwnAnchor) council.anchor = readAnchor(settings.history ?? epochs[epochs.length - 1].policy);
     const kept = council.anchor?.network && localStorage.getItem(storageName());
     if (kept) extendHistory(toBytes(kept));
   } catch (error) {
     council.flaw = messageOf(error);
+  }
+}
+
+/**
+ * Joins a history and a policy with outside witnesses, of which the reader has chosen one already.
+ * @param {Uint8Array} other
+ * @returns {boolean} false if the two don't belong together
+ */
+export function joinAnchor(other) {
+  const known = council.anchor;
+  try {
+    const joined = known && (known.network ? requireWitnesses(known, other) : requireWitnesses(other, known));
+    if (!joined?.required?.fewest) return false;
+    council.anchor = joined;
+    return true;
+  } catch (error) {
+    if (error instanceof Failure) return false;
+    throw error;
   }
 }
 

@@ -201,3 +201,33 @@ test("a large file is read in pieces, with progress", async () => {
   await page.getByText("of 100 MiB").waitFor();
   await page.getByText("This is not the file that was signed").waitFor();
 });
+
+test("a history and a policy with a witness count together, brought along or built in", async () => {
+  const council = JSON.parse(read("../../receipts/changed-council.json"));
+  const { parts, lines, policies: samples } = JSON.parse(read("../../receipts/witnessed.json"));
+  const history = JSON.stringify(council.history);
+  const witnesses = samples[0].text.replace(/\{\w+\}/g, (part) => parts[part]);
+  const settings = Buffer.from(JSON.stringify({ history, witnesses })).toString("base64");
+  const built = join(folder, "witnessed.html");
+  const meta = '<meta name="jurat-policy"';
+  writeFileSync(built, PAGE.replace(meta, `<meta name="jurat-page" content="${settings}">${meta}`));
+
+  const brought = [
+    ["both.policy", witnesses],
+    ["council.json", history],
+  ];
+  const file = "epoch 3\n";
+  for (const [address, anchors] of [
+    [place(), brought],
+    [pathToFileURL(built).href, []],
+  ]) {
+    const { page } = await open(browser, address);
+    await drop(page, [...anchors, ["late.txt", file], ["late.txt.jurat", council.receipts[file]]]);
+    await page.getByText("your witnesses have given").waitFor({ state: "attached" });
+    await drop(page, [
+      ["late.txt", file],
+      ["late.txt.jurat", council.receipts[file] + lines[file]],
+    ]);
+    await page.getByText("is unchanged since").waitFor();
+  }
+});

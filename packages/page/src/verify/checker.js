@@ -10,7 +10,7 @@ import { ReaderError, say } from "../language.js";
 import { reservationNote } from "../notes.js";
 import { logFailure, report } from "../report.js";
 import { logAddresses } from "../settings.js";
-import { council, extendHistory, hasOwnAnchor } from "../trust.js";
+import { council, extendHistory, hasOwnAnchor, joinAnchor } from "../trust.js";
 import { checkAll } from "./checks.js";
 import { loadLinked } from "./link.js";
 import { beginning, classify, extend } from "./selection.js";
@@ -134,12 +134,15 @@ export class Checker {
 /** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
 async function adoptAnchors(added) {
   const refusals = [];
+  // A forger could send a policy along with the receipt, to name witnesses of their own.
+  const mayJoin = !hasOwnAnchor && (!council.anchor || added.length === 1);
   for (const chosen of added.filter(({ kind }) => kind === "policy" || kind === "history")) {
     const { kind, path, file } = chosen;
     try {
       const bytes = await beginning(file, MAX_HISTORY_BYTES + 1);
       const isBundled = council.anchor && added.length > 1;
       if (kind === "history" && council.anchor?.network) extendHistory(bytes);
+      else if (mayJoin && joinAnchor(bytes)) continue;
       else if (hasOwnAnchor || isBundled) throw new ReaderError("policy.present");
       else council.anchor = readAnchor(bytes);
     } catch (error) {

@@ -1,6 +1,6 @@
 """Attests files in a Jurat log, finds attestations with proof, and verifies receipts offline."""
 
-from ._anchor import Anchor, read_anchor, update_anchor
+from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
 from ._client import Attested, Found, Status, attest, find, withdraw, withdraw_all
 from ._content import Digest
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
@@ -48,6 +48,7 @@ __all__ = [
     "judge",
     "read_anchor",
     "read_key",
+    "require_witnesses",
     "save_receipt",
     "trusted",
     "update_anchor",

@@ -1,5 +1,6 @@
 """Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch."""
 
+import copy
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
@@ -13,6 +14,7 @@ from ._text import Failure, Unreadable, Unrelated
 from ._time import format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
+from ._witnesses import Witnesses
 
 # Bytes of white space, byte-order marks and UTF-16 that may come before a history's opening brace.
 PADDING = b"\0\t\n\r \xbb\xbf\xef\xfe\xff"
@@ -43,6 +45,7 @@ class Anchor:
         history = parse_saved(data, read_history) if data.lstrip(PADDING).startswith(b"{") else None
         self._history = history
         self._policy = history.policy_of(-1) if history else read_policy(data)
+        self._required: Witnesses | None = None
         self.network = history.network if history else None
         self.epoch = history.epochs[-1].number if history else None
 
@@ -66,7 +69,29 @@ def update_anchor(anchor: Content | Anchor, history: Content | Anchor) -> Anchor
     epoch = known._history.first_conflict(offered._history)
     if epoch is not None:
         raise Failure("history", f"the histories conflict from epoch {epoch} on: keep both as evidence")
-    return offered if len(offered._history.epochs) > len(known._history.epochs) else known
+    return requiring(offered, known._required) if len(offered._history.epochs) > len(known._history.epochs) else known
+
+
+def require_witnesses(history: Content | Anchor, policy: Content | Anchor) -> Anchor:
+    """Requires a policy's outside witnesses on top of a history, in every epoch.
+
+    Unlike the policy alone, the result proves times and absence even for a log of one member. Raises `Failure` unless
+    the policy has the `log` lines and the group `council` of one of the history's epochs, or no `log` lines. Writing
+    doesn't check the witnesses, since a fresh receipt has none.
+    """
+    known = read_anchor(history)
+    added = read_anchor(policy)
+    if not known._history or known._required or added._history:
+        raise Unreadable("policy", "requiring witnesses takes one history and one policy")
+    return requiring(known, Witnesses(added._policy, known._history))
+
+
+def requiring(anchor: Anchor, required: Witnesses | None) -> Anchor:
+    """Returns a history with another demand for witnesses."""
+    if required is not anchor._required:
+        anchor = copy.copy(anchor)
+        anchor._required = required
+    return anchor
 
 
 def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorsement]:
@@ -82,7 +107,7 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
 
     def endorse(note: Note) -> Endorsement:
         try:
-            return replace(_endorse(note, checkpoint, history.policy_of(epoch)), epoch=epoch)
+            return replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
         except TooFewSigners:
             if (checkpoint.epoch or 0) <= epoch:
                 raise
@@ -92,7 +117,9 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     return endorse
 
 
-def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy, hint: str = "") -> Endorsement:
+def _endorse(
+    note: Note, checkpoint: Checkpoint, policy: Policy, hint: str, required: Witnesses | None = None
+) -> Endorsement:
     """Checks that the log and a quorum of the policy's witnesses have signed."""
     origin = checkpoint.origin
     if not any(log.name == origin for log in policy.logs):
@@ -111,8 +138,10 @@ def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy, hint: str = "")
         raise Failure("policy", weakness)
 
     is_agreed = policy.members_agree(origin, logs, cosigned)
+    lines = {**cosigned, **(required.check(note, origin) if required else {})}
     cosignatures = tuple(
-        Cosignature(policy.witnesses[key], format_seconds(time) if time else None) for key, time in cosigned.items()
+        Cosignature(policy.witnesses.get(key, key.name), format_seconds(time) if time else None)
+        for key, time in lines.items()
     )
     batch_time = format_milliseconds(checkpoint.batch_time) if is_agreed and checkpoint.batch_time is not None else None
     return Endorsement(is_agreed, cosignatures, batch_time, *proven_times(policy, origin, cosigned, is_agreed))

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from ._anchor import Anchor, rule_for
+from ._anchor import Anchor, requiring, rule_for
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
@@ -91,11 +91,13 @@ class Checker:
 
     def logged(self, search: Search, entry: Entry, name: str | None = None) -> Genuine:
         """A node's receipt has the earliest time, but a node that damages it hides nothing."""
+        # The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
+        council = replace(self, anchor=requiring(self.anchor, None))
         with contextlib.suppress(Failure):
-            claim = self.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
+            claim = council.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
             if isinstance(claim, Genuine) and claim.index == entry.index:
                 return claim
-        return self._with_type(self._check_receipt(lambda: search.sha256, name, search.receipt_from_tiles(entry)))
+        return self._with_type(council._check_receipt(lambda: search.sha256, name, search.receipt_from_tiles(entry)))
 
     def listed(self, target: LazyDigest | Path, name: str | None, receipt: bytes, saved: bytes) -> Claim:
         """Checks a file, or the folder at a path. Parses a manifest only after its receipt was verified."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, fields, replace
 from types import EllipsisType
 from typing import Literal
 
-from ._anchor import Anchor, read_anchor, update_anchor
+from ._anchor import Anchor, read_anchor, requiring, update_anchor
 from ._claim import Checker, Genuine, failed
 from ._content import Content, Digest, digest, name_of, read
 from ._identity import Federation, Pins, fingerprint
@@ -117,7 +117,7 @@ def attest(
 
     _refuse_private(file)
     logged = _submit(sign(sha256, name, key, type, words), sha256, Source(node), checker)
-    status = _status_of(logged, sha256, key, node, checker.anchor)
+    status = _status_of(logged, sha256, key, node, requiring(checker.anchor, None))
     if status != "stands":
         warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
     return replace(logged, status=status)
@@ -151,7 +151,9 @@ def withdraw_all(
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
-    inquiry = Question(Digest(digest(file)), None, Pins([key.vkey]), None).inquire([], checker.anchor, None, node)
+    inquiry = Question(Digest(digest(file)), None, Pins([key.vkey]), None).inquire(
+        [], requiring(checker.anchor, None), None, node
+    )
     claims = [claim for claim in inquiry.conclude().claims if isinstance(claim, Genuine)]
 
     own = [claim for claim in claims if claim.verdict.plain and claim.verdict.fingerprint == fingerprint(key.vkey)]
@@ -304,6 +306,8 @@ def _check_log(source: Source, anchor: Anchor) -> None:
 
 
 def _submit(envelope: bytes, sha256: str, source: Source, checker: Checker) -> Attested:
+    # A fresh receipt has no outside witnesses.
+    checker = replace(checker, anchor=requiring(checker.anchor, None))
     _check_log(source, checker.anchor)
     receipt = receipt_in(submit_and_pay(source, envelope), envelope)
     try:

@@ -87,8 +87,13 @@ class Search:
         self._note = ""
 
         anchor = lookup.anchor
-        answer = self.source.file(f"api/v1/subjects/{sha256}/proof")
+        # Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+        served = self._read_latest(anchor) if anchor._required and anchor._required.fewest else None
+        query = f"?size={served.log_size}" if served else ""
+        answer = self.source.file(f"api/v1/subjects/{sha256}/proof{query}")
         self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
+        if served and self.proof is not None:
+            self.proof = self.proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
 

@@ -1,0 +1,67 @@
+"""Outside witnesses on top of a history."""
+
+import json
+import os
+import pathlib
+import re
+import time
+import unittest
+
+import jurat
+from real_log import Log
+
+SAMPLES = pathlib.Path(__file__).parents[2] / "receipts"
+COUNCIL = json.loads((SAMPLES / "changed-council.json").read_bytes())
+WITNESSED = json.loads((SAMPLES / "witnessed.json").read_bytes())
+
+
+class Witnesses(unittest.TestCase):
+    def test_a_policy_adds_its_witnesses_in_every_epoch_or_is_refused(self):
+        history = jurat.read_anchor(json.dumps(COUNCIL["history"]).encode())
+        first = json.dumps({**COUNCIL["history"], "epochs": []}).encode()
+        for sample in WITNESSED["policies"]:
+            with self.subTest(sample["name"]):
+                policy = re.sub(r"\{\w+\}", lambda part: WITNESSED["parts"][part[0]], sample["text"]).encode()
+                if sample["expected"] == "is refused":
+                    self.assertRaisesRegex(jurat.Failure, "doesn't fit", jurat.require_witnesses, first, policy)
+                    continue
+
+                anchor = jurat.update_anchor(jurat.require_witnesses(first, policy), history)
+                for file, line in WITNESSED["lines"].items():
+                    receipt = COUNCIL["receipts"][file].encode()
+                    plain = jurat.verify(file.encode(), receipt, history)
+                    without = jurat.verify(file.encode(), receipt, anchor)
+                    cosigned = jurat.verify(file.encode(), receipt + line.encode(), anchor)
+                    self.assertEqual(without.failed, None if sample["expected"] == "adds nothing" else "quorum")
+                    self.assertEqual(cosigned.valid, sample["expected"] != "is never met")
+                    if cosigned.valid:
+                        self.assertEqual(cosigned.no_later_than, plain.no_later_than)
+
+    @unittest.skipUnless("JURAT_BIN" in os.environ or "JURAT_NO_SKIPPING" in os.environ, "JURAT_BIN names no program")
+    def test_a_witnessed_log_of_one_member_proves_times_and_absence(self):
+        log = Log(self.addCleanup)
+        partner = Log(self.addCleanup)
+        partner.url = partner.run("init ben --name ben --origin log.example/ben")["http"]
+        partner.start("ben")
+
+        own = (log.folder / "log/policy").read_text()
+        partner.run("witness trust ben " + re.search(r"^log (\S+)", own, re.MULTILINE)[1])
+        witness = f"witness outside {partner.run('witness keys ben')['vkey']} {partner.url}"
+        policy = own.replace("quorum council", f"{witness}\ngroup both all council outside\nquorum both").encode()
+        log.write("log/both.policy", policy)
+        settings = (log.folder / "log/node.toml").read_bytes()
+        log.write("log/node.toml", settings.replace(b"[http]\n", b'[http]\ncheckpoint_policy = "both.policy"\n'))
+        log.start()
+
+        anchor = jurat.require_witnesses(log.anchor, policy)
+        attested = jurat.attest(b"deed", jurat.generate_key("desk.example"), log.url, anchor)
+        self.assertEqual(attested.status, "stands")
+        self.assertEqual(jurat.verify(b"deed", attested.receipt, anchor).failed, "quorum")
+        while b"log.example/ben" not in log.ask("/checkpoint")[1]:
+            time.sleep(0.05)
+
+        found = jurat.find(b"deed", log.url, anchor)
+        self.assertEqual(found.attestations[0].verdict.no_later_than, attested.verdict.no_later_than)
+        proof = jurat.find(b"draft", log.url, anchor).proof
+        self.assertTrue(jurat.verify_proof(b"draft", proof, anchor).absent)
+        self.assertEqual(jurat.verify_proof(b"draft", proof, policy).failed, "policy")
