@@ -3,3 +3,4 @@
 mod hardening;
 mod hashcash;
 mod json;
+mod pages;

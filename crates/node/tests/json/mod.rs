@@ -12,10 +12,7 @@ mod source;
 mod support;
 mod tables;
 
-use std::{
-    fs,
-    sync::{Mutex, PoisonError},
-};
+use crate::pages::keep_current;
 
 const PAGE: &str = "docs/json.md";
 
@@ -33,21 +30,4 @@ fn tables_are_those_of_the_types() {
 fn commands_print_what_the_page_shows() {
     let printed = run::all_commands();
     keep_current(PAGE, |page| examples::renew(page, &printed));
-}
-
-fn keep_current(path: &str, renew: impl FnOnce(&str) -> String) {
-    // Two tests write to one page.
-    static TURN: Mutex<()> = Mutex::new(());
-    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-
-    let file = source::in_repository(path);
-    let old = fs::read_to_string(&file).unwrap().replace("\r\n", "\n");
-    let new = renew(&old);
-    if new != old {
-        assert!(
-            std::env::var_os("JURAT_WRITE_DOCS").is_some(),
-            "{path} is stale: run `JURAT_WRITE_DOCS=1 cargo test --test node json::`"
-        );
-        fs::write(file, new).unwrap();
-    }
 }
