@@ -50,7 +50,7 @@ for crate in unpacked/*; do
     block rust "$crate/README.md" >"$crate-example/src/main.rs"
     {
         printf '[package]\nname = "%s-example"\nedition = "2024"\n\n' "$(basename "$crate")"
-        block toml "$crate/README.md" | sed 's/git = "[^"]*"/version = "*"/'
+        block toml "$crate/README.md" | sed 's/path = "[^"]*"/version = "*"/'
     } >"$crate-example/Cargo.toml"
 done
 cargo check --package macros --package '*-example' --target-dir "$target/crates-checked"

@@ -17,6 +17,7 @@ const UNWANTED: &[(&str, &str)] = &[
     ("/root/", MACHINE_PATH),
     ("/users/", MACHINE_PATH),
     ("/tmp/", MACHINE_PATH),
+    ("jurat-network", "the project has no public address, and anybody could register this one; use a path"),
     ("todo!", UNFINISHED),
     ("unimplemented!", UNFINISHED),
     ("fixme", UNFINISHED),
