@@ -1,8 +1,9 @@
 //! Runs the commands of a manual page from the page itself, so that the page can't go stale.
 //!
 //! - A block of `sh` is a script, which must succeed. If its last line is `jurat run DIR`, that node keeps running.
-//! - In a block of `console`, each line that begins with `$ ` runs on a terminal, and may fail. The lines below it
-//!   must appear in its output, in order. A word with a digit stands for any word, since keys and times differ.
+//! - In a block of `console`, each line that begins with `$ ` runs on a terminal, and may fail. A question is
+//!   answered with yes. The lines below the command must appear in its output, in order. A word with a digit stands
+//!   for any word, since keys and times differ.
 //! - Other blocks are not run.
 
 use std::{
@@ -118,8 +119,8 @@ impl Guide {
             let (typed, promised) = exchange.split_once('\n').unwrap_or((exchange, ""));
             let mut terminal = self.command("python3");
             terminal.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("interop/terminal.py"));
-            terminal.args(["", "/bin/sh", "-c", typed]).env("NO_COLOR", "1");
-            let shown = finish(terminal).stdout.replace('\r', "");
+            terminal.args(["y", "/bin/sh", "-c", typed]).env("NO_COLOR", "1");
+            let shown = screen(&finish(terminal).stdout);
 
             let mut lines = shown.lines();
             for line in promised.lines().filter(|line| !line.trim().is_empty()) {
@@ -176,6 +177,14 @@ fn blocks_under(page: &str, heading: &str) -> Vec<Block> {
         }
     }
     blocks
+}
+
+/// Returns the text that stays on a terminal: progress bars are gone, and the answer to a question ends its line.
+fn screen(output: &str) -> String {
+    const ERASE_LINE: &str = "\x1b[2K";
+
+    let output = output.replace('\r', "").replace("[y/N] ", "[y/N] y\n");
+    output.lines().map(|line| format!("{}\n", line.rsplit(ERASE_LINE).next().unwrap_or_default())).collect()
 }
 
 /// Returns true if a line of output is the promised one, apart from the promised words that contain a digit.
