@@ -6,69 +6,89 @@ use std::{
     process::{Command, Stdio},
 };
 
-use jurat_tests::{Council, Process, binary, finish, until_true};
+use jurat_tests::{Council, Process, binary, finish, path, until_true};
 
 use super::skipped;
+use crate::manual::following;
 
-const MANUAL: &str = include_str!("../../../docs/attesting.md");
+/// Returns true if a shell command finds the tool.
+fn has(tool: &str, probe: &str) -> bool {
+    let is_found =
+        Command::new("sh").args(["-c", probe]).output().is_ok_and(|output| output.status.success());
+    if !is_found {
+        skipped(tool);
+    }
+    is_found
+}
 
 /// Starts a council if a shell command finds the tool.
 fn council_with(tool: &str, probe: &str) -> Option<Council> {
-    if !Command::new("sh").args(["-c", probe]).output().is_ok_and(|output| output.status.success()) {
-        skipped(tool);
+    if !has(tool, probe) {
         return None;
     }
     let council = Council::start();
     fs::copy(council.policy_path(), council.dir().join("council.policy")).unwrap();
-    fs::write(council.dir().join("council.json"), council.http(0).get("/api/v1/council").unwrap().body)
-        .unwrap();
     Some(council)
 }
 
-/// Runs a script in the council's directory, where `agent` is the socket of the test's own ssh-agent.
-fn run(council: &Council, script: &str) -> String {
+/// Runs a script in the council's directory.
+fn run(council: &Council, script: &str) {
     let path = format!("{}:{}", binary().parent().unwrap().display(), env::var("PATH").unwrap());
     let mut shell = Command::new("sh");
     shell.args(["-ec", script]).current_dir(council.dir()).env("PATH", path).env("JURAT_CONFIG", "/dev/null");
-    shell.env("JURAT_NODE", council.url(0)).env("SSH_AUTH_SOCK", council.dir().join("agent"));
-    finish(shell).success().stdout.clone()
+    shell.env("JURAT_NODE", council.url(0));
+    finish(shell).success();
 }
 
 #[test]
-fn the_release_recipe_of_the_manual_works() {
-    let Some(council) = council_with("ssh-agent", "command -v ssh-agent && command -v sha256sum") else {
+fn the_release_guide_works() {
+    if !has("ssh-agent", "command -v ssh-agent && command -v sha256sum") {
         return;
-    };
-    let socket = council.dir().join("agent");
+    }
+    let (log, mut guide) = following(include_str!("../../../docs/releases.md"));
+    guide.replace("NETWORK", &log.network().to_string());
+    let socket = guide.path("agent");
     let _agent =
         Process(Command::new("ssh-agent").arg("-Da").arg(&socket).stdout(Stdio::null()).spawn().unwrap());
     until_true("the agent to listen", || socket.exists());
+    guide.set("SSH_AUTH_SOCK", path(&socket));
 
-    let said = run(
-        &council,
-        "mkdir dist; echo app > dist/app.tar.gz; echo zipped > dist/app.zip; echo symbols > dist/app.debug
-         echo '{\"bomFormat\": \"CycloneDX\"}' > sbom.json; echo '{\"buildDefinition\": {}}' > provenance.json
-         ssh-keygen -q -t ed25519 -N '' -C ci -f release
-         jurat attest sbom.json --key release.pub 2>&1 || true",
-    );
-    assert!(said.contains("ssh-add"), "{said}");
+    guide.follow("Make a release key");
+    guide.set("RELEASE_KEY", &guide.shell("cat release; rm release").success().stdout);
+    let build = r#"mkdir dist; for kind in tar.gz zip debug; do echo $kind > dist/app-1.4.$kind; done
+        echo '{"bomFormat": "CycloneDX"}' > sbom.json; echo '{"buildDefinition": {}}' > provenance.json"#;
+    guide.shell(build).success();
+    let node = log.url(0);
+    let attest = format!("jurat attest sbom.json --key release.pub --node {node}");
+    assert!(guide.shell(&attest).stderr.contains("ssh-add"));
 
-    let section = MANUAL.split_once("## A release job").unwrap().1;
-    let recipe = section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0;
-    let said = run(&council, &format!("RELEASE_KEY=$(cat release); rm release\n{recipe}"));
+    guide.follow("Attest the downloads");
+    guide.follow("Verify a download");
+    let verify =
+        format!("jurat verify --strict --attestor release.vkey --council council.json --node {node}");
+    let renamed =
+        format!("cp dist/app-1.4.zip new.zip; cp dist/app-1.4.zip.jurat new.zip.jurat; {verify} new.zip");
+    assert_eq!(guide.shell(&renamed).code, Some(1));
+
+    let said = guide.follow("Add provenance and a bill of materials");
     assert_eq!(said.matches(": valid").count(), 4, "{said}");
 
-    // The same key joins a federation, takes a download back, and revokes itself.
-    let admin = jurat_tests::path(&council.members()[0].dir);
-    run(
-        &council,
-        &format!(
-            "jurat federation enrol fed:node-1 --key release.vkey; jurat federation add-attestors release.enrol --key {admin}
-             jurat withdraw receipts/app.zip.jurat --reason broken --key release.vkey
-             jurat revoke --key release.vkey --sign-only revocation; jurat operation submit revocation"
-        ),
+    guide.follow("Take back a bad download");
+    let by_provenance = format!("{verify} --receipts provenance --type https://slsa.dev/provenance/v1");
+    let codes =
+        ["zip", "tar.gz"].map(|kind| guide.shell(&format!("{by_provenance} dist/app-1.4.{kind}")).code);
+    assert_eq!(codes, [Some(1), Some(0)]);
+
+    // A key in the agent can join a federation too.
+    let admin = path(&log.members()[0].dir);
+    let enrol = format!(
+        "jurat federation enrol fed:node-1 --key release.vkey --node {node}
+         jurat federation add-attestors release.enrol --key {admin}"
     );
-    assert!(run(&council, "jurat attest sbom.json --key release.vkey 2>&1 || true").contains("revoked"));
+    guide.shell(&enrol).success();
+
+    assert!(guide.follow("If the key is stolen").contains("app-1.4.tar.gz  "));
+    assert!(guide.shell(&attest).stderr.contains("revoked"));
 }
 
 #[test]

@@ -1,0 +1,57 @@
+//! The manual's pages for new users, followed from beginning to end.
+
+use jurat_tests::{Council, Guide, Place};
+
+/// Starts a solo log, and returns a reader whose page names that log in place of `https://log.example`.
+pub(crate) fn following(page: &str) -> (Council, Guide) {
+    let log = Council::found_with(vec![Place::default()], &["--origin", "log.example/council"]);
+    log.run(0);
+    log.until_connected();
+
+    let mut guide = Guide::new(page);
+    guide.replace("https://log.example", &log.url(0));
+    (log, guide)
+}
+
+#[test]
+fn the_page_on_attesting_works() {
+    let (_log, mut guide) = following(include_str!("../../docs/attesting.md"));
+    let files = "mkdir -p reports/drafts survey/2025
+        for file in report.pdf memo.pdf notes.txt reports/may.pdf reports/drafts/june.pdf survey/a.csv survey/2025/b.csv
+        do echo $file > $file; done";
+    guide.shell(files).success();
+
+    for section in ["Your first file", "Receipts", "Leaving files out", "Manifests"] {
+        guide.follow(section);
+    }
+    guide
+        .shell("jurat verify survey --strict; cd survey; rm 2025/b.csv; echo new | tee a.csv c.csv")
+        .success();
+    for section in ["When a folder changes", "Confidential files", "Envelopes", "Evidence in one file"] {
+        guide.follow(section);
+    }
+    guide
+        .shell("jurat verify memo.pdf --strict; jurat verify notes.txt --receipts receipts --strict")
+        .success();
+}
+
+#[test]
+fn the_page_on_verifying_works() {
+    let (log, mut guide) = following(include_str!("../../docs/verifying.md"));
+    guide.replace("--network ID", &format!("--network {}", log.network()));
+    guide.set("JURAT_ATTESTOR_KEY", "desk.key");
+    let node = log.url(0);
+    let files = format!(
+        "for file in photo.jpg report.pdf draft.pdf; do echo $file > $file; done
+         jurat keygen --name paper.example/desk > desk.pub
+         jurat attest photo.jpg --caption 'The bridge on Monday' --node {node}
+         jurat attest report.pdf --node {node}"
+    );
+    guide.shell(&files).success();
+
+    for section in ["Checking a file", "When the council changes", "In scripts", "Withdrawing a statement"] {
+        guide.follow(section);
+    }
+    assert!(guide.follow("Searching the log").contains("The caption names the wrong day"));
+    guide.follow("Proving that nobody attested a file");
+}
