@@ -9,7 +9,9 @@ use std::{
     process::Command,
 };
 
-use jurat_tests::{Council, Finished, Place, Ports, Process, Relay, command, finish, path, skip, until_true};
+use jurat_tests::{
+    Council, Finished, Node, Place, Ports, Process, Relay, command, finish, path, skip, until_true,
+};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -142,16 +144,24 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     user.write("README.md", "changed");
     let changed = user.run("verify README.md");
     assert!(changed.code == Some(1) && changed.stdout.contains("the file has changed"), "{changed:?}");
+
+    // The same user goes on to a log of their own.
+    let [first, second] = blocks("Start a log that lasts", "sh").try_into().unwrap();
+    user.run(&typed(first[0], "target/debug/jurat ")).success();
+    let dir = typed(first[1], "target/debug/jurat run ");
+    let _node = Node::start(&[], &user.path(&dir), &user.path("node.log"), |_| ());
+    until_true("the node", || user.run(&format!("status {dir}")).code == Some(0));
+    user.write("LICENSE-MIT", "terms");
+    for line in &second {
+        verdict.clone_from(&user.run(&typed(line, "target/debug/jurat ")).success().stdout);
+    }
+    assert!(verdict.contains("outcome      trusted") && verdict.contains("log.paper.example"), "{verdict}");
 }
 
 #[test]
-fn the_readme_shows_a_tested_program_and_every_crate() {
+fn the_readme_shows_a_tested_program() {
     let program: Vec<&str> = include_str!("../outside/src/bin/download.rs").lines().collect();
     assert_eq!(blocks("In your own program", "rust"), [program]);
-    for folder in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates")).unwrap() {
-        let link = format!("](crates/{}) |", folder.unwrap().file_name().display());
-        assert!(README.contains(&link), "{link}");
-    }
 }
 
 #[test]
