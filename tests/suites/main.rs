@@ -18,6 +18,7 @@ mod https;
 mod interop;
 mod links;
 mod log_tools;
+mod manual;
 mod membership;
 mod mirror;
 mod moving;

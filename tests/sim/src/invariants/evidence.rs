@@ -1,6 +1,6 @@
 //! Evidence is valid for anyone who knows the council, and never accuses an honest member.
 //!
-//! `docs/operating.md`, "A member that lies".
+//! `docs/troubleshooting.md`, "A member that lies".
 
 use super::{Facts, Invariant, Stepped, Verdict};
 
