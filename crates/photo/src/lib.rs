@@ -1,1 +1,52 @@
 #![doc = include_str!("../README.md")]
+#![expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_precision_loss,
+    clippy::cast_sign_loss,
+    clippy::many_single_char_names,
+    reason = "positions pass between pixels and fractions everywhere, and no side has more than 16 bits"
+)]
+
+mod alignment;
+mod area;
+mod averaging;
+mod comparison;
+#[cfg(feature = "decode")]
+mod decoding;
+mod drawing;
+mod error;
+mod format;
+mod frames;
+mod guesses;
+mod hash;
+#[cfg(feature = "decode")]
+mod headers;
+mod hits;
+mod locating;
+mod marks;
+#[cfg(feature = "decode")]
+mod metadata;
+mod picture;
+mod plane;
+mod rendition;
+mod row;
+mod search;
+mod sieve;
+
+pub use area::Area;
+pub use comparison::{Comparison, Region};
+pub use error::Error;
+pub use format::Format;
+pub use hash::Hash;
+pub use hits::{Candidate, Candidates};
+pub use picture::{MAX_FILE_BYTES, MAX_PIXELS, Picture};
+pub use row::{Row, Rows, Shape};
+pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};
+
+/// Items for the workspace's tests. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::drawing::Drawing;
+    #[cfg(feature = "decode")]
+    pub use crate::headers::announced_pixels;
+}

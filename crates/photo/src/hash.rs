@@ -1,0 +1,123 @@
+//! PDQ, the perceptual hash of <https://github.com/facebook/ThreatExchange/tree/main/pdq>, in whole numbers.
+
+use std::{array, f64::consts::PI, fmt, str::FromStr, sync::LazyLock};
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+
+use crate::{Error, plane::Plane};
+
+/// The side of the square that a picture is averaged to, in pixels.
+pub(crate) const SIDE_PIXELS: usize = 512;
+/// The number of samples along each axis of that square.
+pub(crate) const SAMPLES: usize = 64;
+/// The number of frequencies along each axis.
+pub(crate) const FREQUENCIES: usize = 16;
+/// The factor of [`COSINES`].
+pub(crate) const COSINE_SCALE: i64 = 1 << 20;
+
+/// The cosine transform, without its constant term.
+pub(crate) static COSINES: LazyLock<[[i64; SAMPLES]; FREQUENCIES]> = LazyLock::new(|| {
+    let cosine = |k: usize, n: usize| (PI / 128.0 * ((k + 1) * (2 * n + 1)) as f64).cos();
+    array::from_fn(|k| array::from_fn(|n| (cosine(k, n) * COSINE_SCALE as f64).round() as i64))
+});
+
+/// A picture's PDQ hash. Similar pictures have hashes that differ in few of the 256 bits.
+///
+/// Its text is PDQ's usual 64 hex digits. It reveals the outlines of the picture.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Hash([u8; 32]);
+
+impl Hash {
+    /// Takes the bytes in the order of the hex digits.
+    pub const fn from_bytes(bytes: [u8; 32]) -> Self {
+        Self(bytes)
+    }
+
+    /// Returns the bytes in the order of the hex digits.
+    pub const fn to_bytes(self) -> [u8; 32] {
+        self.0
+    }
+
+    /// Returns the number of bits that differ. Unrelated pictures differ in about 128.
+    pub fn distance(&self, other: &Self) -> u32 {
+        self.words().into_iter().zip(other.words()).map(|(a, b)| (a ^ b).count_ones()).sum()
+    }
+
+    pub(crate) fn words(&self) -> [u64; 4] {
+        array::from_fn(|n| u64::from_be_bytes(self.0.as_chunks().0[n]))
+    }
+
+    /// Returns true if half of the bits are set. Fewer are set if coefficients tie, as in a flat picture.
+    pub(crate) fn is_balanced(&self) -> bool {
+        self.distance(&Self([0; 32])) == 128
+    }
+
+    /// Sets the bits of the coefficients above the median.
+    pub(crate) fn of_coefficients(coefficients: &[i64; 256]) -> Self {
+        let median = *coefficients.clone().select_nth_unstable(127).1;
+        let mut bytes = [0; 32];
+        for (bit, &coefficient) in coefficients.iter().enumerate() {
+            bytes[31 - bit / 8] |= u8::from(coefficient > median) << (bit % 8);
+        }
+        Self(bytes)
+    }
+
+    /// Returns the hash and the quality of a square of [`SIDE_PIXELS`], given in thousandths of a grey level.
+    pub(crate) fn of_square(square: &Plane<u32>) -> (Self, u8) {
+        let samples = Plane::from_fn(SAMPLES, SAMPLES, |x, y| sample(square, x, y));
+        let columns = Plane::from_fn(SAMPLES, FREQUENCIES, |x, k| {
+            (0..SAMPLES).map(|y| COSINES[k][y] * samples.at(x, y)).sum::<i64>().div_euclid(COSINE_SCALE)
+        });
+        let coefficients = array::from_fn(|bit| {
+            columns.row(bit / FREQUENCIES).iter().zip(&COSINES[bit % FREQUENCIES]).map(|(a, b)| a * b).sum()
+        });
+        (Self::of_coefficients(&coefficients), quality(&samples))
+    }
+}
+
+/// PDQ blurs twice with a box of four pixels, and keeps every eighth pixel. This computes only the kept ones.
+fn sample(square: &Plane<u32>, x: usize, y: usize) -> i64 {
+    // In the last sample, one of the boxes reaches beyond the edge and has three pixels.
+    let weights =
+        |n: usize| if n == SAMPLES - 1 { &[3, 6, 9, 13, 10, 7][..] } else { &[3, 6, 9, 12, 9, 6, 3] };
+    let mut sum = 0;
+    for (row, down) in (8 * y + 2..).zip(weights(y)) {
+        for (&value, across) in square.row(row)[8 * x + 2..].iter().zip(weights(x)) {
+            sum += down * across * i64::from(value);
+        }
+    }
+    sum / (48 * 48)
+}
+
+/// Adds up the steps between neighbours, each in whole percent of the range from black to white.
+fn quality(samples: &Plane<i64>) -> u8 {
+    let mut steps = 0;
+    for line in 0..SAMPLES {
+        for n in 1..SAMPLES {
+            steps += (samples.at(n, line) - samples.at(n - 1, line)).abs() / 2550;
+            steps += (samples.at(line, n) - samples.at(line, n - 1)).abs() / 2550;
+        }
+    }
+    (steps / 90).min(100) as u8
+}
+
+impl fmt::Display for Hash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&HEXLOWER_PERMISSIVE.encode(&self.0))
+    }
+}
+
+impl fmt::Debug for Hash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Hash({self})")
+    }
+}
+
+impl FromStr for Hash {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).map_err(|_| Error::Hash)?;
+        bytes.try_into().map(Self).map_err(|_| Error::Hash)
+    }
+}
