@@ -143,14 +143,19 @@ impl Details {
 
     fn agreement(&self, placement: Placement, least_pixels: usize) -> f64 {
         let (moved, covered) = self.overlay(placement);
-        let pairs = moved.values.iter().zip(&self.signed.values).zip(&covered.values);
-        let pairs: Vec<_> =
-            pairs.filter(|(_, is_covered)| **is_covered).map(|((&a, &b), _)| (a, b)).collect();
-        let sum = |term: fn(f32, f32) -> f32| pairs.iter().map(|&(a, b)| f64::from(term(a, b))).sum::<f64>();
-        if pairs.len() < least_pixels {
+        let [mut product, mut moved_power, mut signed_power] = [0.0; 3];
+        let mut count = 0;
+        for n in (0..covered.values.len()).filter(|&n| covered.values[n]) {
+            let (moved, signed) = (f64::from(moved.values[n]), f64::from(self.signed.values[n]));
+            product += moved * signed;
+            moved_power += moved * moved;
+            signed_power += signed * signed;
+            count += 1;
+        }
+        if count < least_pixels {
             return 0.0;
         }
-        (sum(|a, b| a * b) / (sum(|a, _| a * a) * sum(|_, b| b * b) + 1.0).sqrt()).max(0.0)
+        (product / (moved_power * signed_power + 1.0).sqrt()).max(0.0)
     }
 
     /// One step of Gauss and Newton: returns the small map of the signed picture that explains the differences best.
@@ -198,10 +203,10 @@ impl<const N: usize> LeastSquares<N> {
     }
 
     pub(crate) fn add(&mut self, terms: [f64; N], value: f64, weight: f64) {
-        for ((products, target), term) in self.products.iter_mut().zip(&mut self.targets).zip(terms) {
-            *target += weight * term * value;
-            for (product, other) in products.iter_mut().zip(terms) {
-                *product += weight * term * other;
+        for row in 0..N {
+            self.targets[row] += weight * terms[row] * value;
+            for column in 0..N {
+                self.products[row][column] += weight * terms[row] * terms[column];
             }
         }
     }

@@ -82,6 +82,7 @@ impl Map {
         Self([width as f64, 0.0, -0.5, 0.0, height as f64, -0.5])
     }
 
+    #[inline]
     pub(crate) fn apply(self, x: f64, y: f64) -> (f64, f64) {
         let [a, b, c, d, e, f] = self.0;
         (a * x + b * y + c, d * x + e * y + f)

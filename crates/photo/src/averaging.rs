@@ -35,8 +35,9 @@ impl<T> Averager<T> {
         while self.position < end {
             let boundary = (self.position / self.source_height + 1) * self.source_height;
             let weight = (boundary.min(end) - self.position) as f64;
-            for (sum, &value) in self.columns.iter_mut().zip(row) {
-                *sum += weight * value.into();
+            let sums = &mut self.columns[..row.len()];
+            for x in 0..row.len() {
+                sums[x] += weight * row[x].into();
             }
             self.position = boundary.min(end);
             if self.position == boundary {

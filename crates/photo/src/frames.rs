@@ -85,8 +85,8 @@ fn lines(grey: &Plane<u8>) -> Vec<Line> {
     let edges = edges(grey);
     let run = grey.width / 12;
     let strength = |y: usize| {
-        let before = running_count(edges.row(y).iter().copied());
-        before.iter().zip(&before[run..]).filter(|&(from, to)| 5 * (to - from) > 4 * run).count()
+        let before = running_count(edges.row(y));
+        (run..before.len()).filter(|&x| 5 * (before[x] - before[x - run]) > 4 * run).count()
     };
     let mut rows: Vec<(usize, usize)> = (1..grey.height).map(|y| (strength(y), y)).collect();
     rows.retain(|&(strength, _)| strength > run / 2);
@@ -98,7 +98,10 @@ fn lines(grey: &Plane<u8>) -> Vec<Line> {
         if lines.len() < 2 + MAX_LINES && lines.iter().all(|line| line.at.abs_diff(at) > 3) {
             // Resizing spreads an edge over neighbouring rows.
             let has_edge = |x| (at - 1..=at + 1).any(|y| edges.at(x, y));
-            lines.push(Line { at, edges_before: running_count((0..grey.width).map(has_edge)) });
+            lines.push(Line {
+                at,
+                edges_before: running_count(&(0..grey.width).map(has_edge).collect::<Vec<_>>()),
+            });
         }
     }
     lines
@@ -106,25 +109,26 @@ fn lines(grey: &Plane<u8>) -> Vec<Line> {
 
 /// Tells which pixels differ from the one above, by more than the pixels on one of the two sides do.
 fn edges(grey: &Plane<u8>) -> Plane<bool> {
-    let steps = |y: usize| {
-        let y = y.clamp(1, grey.height - 1);
-        grey.row(y).iter().zip(grey.row(y - 1)).map(|(a, &b)| a.abs_diff(b))
-    };
-    let mut values = Vec::with_capacity(grey.values.len());
-    for y in 0..grey.height {
-        let calm = steps(y.saturating_sub(2)).zip(steps(y + 2)).map(|(above, below)| above.min(below));
-        values.extend(steps(y).zip(calm).map(|(step, calm)| step >= 4 && step > calm.saturating_mul(2)));
+    let steps = Plane::from_fn(grey.width, grey.height, |x, y| {
+        grey.at(x, y).abs_diff(grey.at(x, y.saturating_sub(1)))
+    });
+    let mut values = vec![false; steps.values.len()];
+    for (y, edges) in values.chunks_exact_mut(grey.width).enumerate() {
+        let row = |y: usize| &steps.row(y.clamp(1, grey.height - 1))[..grey.width];
+        let (above, own, below) = (row(y.saturating_sub(2)), row(y), row(y + 2));
+        for x in 0..grey.width {
+            edges[x] = own[x] > above[x].min(below[x]).saturating_mul(2).max(3);
+        }
     }
     Plane { width: grey.width, height: grey.height, values }
 }
 
-fn running_count(flags: impl Iterator<Item = bool>) -> Vec<usize> {
-    let mut count = 0;
-    let counts = flags.map(|flag| {
-        count += usize::from(flag);
-        count
-    });
-    [0].into_iter().chain(counts).collect()
+fn running_count(flags: &[bool]) -> Vec<usize> {
+    let mut counts = vec![0; flags.len() + 1];
+    for n in 0..flags.len() {
+        counts[n + 1] = counts[n] + usize::from(flags[n]);
+    }
+    counts
 }
 
 /// The number of cells that are not flat, above and left of each corner. Paper is flat, and a photo rarely is.
@@ -137,7 +141,7 @@ impl BusyCells {
         let mut counts = vec![0; cells.width + 1];
         let mut values = counts.clone();
         for y in 0..cells.height {
-            for (count, more) in counts.iter_mut().zip(running_count(busy.row(y).iter().copied())) {
+            for (count, more) in counts.iter_mut().zip(running_count(busy.row(y))) {
                 *count += more;
             }
             values.extend(&counts);

@@ -22,8 +22,8 @@ const SHRINK: f64 = 0.04;
 const STRIDE: f64 = 0.03;
 /// The distance over which a continued edge fades, as a fraction of the original's side.
 const FADE: f64 = 0.1;
-/// The most steps by which the shapes of a view and an original may differ. The view then keeps 37 %.
-const MAX_SHAPE_STEPS: u32 = 25;
+/// A crop to another shape is tried for this many steps beyond a view's depth, if it keeps one side whole.
+const RESHAPING_STEPS: u32 = 10;
 
 // The most steps of both sides together, for views that are more or less likely to be cropped.
 /// Down to 53 % of the area.
@@ -72,6 +72,8 @@ struct View {
     used: Used,
     depth: u32,
     square: Plane,
+    /// The copy's own hash, if the view is all of it. A guess is a few bits off, even if it is right.
+    exact: Option<Hash>,
     /// The logarithm of the shape, after the turn.
     shape: f64,
     /// The windows along the vertical axis, already applied to the square.
@@ -114,7 +116,7 @@ impl Guesser {
         let mut all = Vec::new();
         for (number, view) in self.views.iter_mut().enumerate() {
             let wider = ((view.shape - shape) / SHRINK).round() as i32;
-            if wider.unsigned_abs() <= MAX_SHAPE_STEPS {
+            if wider.unsigned_abs() <= view.depth + RESHAPING_STEPS {
                 let guesses = view.guesses(wider, &mut self.columns);
                 all.extend(guesses.iter().map(|&(hash, window)| Guess { hash, window, view: number }));
             }
@@ -140,7 +142,18 @@ impl View {
         }
         let is_sideways = turn == CLOCKWISE || turn == ANTICLOCKWISE;
         let shape = if is_sideways { height / width } else { width / height }.ln();
-        Some(Self { part, turn, used, depth, square, shape, rows: BTreeMap::new(), guesses: BTreeMap::new() })
+        let exact = ((part, turn, used) == (Area::WHOLE, Map::SAME, ALL)).then(|| copy.hash());
+        Some(Self {
+            part,
+            turn,
+            used,
+            depth,
+            square,
+            exact,
+            shape,
+            rows: BTreeMap::new(),
+            guesses: BTreeMap::new(),
+        })
     }
 
     /// Returns the guesses for originals that the view is wider than, by so many steps.
@@ -153,7 +166,7 @@ impl View {
                 // The copy may have been stretched.
                 sizes.push((0, 0));
             }
-            let mut guesses = Vec::new();
+            let mut guesses = Vec::from_iter(self.exact.map(|hash| (hash, Area::WHOLE)));
             for (across, down) in sizes {
                 let columns = columns.entry(across).or_insert_with(|| spans(across, ALL));
                 let rows = self.rows.entry(down).or_insert_with(|| {
@@ -229,11 +242,15 @@ fn apply(axis: &Axis, square: &Plane) -> Axis {
 }
 
 fn hash(transformed: &Axis, across: &Axis) -> Hash {
-    let mut coefficients = [[0.0; FREQUENCIES]; FREQUENCIES];
-    for (k, sums) in coefficients.iter_mut().enumerate() {
-        for (column, weights) in transformed.iter().zip(across) {
-            add_scaled(sums, weights, column[k]);
+    let mut coefficients = [0; 256];
+    for k in 0..FREQUENCIES {
+        let mut sums = [0.0; FREQUENCIES];
+        for x in 0..VIEW_PIXELS {
+            add_scaled(&mut sums, &across[x], transformed[x][k]);
+        }
+        for n in 0..FREQUENCIES {
+            coefficients[k * FREQUENCIES + n] = (sums[n] * 65536.0) as i64;
         }
     }
-    Hash::of_coefficients(&array::from_fn(|bit| (coefficients.as_flattened()[bit] * 65536.0) as i64))
+    Hash::of_coefficients(&coefficients)
 }

@@ -39,12 +39,20 @@ impl Hash {
     }
 
     /// Returns the number of bits that differ. Unrelated pictures differ in about 128.
+    #[inline]
     pub fn distance(&self, other: &Self) -> u32 {
-        self.words().into_iter().zip(other.words()).map(|(a, b)| (a ^ b).count_ones()).sum()
+        let (own, other) = (self.words(), other.words());
+        (0..8).map(|n| (own[n] ^ other[n]).count_ones()).sum()
     }
 
-    pub(crate) fn words(&self) -> [u64; 4] {
-        array::from_fn(|n| u64::from_be_bytes(self.0.as_chunks().0[n]))
+    /// Returns the bits in words, from the lowest up.
+    #[inline]
+    pub(crate) fn words(&self) -> [u32; 8] {
+        let mut words = [0; 8];
+        for n in 0..8 {
+            words[n] = u32::from_be_bytes(self.0.as_chunks().0[7 - n]);
+        }
+        words
     }
 
     /// Returns true if half of the bits are set. Fewer are set if coefficients tie, as in a flat picture.
@@ -81,9 +89,10 @@ fn sample(square: &Plane<u32>, x: usize, y: usize) -> i64 {
     let weights =
         |n: usize| if n == SAMPLES - 1 { &[3, 6, 9, 13, 10, 7][..] } else { &[3, 6, 9, 12, 9, 6, 3] };
     let mut sum = 0;
-    for (row, down) in (8 * y + 2..).zip(weights(y)) {
-        for (&value, across) in square.row(row)[8 * x + 2..].iter().zip(weights(x)) {
-            sum += down * across * i64::from(value);
+    let (across, down) = (weights(x), weights(y));
+    for row in 0..down.len() {
+        for column in 0..across.len() {
+            sum += down[row] * across[column] * i64::from(square.at(8 * x + 2 + column, 8 * y + 2 + row));
         }
     }
     sum / (48 * 48)

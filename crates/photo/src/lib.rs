@@ -6,6 +6,10 @@
     clippy::many_single_char_names,
     reason = "positions pass between pixels and fractions everywhere, and no side has more than 16 bits"
 )]
+#![expect(
+    clippy::needless_range_loop,
+    reason = "zipped iterators are not inlined in development builds, and loops over pixels become ten times slower"
+)]
 
 mod alignment;
 mod area;
@@ -32,6 +36,8 @@ mod rendition;
 mod row;
 mod search;
 mod sieve;
+#[cfg(test)]
+mod tests;
 
 pub use area::Area;
 pub use comparison::{Comparison, Region};

@@ -4,7 +4,7 @@ use crate::{
     Area, Picture,
     alignment::Placement,
     area::Map,
-    plane::{Plane, pixels},
+    plane::{Plane, dot, pixels},
 };
 
 /// The number of pixels in the thumbnail.
@@ -54,10 +54,9 @@ fn best_window(thumbnail: &Plane, outer: &Plane) -> (f32, Area) {
             let mut product = 0.0;
             let mut power = 1.0_f32;
             for y in 0..thumbnail.height {
-                for (a, b) in thumbnail.row(y).iter().zip(&outer.row(top + y)[left..]) {
-                    product += a * b;
-                    power += b * b;
-                }
+                let under = &outer.row(top + y)[left..][..thumbnail.width];
+                product += dot(under, thumbnail.row(y));
+                power += dot(under, under);
             }
             if product / power.sqrt() > best.0 {
                 let window = Area {

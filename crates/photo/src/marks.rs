@@ -5,7 +5,7 @@ use std::array;
 use crate::{
     Area, Picture,
     alignment::{LeastSquares, Placement},
-    plane::Plane,
+    plane::{Plane, dot},
 };
 
 /// The longer side of the signed picture while it is compared, in pixels.
@@ -15,8 +15,8 @@ const RIM_PIXELS: usize = 4;
 /// The side of the cells that marks are made of, in pixels.
 const CELL_PIXELS: usize = 4;
 /// A mark begins where the score reaches this, and extends as far as it reaches the second.
-const MARKING_SCORE: f32 = 1.1;
-const EXTENDING_SCORE: f32 = 0.7;
+const MARKING_SCORE: f32 = 1.25;
+const EXTENDING_SCORE: f32 = 0.8;
 /// The mean change in levels from which a copy counts as recoloured.
 const RECOLOURED_LEVELS: f32 = 4.0;
 /// Apps round the corners of photos. This is the largest such corner, as a fraction of the longer side.
@@ -43,7 +43,8 @@ impl Differences {
         // Warping has blurred the copy a little already.
         let seen = moved.each_ref().map(|channel| channel.blur(1.1));
         let tone = Tone::fit(&signed.each_ref().map(|channel| channel.blur(1.2)), &seen, &covered);
-        let expected = sharpened_like(tone.apply(&signed).map(|channel| channel.blur(1.2)), &seen, &covered);
+        let (expected, resharpened) =
+            sharpened_like(tone.apply(&signed).map(|channel| channel.blur(1.2)), &seen, &covered);
 
         // A change of colours is never fitted exactly, least of all where it burns highlights out.
         let is_recoloured = tone.change > RECOLOURED_LEVELS;
@@ -51,7 +52,7 @@ impl Differences {
         let brightest = moved[0].zip(&moved[1], f32::max).zip(&moved[2], f32::max).most_around(3);
         let slack = brightest.map(|level| if level > 235.0 { 3.0 * slack } else { slack });
 
-        let scores = scores(&expected, &seen, &slack);
+        let scores = scores(&expected, &seen, &slack, resharpened);
         let scores = scores.zip(&covered, |score, is_covered| if is_covered { score.min(4.0) } else { 0.0 });
         Self { scores: scores.mean_around(3), is_recoloured }
     }
@@ -132,17 +133,17 @@ impl Tone {
         let colour = |planes: &Colours, x, y| planes.each_ref().map(|channel| channel.at(x, y));
         let samples: Vec<_> = grid
             .filter(|&(x, y)| covered.at(x, y))
-            .map(|(x, y)| (colour(from, x, y), colour(to, x, y)))
+            .map(|(x, y)| (colour(from, x, y), colour(to, x, y), terms(colour(from, x, y)).map(f64::from)))
             .collect();
 
         let mut tone = Self { factors: [[0.0; 13]; 3], change: 0.0 };
         for round in 0..4 {
             let mut fits: [LeastSquares<13>; 3] = array::from_fn(|_| LeastSquares::new());
-            for &(from, to) in &samples {
+            for &(from, to, terms) in &samples {
                 // Edited parts lose their weight from round to round.
-                let miss: f32 = tone.colour(from).iter().zip(to).map(|(a, b)| (a - b) * (a - b)).sum();
+                let miss: f32 = (0..3).map(|n| (tone.channel(n, from) - to[n]).powi(2)).sum();
                 let weight = 1.0 / (1.0 + miss / if round == 0 { 5000.0 } else { 50.0 });
-                let terms = terms(from).map(f64::from);
+
                 for (channel, fit) in fits.iter_mut().enumerate() {
                     let is_clipped = !(4.0..=248.0).contains(&to[channel]);
                     let weight = if is_clipped { weight / 100.0 } else { weight };
@@ -151,28 +152,24 @@ impl Tone {
             }
             tone.factors = fits.map(|fit| fit.solve().map(|factor| factor as f32));
         }
-        let change =
-            |from: [f32; 3]| tone.colour(from).iter().zip(from).map(|(a, b)| (a - b).abs()).sum::<f32>();
+        let change = |from: [f32; 3]| (0..3).map(|n| (tone.channel(n, from) - from[n]).abs()).sum::<f32>();
         tone.change =
-            samples.iter().map(|&(from, _)| change(from)).sum::<f32>() / (3 * samples.len().max(1)) as f32;
+            samples.iter().map(|&(from, ..)| change(from)).sum::<f32>() / (3 * samples.len().max(1)) as f32;
         tone
-    }
-
-    fn colour(&self, from: [f32; 3]) -> [f32; 3] {
-        array::from_fn(|channel| self.channel(channel, from))
     }
 
     #[inline]
     fn channel(&self, channel: usize, from: [f32; 3]) -> f32 {
-        let change: f32 =
-            terms(from).iter().zip(&self.factors[channel]).map(|(term, factor)| term * factor).sum();
-        (from[channel] + change).clamp(0.0, 255.0)
+        (from[channel] + dot(&terms(from), &self.factors[channel])).clamp(0.0, 255.0)
     }
 
     fn apply(&self, [red, green, blue]: &Colours) -> Colours {
         array::from_fn(|channel| {
-            let pixels = red.values.iter().zip(&green.values).zip(&blue.values);
-            Plane { values: pixels.map(|((&r, &g), &b)| self.channel(channel, [r, g, b])).collect(), ..*red }
+            let mut toned = red.clone();
+            for n in 0..toned.values.len() {
+                toned.values[n] = self.channel(channel, [red.values[n], green.values[n], blue.values[n]]);
+            }
+            toned
         })
     }
 }
@@ -188,25 +185,26 @@ fn grey([red, green, blue]: &Colours) -> Plane {
     red.zip(green, |red, green| 0.299 * red + 0.587 * green).zip(blue, |sum, blue| sum + 0.114 * blue)
 }
 
-/// Makes the whole of `expected` as sharp or as soft as `seen`.
-fn sharpened_like(expected: Colours, seen: &Colours, covered: &Plane<bool>) -> Colours {
+/// Makes the whole of `expected` as sharp or as soft as `seen`. Also returns the change, as a share of the detail.
+fn sharpened_like(expected: Colours, seen: &Colours, covered: &Plane<bool>) -> (Colours, f32) {
     let light = grey(&expected);
-    let fine = light.zip(&light.blur(2.0), |light, blurred| light - blurred);
+    let [fine, coarse] =
+        [1.0, 2.5].map(|sigma| light.zip(&light.blur(sigma), |light, blurred| light - blurred));
     let error = grey(seen).zip(&light, |seen, expected| seen - expected);
-    let mut product = 0.0;
-    let mut power = 1.0;
-    for ((&fine, &error), &is_covered) in fine.values.iter().zip(&error.values).zip(&covered.values) {
-        if is_covered && error.abs() < 30.0 {
-            product += f64::from(fine * error);
-            power += f64::from(fine * fine);
+    let mut fit = LeastSquares::new();
+    for n in (0..error.values.len()).step_by(3) {
+        if covered.values[n] && error.values[n].abs() < 30.0 {
+            fit.add([fine.values[n].into(), coarse.values[n].into()], error.values[n].into(), 1.0);
         }
     }
-    let amount = (product / power).clamp(-1.0, 1.0) as f32;
-    expected.map(|channel| channel.zip(&fine, |level, fine| level + amount * fine))
+    let [of_fine, of_coarse] = fit.solve().map(|factor| factor as f32);
+    let change = fine.zip(&coarse, |fine, coarse| of_fine * fine + of_coarse * coarse);
+    let share = (dot(&change.values, &change.values) / (dot(&coarse.values, &coarse.values) + 1.0)).sqrt();
+    (expected.map(|channel| channel.zip(&change, |level, change| level + change)), share.min(1.0))
 }
 
 /// Divides the differences by what compression explains. That is more for colour than for light, and more at edges.
-fn scores(expected: &Colours, seen: &Colours, slack: &Plane) -> Plane {
+fn scores(expected: &Colours, seen: &Colours, slack: &Plane, resharpened: f32) -> Plane {
     let allowed = |plane: &Plane, base: f32, at_edges: f32| {
         let span =
             plane.most_around(1).zip(&plane.map(|level| -level).most_around(1), |most, least| most + least);
@@ -214,7 +212,8 @@ fn scores(expected: &Colours, seen: &Colours, slack: &Plane) -> Plane {
     };
     let light = grey(expected);
     let light_error = grey(seen).zip(&light, |seen, expected| seen - expected);
-    let mut scores = light_error.zip(&allowed(&light, 4.0, 0.25), |error, allowed| error.abs() / allowed);
+    let mut scores = light_error
+        .zip(&allowed(&light, 4.0, 0.25 + 0.8 * resharpened), |error, allowed| error.abs() / allowed);
     for (expected, seen) in expected.iter().zip(seen) {
         let error =
             seen.zip(expected, |seen, expected| seen - expected).zip(&light_error, |all, light| all - light);

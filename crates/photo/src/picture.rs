@@ -136,14 +136,23 @@ impl RowReader {
 
     /// Takes whole rows. A pixel has 1 to 4 bytes: grey, grey with opacity, RGB or RGBA.
     pub(crate) fn add_rows(&mut self, rows: &[u8], pixel_bytes: usize) {
-        for row in rows.chunks_exact(pixel_bytes * self.width as usize) {
-            let channels: [Vec<u8>; 3] = array::from_fn(|channel| match pixel_bytes {
-                1 => row.to_vec(),
-                2 => row.as_chunks().0.iter().map(|&[grey, opacity]| on_white(grey, opacity)).collect(),
-                3 => row.as_chunks::<3>().0.iter().map(|pixel| pixel[channel]).collect(),
-                _ => row.as_chunks::<4>().0.iter().map(|pixel| on_white(pixel[channel], pixel[3])).collect(),
-            });
-            self.square.add_row(&luma(channels.each_ref().map(Vec::as_slice)).collect::<Vec<_>>());
+        let width = self.width as usize;
+        let mut channels = [vec![0; width], vec![0; width], vec![0; width]];
+        let mut light = vec![0; width];
+        for row in rows.chunks_exact(pixel_bytes * width) {
+            for x in 0..width {
+                let [red, green, blue] = match row[x * pixel_bytes..][..pixel_bytes] {
+                    [grey] => [grey; 3],
+                    [grey, opacity] => [on_white(grey, opacity); 3],
+                    [red, green, blue, opacity] => {
+                        [on_white(red, opacity), on_white(green, opacity), on_white(blue, opacity)]
+                    }
+                    ref colour => [colour[0], colour[1], colour[2]],
+                };
+                [channels[0][x], channels[1][x], channels[2][x]] = [red, green, blue];
+                light[x] = luma(red, green, blue);
+            }
+            self.square.add_row(&light);
             for (averager, channel) in self.colours.iter_mut().zip(&channels) {
                 averager.add_row(channel);
             }
@@ -156,9 +165,10 @@ impl RowReader {
         let [red, green, blue] = self.colours.map(Averager::finish);
         let colours = [red?, green?, blue?].map(|channel| channel.upright(orientation));
 
-        let levels = luma(colours.each_ref().map(|channel| channel.values.as_slice()));
-        let values = levels.map(|level| (level.wrapping_add(500) / 1000) as u8).collect();
-        let grey = Plane { values, ..colours[0] };
+        let [red, green, blue] = &colours;
+        let grey = Plane::from_fn(red.width, red.height, |x, y| {
+            ((luma(red.at(x, y), green.at(x, y), blue.at(x, y)) + 500) / 1000) as u8
+        });
         let small = grey.resample(Area::WHOLE, grey.width.div_ceil(4), grey.height.div_ceil(4));
         let greys = [grey, small.map(|level| (level + 0.5) as u8)];
 
@@ -176,12 +186,13 @@ impl RowReader {
     }
 }
 
+#[inline]
 fn on_white(value: u8, opacity: u8) -> u8 {
     255 - ((u16::from(255 - value) * u16::from(opacity) + 127) / 255) as u8
 }
 
-/// Returns the brightness of pixels, in thousandths of a level.
-fn luma([red, green, blue]: [&[u8]; 3]) -> impl Iterator<Item = u32> {
-    let pixels = red.iter().zip(green).zip(blue);
-    pixels.map(|((&r, &g), &b)| 299 * u32::from(r) + 587 * u32::from(g) + 114 * u32::from(b))
+/// Returns the brightness in thousandths of a level.
+#[inline]
+fn luma(red: u8, green: u8, blue: u8) -> u32 {
+    299 * u32::from(red) + 587 * u32::from(green) + 114 * u32::from(blue)
 }

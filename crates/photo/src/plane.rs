@@ -10,30 +10,43 @@ pub(crate) struct Plane<T = f32> {
     pub values: Vec<T>,
 }
 
-impl<T: Copy> Plane<T> {
+impl<T: Copy + Default> Plane<T> {
     pub(crate) fn from_fn(width: usize, height: usize, mut value: impl FnMut(usize, usize) -> T) -> Self {
-        let mut values = Vec::with_capacity(width * height);
+        let mut values = vec![T::default(); width * height];
         for y in 0..height {
-            values.extend((0..width).map(|x| value(x, y)));
+            let row = &mut values[y * width..][..width];
+            for x in 0..width {
+                row[x] = value(x, y);
+            }
         }
         Self { width, height, values }
     }
 
+    #[inline]
     pub(crate) fn at(&self, x: usize, y: usize) -> T {
         self.values[y * self.width + x]
     }
 
+    #[inline]
     pub(crate) fn row(&self, y: usize) -> &[T] {
         &self.values[y * self.width..][..self.width]
     }
 
-    pub(crate) fn map<U>(&self, change: impl Fn(T) -> U) -> Plane<U> {
-        let values = self.values.iter().map(|&value| change(value)).collect();
-        Plane { width: self.width, height: self.height, values }
+    pub(crate) fn map<U: Copy + Default>(&self, change: impl Fn(T) -> U) -> Plane<U> {
+        self.zip(self, |value, _| change(value))
     }
 
-    pub(crate) fn zip<U: Copy, V>(&self, other: &Plane<U>, join: impl Fn(T, U) -> V) -> Plane<V> {
-        let values = self.values.iter().zip(&other.values).map(|(&a, &b)| join(a, b)).collect();
+    pub(crate) fn zip<U: Copy, V: Copy + Default>(
+        &self,
+        other: &Plane<U>,
+        join: impl Fn(T, U) -> V,
+    ) -> Plane<V> {
+        let count = self.values.len();
+        let mut values = vec![V::default(); count];
+        let (joined, own, other) = (&mut values[..count], &self.values[..count], &other.values[..count]);
+        for n in 0..count {
+            joined[n] = join(own[n], other[n]);
+        }
         Plane { width: self.width, height: self.height, values }
     }
 
@@ -53,7 +66,7 @@ impl<T: Copy> Plane<T> {
     }
 }
 
-impl<T: Copy + Into<f32>> Plane<T> {
+impl<T: Copy + Default + Into<f32>> Plane<T> {
     /// Brings a part of the plane to a new size, by averaging areas.
     pub(crate) fn resample(&self, area: Area, width: usize, height: usize) -> Plane {
         let columns = shares(area.left, area.right, self.width, width);
@@ -64,9 +77,9 @@ impl<T: Copy + Into<f32>> Plane<T> {
             for (y, weight) in (first..).zip(weights) {
                 add_scaled(&mut line, self.row(y), weight);
             }
-            values.extend(columns.iter().map(|(first, weights)| {
-                line[*first..].iter().zip(weights).map(|(value, weight)| value * weight).sum::<f32>()
-            }));
+            for (first, weights) in &columns {
+                values.push(dot(weights, &line[*first..]));
+            }
         }
         Plane { width, height, values }
     }
@@ -86,10 +99,22 @@ fn shares(from: f64, to: f64, pixels: usize, count: usize) -> Vec<(usize, Vec<f3
     (0..count).map(cell).collect()
 }
 
+/// Adds a multiple of `values` to the first of the `sums`.
+#[inline]
 pub(crate) fn add_scaled<T: Copy + Into<f32>>(sums: &mut [f32], values: &[T], weight: f32) {
-    for (sum, &value) in sums.iter_mut().zip(values) {
-        *sum += weight * value.into();
+    for n in 0..sums.len().min(values.len()) {
+        sums[n] += weight * values[n].into();
     }
+}
+
+/// Adds up the products of two lists, as far as the shorter goes.
+#[inline]
+pub(crate) fn dot(first: &[f32], second: &[f32]) -> f32 {
+    let mut sum = 0.0;
+    for n in 0..first.len().min(second.len()) {
+        sum += first[n] * second[n];
+    }
+    sum
 }
 
 impl Plane {
@@ -113,8 +138,8 @@ impl Plane {
     /// Returns the largest value in the square around each pixel.
     pub(crate) fn most_around(&self, radius: usize) -> Self {
         self.filter(radius, f32::MIN, |largest, values, _| {
-            for (largest, &value) in largest.iter_mut().zip(values) {
-                *largest = if value > *largest { value } else { *largest };
+            for n in 0..largest.len().min(values.len()) {
+                largest[n] = if values[n] > largest[n] { values[n] } else { largest[n] };
             }
         })
     }
@@ -145,12 +170,12 @@ impl Plane {
         let (right, bottom) = ((self.width - 1) as f64, (self.height - 1) as f64);
         Self::from_fn(width, height, |x, y| {
             let (x, y) = map.apply(f64::from(x as u32), f64::from(y as u32));
-            let (x, y) = (x.clamp(0.0, right), y.clamp(0.0, bottom));
-            let (across, down) = ((x - f64::from(x as u32)) as f32, (y - f64::from(y as u32)) as f32);
-            let (x, y) = (x as u32 as usize, y as u32 as usize);
-            let next = (x + 1).min(self.width - 1);
-            let along = |y: usize| self.at(x, y) + across * (self.at(next, y) - self.at(x, y));
-            along(y) + down * (along((y + 1).min(self.height - 1)) - along(y))
+            let (column, across) = split(x, right);
+            let (row, down) = split(y, bottom);
+            let next = (column + 1).min(self.width - 1);
+            let along = |row: &[f32]| row[column] + across * (row[next] - row[column]);
+            let upper = along(self.row(row));
+            upper + down * (along(self.row((row + 1).min(self.height - 1))) - upper)
         })
     }
 
@@ -172,6 +197,13 @@ impl Plane {
     fn pixel_map(&self, map: Map, width: usize, height: usize) -> Map {
         Map::to_pixels(width, height).inverse().then(map).then(Map::to_pixels(self.width, self.height))
     }
+}
+
+/// Brings a position between 0 and `last`, and splits it into a pixel and a fraction.
+#[inline]
+fn split(position: f64, last: f64) -> (usize, f32) {
+    let fixed = ((if position > last { last } else { position }) * 4096.0) as u32;
+    ((fixed >> 12) as usize, (fixed & 4095) as f32 / 4096.0)
 }
 
 /// Rounds a length to at least one pixel.

@@ -1,7 +1,5 @@
 //! The rows of a list of photos: a hash, a shape and the index of an entry.
 
-use std::array;
-
 use crate::{Error, Hash};
 
 /// The ratio of a picture's width to its height, in 16 bits.
@@ -49,12 +47,9 @@ impl Row {
 
     /// Reads a row. Any 40 bytes are one.
     pub fn from_bytes(bytes: &[u8; 40]) -> Self {
-        let rest = u64::from_be_bytes(array::from_fn(|n| bytes[32 + n]));
-        Self {
-            index: rest & ((1 << 48) - 1),
-            hash: Hash::from_bytes(array::from_fn(|n| bytes[n])),
-            shape: Shape((rest >> 48) as u16),
-        }
+        let [hash @ .., a, b, c, d, e, f, g, h] = *bytes;
+        let index = u64::from_be_bytes([0, 0, c, d, e, f, g, h]);
+        Self { index, hash: Hash::from_bytes(hash), shape: Shape(u16::from_be_bytes([a, b])) }
     }
 
     /// Returns the hash, the shape in two bytes and the index in six, both big-endian.

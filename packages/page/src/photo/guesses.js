@@ -1,20 +1,19 @@
 // Guessing where a copy lay in its original, and the hash that the original would then have.
 
-import { chain, clamp, inverse, onto, SAME } from "./area.js";
+import { chain, clamp, inverse, onto, SAME, sizeOf, WHOLE } from "./area.js";
 import { frames } from "./frames.js";
-import { bitsAboveMedian, COSINE_SCALE, COSINES, FREQUENCIES, isBalanced, SAMPLES } from "./hash.js";
+import { bitsAboveMedian, bitsOf, COSINE_SCALE, COSINES, FREQUENCIES, isBalanced, SAMPLES } from "./hash.js";
 import { extent, greyAt } from "./picture.js";
-import { addScaled, warp } from "./plane.js";
+import { warp } from "./plane.js";
 import { each } from "./steps.js";
 
 /** @import { Placement } from "./alignment.js" */
 /** @import { Affine, Area } from "./area.js" */
 /** @import { Bits } from "./hash.js" */
 /** @import { Picture } from "./picture.js" */
-/** @import { Plane } from "./plane.js" */
 /** @import { Steps } from "./steps.js" */
 /** @typedef {{ bits: Bits, window: Area, view: View }} Guess */
-/** @typedef {{ from: number, to: number, axis: Float32Array }} Span A window along one axis. */
+/** @typedef {{ from: number, to: number, axis: Float64Array }} Span A window along one axis. */
 /** @typedef {{ part: Area, turn: Affine, used: number[], depth: number }} Way */
 
 const VIEW_PIXELS = 64;
@@ -22,7 +21,8 @@ const VIEW_PIXELS = 64;
 const SHRINK = 0.04;
 const STRIDE = 0.03;
 const FADE = 0.1;
-const MAX_SHAPE_STEPS = 25;
+/** A crop to another shape is tried for this many steps beyond a view's depth, if it keeps one side whole. */
+const RESHAPING_STEPS = 10;
 
 // The most steps of both sides together, for views that are more or less likely to be cropped.
 const DEEP = 16;
@@ -35,6 +35,7 @@ const CLOCKWISE = [0, -1, 1, 1, 0, 0];
 const UPSIDE_DOWN = [-1, 0, 1, 0, -1, 1];
 const ANTICLOCKWISE = [0, 1, 0, -1, 0, 1];
 const FLIPPED = [1, 0, 0, 0, -1, 1];
+const TRANSPOSED = [0, 1, 0, 1, 0, 0];
 
 /** The part of an axis that a view relies on. */
 const ALL = [0, 1];
@@ -81,8 +82,13 @@ export class View {
   constructor(copy, way) {
     const [width, height] = extent(copy, way.part);
     const isSideways = way.turn === CLOCKWISE || way.turn === ANTICLOCKWISE;
+    const isWhole = sizeOf(way.part) === 1 && way.turn === SAME && way.used === ALL;
+    /** The copy's own hash, if the view is all of it. A guess is a few bits off, even if it is right. */
+    this.exact = isWhole ? [bitsOf(copy.hash)].filter(isBalanced) : [];
     this.way = way;
-    this.square = warp(greyAt(copy, way.part, [VIEW_PIXELS, VIEW_PIXELS]), way.turn, VIEW_PIXELS, VIEW_PIXELS);
+    const square = greyAt(copy, way.part, [VIEW_PIXELS, VIEW_PIXELS]);
+    /** The view's pixels, column by column. */
+    this.square = Float64Array.from(warp(square, chain(TRANSPOSED, way.turn), VIEW_PIXELS, VIEW_PIXELS).values);
     this.shape = Math.log(isSideways ? height / width : width / height);
     /** @type {Map<number, Span[]>} The vertical windows by their steps, already applied to the square. */
     this.rows = new Map();
@@ -97,7 +103,7 @@ export class View {
    */
   *guesses(shape) {
     const wider = Math.round((this.shape - shape) / SHRINK);
-    if (Math.abs(wider) > MAX_SHAPE_STEPS) return [];
+    if (Math.abs(wider) > this.way.depth + RESHAPING_STEPS) return [];
     const known = this.known.get(wider);
     if (known) return known;
 
@@ -105,15 +111,16 @@ export class View {
     const sizes = Array.from({ length: deepest + 1 }, (_, n) => [Math.max(0, -wider) + n, Math.max(0, wider) + n]);
     // The copy may have been stretched.
     if (wider !== 0) sizes.push([0, 0]);
-    const guesses = [];
+    /** @type {Guess[]} */
+    const guesses = this.exact.map((bits) => ({ bits, window: WHOLE, view: this }));
     for (const [across, down] of sizes) {
       const columns = cached(COLUMNS, across, () => spans(across, ALL));
       const rows = cached(this.rows, down, () =>
-        spans(down, this.way.used).map((span) => ({ ...span, axis: apply(span.axis, this.square) })),
+        spans(down, this.way.used).map((span) => ({ ...span, axis: multiply(span.axis, this.square, new Float64Array(span.axis.length)) })),
       );
       for (const row of rows) {
         for (const column of columns) {
-          const bits = hash(row.axis, column.axis);
+          const bits = bitsAboveMedian(multiply(row.axis, column.axis, coefficients));
           const window = { left: column.from, top: row.from, right: column.to, bottom: row.to };
           if (isBalanced(bits)) guesses.push({ bits, window, view: this });
         }
@@ -141,9 +148,9 @@ function cached(cache, steps, compute) {
 
 /**
  * Whether nothing varies in both directions. PDQ sees nothing else, so stripes and gradients count as flat.
- * @param {Plane} square
+ * @param {Float64Array} values
  */
-function isFlat({ values }) {
+function isFlat(values) {
   let twisted = 0;
   for (let y = 4; y < VIEW_PIXELS; y++) {
     for (let x = 4; x < VIEW_PIXELS; x++) {
@@ -179,7 +186,7 @@ function spans(steps, used) {
 function axis(from, length, used) {
   const first = Math.floor(used[0] * VIEW_PIXELS);
   const last = Math.floor(used[1] * VIEW_PIXELS) - 1;
-  const weights = new Float32Array(FREQUENCIES * VIEW_PIXELS);
+  const weights = new Float64Array(FREQUENCIES * VIEW_PIXELS);
   const faded = new Float64Array(FREQUENCIES);
   for (let sample = 0; sample < SAMPLES; sample++) {
     // PDQ's blur moves its samples a little from the centres of their cells.
@@ -202,47 +209,52 @@ function axis(from, length, used) {
   return weights;
 }
 
-/**
- * Transforms each column of the square.
- * @param {Float32Array} weights
- * @param {Plane} square
- */
-function apply(weights, square) {
-  const transformed = new Float32Array(FREQUENCIES * VIEW_PIXELS);
-  for (let start = 0; start < transformed.length; start += VIEW_PIXELS) {
-    for (let y = 0; y < VIEW_PIXELS; y++) {
-      addScaled(transformed, start, square.values, y * VIEW_PIXELS, VIEW_PIXELS, weights[start + y]);
-    }
-  }
-  return transformed;
-}
-
 const coefficients = new Float64Array(256);
 
 /**
- * @param {Float32Array} transformed
- * @param {Float32Array} across
+ * Multiplies each line of one matrix with each of another. Eight sums at a time share what they load.
+ * @param {Float64Array} first
+ * @param {Float64Array} second
+ * @param {Float64Array} products
  */
-function hash(transformed, across) {
-  // Four sums at a time share their loads, and don't wait for each other.
-  for (let bit = 0; bit < 256; bit += 4) {
-    const row = (bit >> 4) * VIEW_PIXELS;
-    const column = (bit & 15) * VIEW_PIXELS;
-    let first = 0;
-    let second = 0;
-    let third = 0;
-    let fourth = 0;
-    for (let x = 0; x < VIEW_PIXELS; x++) {
-      const value = transformed[row + x];
-      first += value * across[column + x];
-      second += value * across[column + VIEW_PIXELS + x];
-      third += value * across[column + 2 * VIEW_PIXELS + x];
-      fourth += value * across[column + 3 * VIEW_PIXELS + x];
+function multiply(first, second, products) {
+  const columns = second.length / VIEW_PIXELS;
+  for (let row = 0; row < FREQUENCIES; row += 2) {
+    for (let column = 0; column < columns; column += 4) {
+      let upper0 = 0;
+      let upper1 = 0;
+      let upper2 = 0;
+      let upper3 = 0;
+      let lower0 = 0;
+      let lower1 = 0;
+      let lower2 = 0;
+      let lower3 = 0;
+      for (let n = row * VIEW_PIXELS, m = column * VIEW_PIXELS, end = n + VIEW_PIXELS; n < end; n++, m++) {
+        const upper = first[n];
+        const lower = first[n + VIEW_PIXELS];
+        const a = second[m];
+        const b = second[m + VIEW_PIXELS];
+        const c = second[m + 2 * VIEW_PIXELS];
+        const d = second[m + 3 * VIEW_PIXELS];
+        upper0 += upper * a;
+        upper1 += upper * b;
+        upper2 += upper * c;
+        upper3 += upper * d;
+        lower0 += lower * a;
+        lower1 += lower * b;
+        lower2 += lower * c;
+        lower3 += lower * d;
+      }
+      const at = row * columns + column;
+      products[at] = upper0;
+      products[at + 1] = upper1;
+      products[at + 2] = upper2;
+      products[at + 3] = upper3;
+      products[at + columns] = lower0;
+      products[at + columns + 1] = lower1;
+      products[at + columns + 2] = lower2;
+      products[at + columns + 3] = lower3;
     }
-    coefficients[bit] = first;
-    coefficients[bit + 1] = second;
-    coefficients[bit + 2] = third;
-    coefficients[bit + 3] = fourth;
   }
-  return bitsAboveMedian(coefficients);
+  return products;
 }

@@ -3,7 +3,7 @@
 import { LeastSquares, sizesFor, toPart } from "./alignment.js";
 import { clamp, heightOf, joined, sizeOf, WHOLE, widthOf, within } from "./area.js";
 import { coloursAt } from "./picture.js";
-import { blur, covered, meanAround, mostAround, plane, plus, warp } from "./plane.js";
+import { blur, covered, meanAround, mostAround, plane, plus, squared, warp } from "./plane.js";
 import { each } from "./steps.js";
 
 /** @import { Placement } from "./alignment.js" */
@@ -16,8 +16,8 @@ const SIDE_PIXELS = 512;
 const RIM_PIXELS = 4;
 const CELL_PIXELS = 4;
 /** A mark begins where the score reaches this, and extends as far as it reaches the second. */
-const MARKING_SCORE = 1.1;
-const EXTENDING_SCORE = 0.7;
+const MARKING_SCORE = 1.25;
+const EXTENDING_SCORE = 0.8;
 const RECOLOURED_LEVELS = 4;
 /** Apps round the corners of photos. This is the largest such corner, as a fraction of the longer side. */
 const CORNER = 0.05;
@@ -42,13 +42,12 @@ export function* differences(signed, copy, placement) {
   const seen = yield* each(moved, (channel) => blur(channel, 1.1));
   const tone = yield* fitTone(yield* each(own, (channel) => blur(channel, 1.2)), seen, isCovered);
   const toned = yield* each(tone.factors, (factors, channel) => blur(applyTone(factors, channel, own), 1.2));
-  const expected = sharpenedLike(toned, seen, isCovered);
-  yield;
+  const { expected, resharpened } = yield* sharpenedLike(toned, seen, isCovered);
 
   // A change of colours is never fitted exactly, least of all where it burns highlights out.
   const recoloured = tone.change > RECOLOURED_LEVELS;
   const slack = recoloured ? slackFor(moved, 0.25 * tone.change) : plane(width, height);
-  const scores = yield* scoresOf(expected, seen, slack.values);
+  const scores = yield* scoresOf(expected, seen, slack.values, resharpened);
   for (let n = 0; n < isCovered.length; n++) scores.values[n] = isCovered[n] ? Math.min(4, scores.values[n]) : 0;
   return { scores: meanAround(scores, 3), recoloured };
 }
@@ -236,20 +235,26 @@ const grey = ([red, green, blue]) =>
  * @param {Plane[]} expected
  * @param {Plane[]} seen
  * @param {Uint8Array} isCovered
+ * @returns {Steps<{ expected: Plane[], resharpened: number }>} With the change, as a share of the detail.
  */
-function sharpenedLike(expected, seen, isCovered) {
+function* sharpenedLike(expected, seen, isCovered) {
   const light = grey(expected);
-  const fine = plus(light, -1, blur(light, 2));
+  const [fine, coarse] = yield* each([1, 2.5], (sigma) => plus(light, -1, blur(light, sigma)));
   const errors = plus(grey(seen), -1, light).values;
-  let product = 0;
-  let power = 1;
-  for (let n = 0; n < errors.length; n++) {
-    if (isCovered[n] && Math.abs(errors[n]) < 30) {
-      product += fine.values[n] * errors[n];
-      power += fine.values[n] * fine.values[n];
-    }
+  const fit = new LeastSquares(2);
+  const terms = new Float64Array(2);
+  for (let n = 0; n < errors.length; n += 3) {
+    terms[0] = fine.values[n];
+    terms[1] = coarse.values[n];
+    if (isCovered[n] && Math.abs(errors[n]) < 30) fit.add(terms, errors[n], 1);
   }
-  return expected.map((channel) => plus(channel, clamp(product / power, -1, 1), fine));
+  yield;
+  const [ofFine, ofCoarse] = fit.solve();
+  const change = plus(plus(plane(light.width, light.height), ofFine, fine), ofCoarse, coarse);
+  /** @param {Plane} detail */
+  const power = (detail) => squared(detail).values.reduce((sum, square) => sum + square);
+  const resharpened = Math.min(1, Math.sqrt(power(change) / (power(coarse) + 1)));
+  return { expected: yield* each(expected, (channel) => plus(channel, 1, change)), resharpened };
 }
 
 /**
@@ -257,9 +262,10 @@ function sharpenedLike(expected, seen, isCovered) {
  * @param {Plane[]} expected
  * @param {Plane[]} seen
  * @param {Float32Array} slack
+ * @param {number} resharpened
  * @returns {Steps<Plane>}
  */
-function* scoresOf(expected, seen, slack) {
+function* scoresOf(expected, seen, slack, resharpened) {
   const light = grey(expected);
   const lightError = plus(grey(seen), -1, light);
   const scores = plane(light.width, light.height);
@@ -272,7 +278,7 @@ function* scoresOf(expected, seen, slack) {
       scores.values[n] = Math.max(scores.values[n], Math.abs(error.values[n]) / allowed);
     }
   };
-  raise(lightError, light, 4, 0.25);
+  raise(lightError, light, 4, 0.25 + 0.8 * resharpened);
   yield;
   yield* each(expected, (channel, n) => raise(plus(plus(seen[n], -1, channel), -1, lightError), channel, 12, 0.6));
   return scores;

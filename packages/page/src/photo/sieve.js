@@ -1,5 +1,5 @@
-// Comparing one hash with a thousand guesses, 32 at a time: each guess has one lane of a word, and adders of logic
-// gates count in all lanes how many set bits it shares with the hash.
+// Comparing one hash with a thousand guesses, 32 at a time. Each guess has one lane of a word, and adders of logic
+// gates count in all lanes how many of 64 set bits of the hash it has. Only the few that pass are compared in full.
 
 import { bitsApart } from "./hash.js";
 
@@ -10,12 +10,12 @@ import { bitsApart } from "./hash.js";
 export const MAX_DISTANCE = 72;
 
 const LANES = 32;
-/** The number of a bit that no guess has. It fills up the last eight bits that are added. */
-const NO_BIT = 256;
-const BLOCK_WORDS = 257;
+/** The number of set bits that the first look takes, from the lowest frequencies up, and how many a guess needs. */
+const SAMPLED_BITS = 64;
+const NEEDED_BITS = 40;
 
 /** The numbers of the set bits of the hash that is being looked at. */
-const setBits = new Int32Array(256 + 8);
+const setBits = new Uint8Array(256);
 
 /** The guesses for one shape. */
 export class Sieve {
@@ -23,11 +23,11 @@ export class Sieve {
   constructor(guesses) {
     this.guesses = guesses;
     /** For each 32 guesses and each bit, the guesses that have it. */
-    this.blocks = new Int32Array(Math.ceil(guesses.length / LANES) * BLOCK_WORDS);
+    this.blocks = Array.from({ length: Math.ceil(guesses.length / LANES) }, () => new Int32Array(256));
     for (const [number, guess] of guesses.entries()) {
-      const block = Math.floor(number / LANES) * BLOCK_WORDS;
-      const count = listBits(guess.bits);
-      for (let n = 0; n < count; n++) this.blocks[block + setBits[n]] |= 1 << (number % LANES);
+      const block = this.blocks[Math.floor(number / LANES)];
+      const count = listBits(guess.bits, 256);
+      for (let n = 0; n < count; n++) block[setBits[n]] |= 1 << (number % LANES);
     }
   }
 
@@ -36,15 +36,14 @@ export class Sieve {
    * @param {Bits} bits
    */
   nearest(bits) {
-    const count = listBits(bits);
-    // The distance is 128 + count - 2 × shared.
-    const needed = (128 + count - MAX_DISTANCE + 1) >> 1;
+    if (listBits(bits, SAMPLED_BITS) < SAMPLED_BITS) return null;
+    /** @type {{ distance: number, guess: Guess } | null} */
     let nearest = null;
-    for (let first = 0, block = 0; first < this.guesses.length; first += LANES, block += BLOCK_WORDS) {
-      for (let lanes = sharing(this.blocks, block, count, needed); lanes !== 0; lanes &= lanes - 1) {
-        const guess = this.guesses[first + lowestBit(lanes)];
+    for (let number = 0; number < this.blocks.length; number++) {
+      for (let lanes = sharing(this.blocks[number]); lanes !== 0; lanes &= lanes - 1) {
+        const guess = this.guesses[number * LANES + lowestBit(lanes)];
         const distance = bitsApart(guess.bits, bits);
-        if (nearest === null || distance < nearest.distance) nearest = { distance, guess };
+        if (distance < (nearest?.distance ?? MAX_DISTANCE + 1)) nearest = { distance, guess };
       }
     }
     return nearest;
@@ -55,15 +54,15 @@ export class Sieve {
 const lowestBit = (word) => 31 - Math.clz32(word & -word);
 
 /**
- * Fills `setBits`, and returns their number.
+ * Fills `setBits` from the lowest up, until it has enough, and returns their number.
  * @param {Bits} bits
+ * @param {number} enough
  */
-function listBits(bits) {
+function listBits(bits, enough) {
   let count = 0;
-  for (let n = 0; n < 8; n++) {
-    for (let word = bits[n]; word !== 0; word &= word - 1) setBits[count++] = 32 * n + lowestBit(word);
+  for (let n = 0; n < 8 && count < enough; n++) {
+    for (let word = bits[7 - n]; word !== 0; word &= word - 1) setBits[count++] = 32 * n + lowestBit(word);
   }
-  for (let n = 0; n < 8; n++) setBits[count + n] = NO_BIT;
   return count;
 }
 
@@ -71,39 +70,34 @@ function listBits(bits) {
 const carry = (digit, a, b) => (a & b) | ((a ^ b) & digit);
 
 /**
- * The lanes that have at least `needed` of the set bits.
- * @param {Int32Array} blocks
- * @param {number} block
- * @param {number} count
- * @param {number} needed
+ * The lanes that have enough of the sampled bits.
+ * @param {Int32Array} block
  */
-function sharing(blocks, block, count, needed) {
-  // Each lane has a binary counter, whose digit for 128 is set when it has counted enough.
-  const start = 128 - needed;
-  if (start < 0) return 0;
-  let ones = -(start & 1);
-  let twos = -((start >> 1) & 1);
-  let fours = -((start >> 2) & 1);
-  let eights = -((start >> 3) & 1);
-  let sixteens = -((start >> 4) & 1);
-  let thirtyTwos = -((start >> 5) & 1);
-  let sixtyFours = -((start >> 6) & 1);
+function sharing(block) {
+  // Each lane has a binary counter, whose digit for 64 is set when it has counted enough.
+  const start = 64 - NEEDED_BITS;
+  let ones = -(start & 1) | 0;
+  let twos = -((start >> 1) & 1) | 0;
+  let fours = -((start >> 2) & 1) | 0;
+  let eights = -((start >> 3) & 1) | 0;
+  let sixteens = -((start >> 4) & 1) | 0;
+  let thirtyTwos = -((start >> 5) & 1) | 0;
   let enough = 0;
-  for (let n = 0; n < count; n += 8) {
-    const a = blocks[block + setBits[n]];
-    const b = blocks[block + setBits[n + 1]];
-    const c = blocks[block + setBits[n + 2]];
-    const d = blocks[block + setBits[n + 3]];
+  for (let n = 0; n < SAMPLED_BITS; n += 8) {
+    const a = block[setBits[n]];
+    const b = block[setBits[n + 1]];
+    const c = block[setBits[n + 2]];
+    const d = block[setBits[n + 3]];
     const ab = carry(ones, a, b);
     const cd = carry(ones ^ (a ^ b), c, d);
     const first = carry(twos, ab, cd);
     ones = ones ^ (a ^ b) ^ (c ^ d);
     twos ^= ab ^ cd;
 
-    const e = blocks[block + setBits[n + 4]];
-    const f = blocks[block + setBits[n + 5]];
-    const g = blocks[block + setBits[n + 6]];
-    const h = blocks[block + setBits[n + 7]];
+    const e = block[setBits[n + 4]];
+    const f = block[setBits[n + 5]];
+    const g = block[setBits[n + 6]];
+    const h = block[setBits[n + 7]];
     const ef = carry(ones, e, f);
     const gh = carry(ones ^ (e ^ f), g, h);
     const second = carry(twos, ef, gh);
@@ -113,13 +107,11 @@ function sharing(blocks, block, count, needed) {
     const toEights = carry(fours, first, second);
     const toSixteens = toEights & eights;
     const toThirtyTwos = toSixteens & sixteens;
-    const toSixtyFours = toThirtyTwos & thirtyTwos;
-    enough |= toSixtyFours & sixtyFours;
+    enough |= toThirtyTwos & thirtyTwos;
     fours ^= first ^ second;
     eights ^= toEights;
     sixteens ^= toSixteens;
     thirtyTwos ^= toThirtyTwos;
-    sixtyFours ^= toSixtyFours;
   }
   return enough;
 }
