@@ -128,7 +128,8 @@ fn read_webp(file: &[u8], headers: &Headers, rows: &mut RowReader) -> Result<(),
 
 /// Makes a decoder's message fit into ours. It may quote bytes of the file.
 fn one_line(message: &str) -> String {
-    let line = message.lines().next().unwrap_or_default();
+    let line =
+        message.lines().next().and_then(|line| line.split(" while decoding").next()).unwrap_or_default();
     let text: String =
         line.chars().filter(|&c| c == ' ' || (c.is_ascii_graphic() && c != '"')).take(100).collect();
     text.trim_end_matches(['.', ' ']).to_owned()

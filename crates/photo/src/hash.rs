@@ -6,9 +6,11 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::{Error, plane::Plane};
 
-/// The side of the square that a picture is averaged to, in pixels.
-pub(crate) const SIDE_PIXELS: usize = 512;
-/// The number of samples along each axis of that square.
+/// A picture with a longer side than this is averaged to a square of this side.
+const SIDE_PIXELS: usize = 512;
+/// A picture with a shorter side than this has no bits set.
+const LEAST_SIDE_PIXELS: usize = 5;
+/// The number of samples along each axis.
 pub(crate) const SAMPLES: usize = 64;
 /// The number of frequencies along each axis.
 pub(crate) const FREQUENCIES: usize = 16;
@@ -70,9 +72,21 @@ impl Hash {
         Self(bytes)
     }
 
-    /// Returns the hash and the quality of a square of [`SIDE_PIXELS`], given in thousandths of a grey level.
-    pub(crate) fn of_square(square: &Plane<u32>) -> (Self, u8) {
-        let samples = Plane::from_fn(SAMPLES, SAMPLES, |x, y| sample(square, x, y));
+    /// Returns the hash and the quality of a plane of the [`hashed_size`], in thousandths of a grey level.
+    pub(crate) fn of_plane(plane: &Plane<u32>) -> (Self, u8) {
+        if plane.width.min(plane.height) < LEAST_SIDE_PIXELS {
+            return (Self([0; 32]), 0);
+        }
+        let (across, down) = (taps(plane.width), taps(plane.height));
+        let samples = Plane::from_fn(SAMPLES, SAMPLES, |x, y| {
+            let mut sum = 0;
+            for &(row, row_weight) in &down[y] {
+                for &(column, weight) in &across[x] {
+                    sum += row_weight * weight * i64::from(plane.at(column, row));
+                }
+            }
+            sum / (144 * 144)
+        });
         let columns = Plane::from_fn(SAMPLES, FREQUENCIES, |x, k| {
             (0..SAMPLES).map(|y| COSINES[k][y] * samples.at(x, y)).sum::<i64>().div_euclid(COSINE_SCALE)
         });
@@ -83,19 +97,25 @@ impl Hash {
     }
 }
 
-/// PDQ blurs twice with a box of four pixels, and keeps every eighth pixel. This computes only the kept ones.
-fn sample(square: &Plane<u32>, x: usize, y: usize) -> i64 {
-    // In the last sample, one of the boxes reaches beyond the edge and has three pixels.
-    let weights =
-        |n: usize| if n == SAMPLES - 1 { &[3, 6, 9, 13, 10, 7][..] } else { &[3, 6, 9, 12, 9, 6, 3] };
-    let mut sum = 0;
-    let (across, down) = (weights(x), weights(y));
-    for row in 0..down.len() {
-        for column in 0..across.len() {
-            sum += down[row] * across[column] * i64::from(square.at(8 * x + 2 + column, 8 * y + 2 + row));
-        }
-    }
-    sum / (48 * 48)
+/// Returns the size at which a picture is hashed. Like the reference, it leaves a small picture as it is.
+pub(crate) fn hashed_size(width: usize, height: usize) -> (usize, usize) {
+    if width.max(height) > SIDE_PIXELS { (SIDE_PIXELS, SIDE_PIXELS) } else { (width, height) }
+}
+
+/// PDQ blurs twice with a box, and keeps 64 pixels of an axis. Returns the pixels that reach each kept one, with
+/// their weights in 144ths. A box has one to four pixels, so these are whole numbers.
+fn taps(length: usize) -> Vec<Vec<(usize, i64)>> {
+    let side = length.div_ceil(2 * SAMPLES);
+    let boxed = |centre: usize| {
+        let pixels = centre.saturating_sub((side - 1) / 2)..length.min(centre + side / 2 + 1);
+        let weight = 12 / pixels.len() as u32;
+        pixels.map(move |pixel| (pixel, i64::from(weight)))
+    };
+    let twice = |centre| {
+        boxed(centre)
+            .flat_map(move |(middle, outer)| boxed(middle).map(move |(pixel, inner)| (pixel, outer * inner)))
+    };
+    (0..SAMPLES).map(|sample| twice((2 * sample + 1) * length / (2 * SAMPLES)).collect()).collect()
 }
 
 /// Adds up the steps between neighbours, each in whole percent of the range from black to white.

@@ -5,7 +5,7 @@ use std::{array, fmt, sync::Arc};
 use crate::{
     Area, Error, Hash, Shape,
     averaging::Averager,
-    hash::SIDE_PIXELS,
+    hash::hashed_size,
     plane::{Plane, pixels},
 };
 
@@ -119,7 +119,7 @@ pub(crate) fn check_size(width: u32, height: u32) -> Result<(), Error> {
 pub(crate) struct RowReader {
     width: u32,
     height: u32,
-    square: Averager<u32>,
+    brightness: Averager<u32>,
     colours: [Averager<u8>; 3],
 }
 
@@ -129,9 +129,9 @@ impl RowReader {
         let source = (width as usize, height as usize);
         let scale = (KEPT_SIDE_PIXELS as f64 / f64::from(width.max(height))).min(1.0);
         let kept = (pixels(f64::from(width) * scale), pixels(f64::from(height) * scale));
-        let square = Averager::new(source, (SIDE_PIXELS, SIDE_PIXELS), |mean| mean as u32);
+        let brightness = Averager::new(source, hashed_size(source.0, source.1), |mean| mean as u32);
         let colours = array::from_fn(|_| Averager::new(source, kept, |mean| (mean + 0.5) as u8));
-        Self { width, height, square, colours }
+        Self { width, height, brightness, colours }
     }
 
     /// Takes whole rows. A pixel has 1 to 4 bytes: grey, grey with opacity, RGB or RGBA.
@@ -152,7 +152,7 @@ impl RowReader {
                 [channels[0][x], channels[1][x], channels[2][x]] = [red, green, blue];
                 light[x] = luma(red, green, blue);
             }
-            self.square.add_row(&light);
+            self.brightness.add_row(&light);
             for (averager, channel) in self.colours.iter_mut().zip(&channels) {
                 averager.add_row(channel);
             }
@@ -161,7 +161,7 @@ impl RowReader {
 
     /// Applies an EXIF orientation. Returns `None` if rows are missing.
     pub(crate) fn finish(self, orientation: u16) -> Option<Picture> {
-        let (hash, quality) = Hash::of_square(&self.square.finish()?.upright(orientation));
+        let (hash, quality) = Hash::of_plane(&self.brightness.finish()?.upright(orientation));
         let [red, green, blue] = self.colours.map(Averager::finish);
         let colours = [red?, green?, blue?].map(|channel| channel.upright(orientation));
 

@@ -2,7 +2,8 @@
 
 /** @typedef {Int32Array} Bits A hash as eight words, in the order of its hex digits. */
 
-export const SIDE_PIXELS = 512;
+const SIDE_PIXELS = 512;
+const LEAST_SIDE_PIXELS = 5;
 export const SAMPLES = 64;
 export const FREQUENCIES = 16;
 export const COSINE_SCALE = 2 ** 20;
@@ -85,13 +86,29 @@ function lowerMedian(coefficients) {
 }
 
 /**
- * The hash and the quality of a square of `SIDE_PIXELS`.
- * @param {Uint32Array} square In thousandths of a grey level.
+ * An empty plane of the size at which a picture is hashed. Like the reference, it leaves a small picture as it is.
+ * @param {number} width
+ * @param {number} height
  */
-export function hashSquare(square) {
-  const samples = new Float64Array(SAMPLES * SAMPLES).map((_, n) =>
-    sample(square, n % SAMPLES, Math.floor(n / SAMPLES)),
-  );
+export function hashedPlane(width, height) {
+  const size = Math.max(width, height) > SIDE_PIXELS ? { width: SIDE_PIXELS, height: SIDE_PIXELS } : { width, height };
+  return { ...size, values: new Uint32Array(size.width * size.height) };
+}
+
+/**
+ * The hash and the quality.
+ * @param {ReturnType<typeof hashedPlane>} plane In thousandths of a grey level.
+ */
+export function hashPlane({ width, height, values }) {
+  if (Math.min(width, height) < LEAST_SIDE_PIXELS) return { bits: new Int32Array(8), quality: 0 };
+  const [across, down] = [width, height].map(taps);
+  const samples = new Float64Array(SAMPLES * SAMPLES).map((_, n) => {
+    let sum = 0;
+    for (const row of down[Math.floor(n / SAMPLES)]) {
+      for (const column of across[n % SAMPLES]) sum += row.weight * column.weight * values[row.at * width + column.at];
+    }
+    return Math.floor(sum / (144 * 144));
+  });
   /** @type {(k: number, values: Float64Array, start: number, stride: number) => number} */
   const transform = (k, values, start, stride) =>
     COSINES[k].reduce((sum, cosine, n) => sum + cosine * values[start + n * stride], 0);
@@ -104,23 +121,22 @@ export function hashSquare(square) {
   return { bits: bitsAboveMedian(coefficients), quality: quality(samples) };
 }
 
-const WEIGHTS = [3, 6, 9, 12, 9, 6, 3];
-const LAST_WEIGHTS = [3, 6, 9, 13, 10, 7];
-
 /**
- * @param {Uint32Array} square
- * @param {number} x
- * @param {number} y
+ * PDQ blurs twice with a box, and keeps 64 pixels of an axis. These are the pixels that reach each kept one, with
+ * their weights in 144ths.
+ * @param {number} length
  */
-function sample(square, x, y) {
-  const across = x === SAMPLES - 1 ? LAST_WEIGHTS : WEIGHTS;
-  const down = y === SAMPLES - 1 ? LAST_WEIGHTS : WEIGHTS;
-  let sum = 0;
-  for (let row = 0; row < down.length; row++) {
-    const start = (8 * y + 2 + row) * SIDE_PIXELS + 8 * x + 2;
-    for (let n = 0; n < across.length; n++) sum += down[row] * across[n] * square[start + n];
-  }
-  return Math.floor(sum / (48 * 48));
+function taps(length) {
+  const side = Math.ceil(length / (2 * SAMPLES));
+  /** @param {{ at: number, weight: number }} centre */
+  const boxed = ({ at, weight }) => {
+    const first = Math.max(0, at - ((side - 1) >> 1));
+    const count = Math.min(length, at + (side >> 1) + 1) - first;
+    return Array.from({ length: count }, (_, n) => ({ at: first + n, weight: weight / count }));
+  };
+  return Array.from({ length: SAMPLES }, (_, n) =>
+    boxed({ at: Math.floor(((2 * n + 1) * length) / (2 * SAMPLES)), weight: 144 }).flatMap(boxed),
+  );
 }
 
 /** @param {Float64Array} samples */

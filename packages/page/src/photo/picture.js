@@ -3,7 +3,7 @@
 import { heightOf, WHOLE, widthOf } from "./area.js";
 import { Averager } from "./averaging.js";
 import { checkSize } from "./file.js";
-import { hashSquare, isBalanced, SIDE_PIXELS, textOf } from "./hash.js";
+import { hashedPlane, hashPlane, isBalanced, textOf } from "./hash.js";
 import { bytePlane, pixels, resample, rounded } from "./plane.js";
 import { shapeOf } from "./rows.js";
 import { each } from "./steps.js";
@@ -41,9 +41,9 @@ export function* readPicture(width, height, readRows) {
   checkSize(width, height);
   const scale = Math.min(1, KEPT_SIDE_PIXELS / Math.max(width, height));
   const colours = [0, 1, 2].map(() => bytePlane(pixels(width * scale), pixels(height * scale)));
-  const square = { width: SIDE_PIXELS, height: SIDE_PIXELS, values: new Uint32Array(SIDE_PIXELS * SIDE_PIXELS) };
+  const brightness = hashedPlane(width, height);
   const averagers = colours.map((channel) => new Averager({ width, height }, channel, 0.5));
-  averagers.push(new Averager({ width, height }, square, 0));
+  averagers.push(new Averager({ width, height }, brightness, 0));
 
   const lines = averagers.map(() => new Uint32Array(width));
   const strip = Math.floor(STEP_PIXELS / width);
@@ -58,7 +58,7 @@ export function* readPicture(width, height, readRows) {
     yield;
   }
 
-  const { bits, quality } = hashSquare(square.values);
+  const { bits, quality } = hashPlane(brightness);
   yield;
   const grey = greyOf(colours);
   yield;
