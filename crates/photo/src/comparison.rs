@@ -37,7 +37,7 @@ pub struct Comparison {
     pub marks: Vec<Region>,
     /// Up to four strips of the signed picture that the copy lacks.
     pub cut_off: Vec<Area>,
-    /// Up to four strips of the copy that lie outside the signed picture.
+    /// The strips of the copy that lie outside the signed picture, and corners that seem to be rounded off.
     pub not_compared: Vec<Area>,
 }
 
@@ -51,6 +51,9 @@ impl Comparison {
             |signed: Area| Region { signed, copy: placement.map.bounds(signed).within(placement.part) };
         let shared = region(placement.shown());
         let differences = Differences::new(signed, copy, placement);
+        let mut not_compared = strips_around(shared.copy);
+        let (marks, corners) = differences.marks(shared.signed, !not_compared.is_empty());
+        not_compared.extend(corners.into_iter().map(|corner| region(corner).copy));
         Self {
             agreement: alignment.agreement,
             confirmed: true,
@@ -58,9 +61,9 @@ impl Comparison {
             quarter_turns: quarter_turns(placement.map),
             recoloured: differences.is_recoloured,
             shared,
-            marks: differences.marks(shared.signed).into_iter().map(region).collect(),
+            marks: marks.into_iter().map(region).collect(),
             cut_off: strips_around(shared.signed),
-            not_compared: strips_around(shared.copy),
+            not_compared,
         }
     }
 

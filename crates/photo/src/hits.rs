@@ -1,11 +1,15 @@
 //! Choosing the few photos that are worth fetching, from any number of hits.
 
+use std::collections::BTreeMap;
+
 use crate::{Area, MAX_DISTANCE, Row};
 
 /// The number of nearest hits that become candidates.
 const NEAREST: usize = 8;
 /// The number of further candidates that are chosen for being early.
 const EARLIEST: usize = 4;
+/// Rows with one hash get this many places before every other hit has one. Each new caption adds such a row.
+const MAX_REPEATS: usize = 4;
 /// Unrelated photos hardly ever come nearer than this many bits.
 const RELATED_DISTANCE: u32 = 60;
 /// The most hits that are held. Then a quarter is kept for being near, and a quarter for being early.
@@ -43,7 +47,7 @@ impl Hits {
     pub(crate) fn add(&mut self, hit: Candidate) {
         self.held.push(hit);
         if self.held.len() == MAX_HITS {
-            self.sort();
+            self.rank();
             if let Some(farther) = self.held.get_mut(MAX_HITS / 4..) {
                 farther.sort_by_key(|hit| hit.row);
             }
@@ -58,16 +62,28 @@ impl Hits {
         self.held.dedup_by_key(|hit| hit.row);
     }
 
-    /// A burst of shots, or one photo attested many times, can fill the nearest places. So the earliest get their own.
-    pub(crate) fn choose(mut self) -> Candidates {
+    /// Sorts, but moves surplus rows of each hash to the end. Returns the number of hits before those.
+    fn rank(&mut self) -> usize {
         self.sort();
+        let mut repeats = BTreeMap::new();
+        let (first, surplus): (Vec<_>, Vec<_>) = self.held.iter().partition(|hit| {
+            *repeats.entry(hit.row.hash()).and_modify(|count| *count += 1).or_insert(1) <= MAX_REPEATS
+        });
+        let count = first.len();
+        self.held = [first, surplus].concat();
+        count
+    }
+
+    /// A burst of shots can fill the nearest places. So the earliest get their own.
+    pub(crate) fn choose(mut self) -> Candidates {
+        let before_surplus = self.rank().saturating_sub(NEAREST);
         let count = self.held.len();
         let mut others = self.held.split_off(NEAREST.min(count));
+        others[..before_surplus].sort_by_key(|hit| hit.row);
         let is_like_a_near_one = |hit: &Candidate| {
             self.held.iter().any(|near| near.row.hash().distance(&hit.row.hash()) <= MAX_DISTANCE)
         };
         others.retain(|hit| hit.distance <= RELATED_DISTANCE || is_like_a_near_one(hit));
-        others.sort_by_key(|hit| hit.row);
         self.held.extend(others.into_iter().take(EARLIEST));
         self.sort();
         Candidates { left_out: self.dropped + (count - self.held.len()) as u64, kept: self.held }

@@ -57,8 +57,10 @@ impl Differences {
         Self { scores: scores.mean_around(3), is_recoloured }
     }
 
-    /// Returns the rectangles around the differences, in the signed picture.
-    pub(crate) fn marks(&self, shown: Area) -> Vec<Area> {
+    /// Returns the rectangles around the differences in the signed picture, and apart from them its rounded corners.
+    ///
+    /// A difference in a corner counts as rounding if the photo lies on paper, or if another corner has one too.
+    pub(crate) fn marks(&self, shown: Area, is_on_paper: bool) -> (Vec<Area>, Vec<Area>) {
         let Plane { width, height, .. } = self.scores;
         let peaks = self.scores.most_around(CELL_PIXELS);
         let centre = |cell: usize, length: usize| (cell * CELL_PIXELS + CELL_PIXELS / 2).min(length - 1);
@@ -87,7 +89,10 @@ impl Differences {
                 marks.push(mark.within(shown));
             }
         }
-        marks.retain(|&mark| mark.size() > 0.0 && !is_in_corner(mark));
+        marks.retain(|mark| mark.size() > 0.0);
+        let is_rounded = is_on_paper || marks.iter().filter(|&&mark| is_in_corner(mark)).count() > 1;
+        let (corners, mut marks): (Vec<_>, Vec<_>) =
+            marks.into_iter().partition(|&mark| is_rounded && is_in_corner(mark));
         marks.sort_by(|a, b| b.size().total_cmp(&a.size()));
         // The smallest marks become one, so that no difference goes unmarked.
         if marks.len() > MAX_MARKS {
@@ -95,7 +100,7 @@ impl Differences {
             marks.extend(rest.into_iter().reduce(Area::joined));
             marks.sort_by(|a, b| b.size().total_cmp(&a.size()));
         }
-        marks
+        (marks, corners)
     }
 }
 

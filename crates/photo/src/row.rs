@@ -17,6 +17,8 @@ impl Shape {
     }
 
     /// Returns true if the ratios are within 2 %, as those of a photo and an uncropped rendition are.
+    ///
+    /// A crop can keep the shape. An uncropped rendition also has a hash within [`CLOSE_DISTANCE`](crate::CLOSE_DISTANCE).
     pub fn is_like(self, other: Self) -> bool {
         (self.logarithm() - other.logarithm()).abs() <= 0.02
     }

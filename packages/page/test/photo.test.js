@@ -114,7 +114,7 @@ test("later and nearer look-alikes don't crowd out the earliest", () => {
   const { hash, shape } = photos[0];
   const burst = Array.from({ length: 5000 }, (_, n) => ({ hash: flipped(bitsOf(hash), n ? n % 3 : 30, n), shape }));
   const candidates = scan(finish(startSearch(photos[0])), burst);
-  assert.deepEqual(indexes(candidates), [3, 6, 9, 12, 15, 18, 21, 24, 1, 4, 2, 0]);
+  assert.deepEqual(indexes(candidates), [3, 6, 9, 12, 1, 4, 7, 10, 2, 5, 8, 0]);
   assert.equal(candidates.leftOut, 5000 - 12);
 });
 

@@ -150,7 +150,7 @@ fn later_and_nearer_look_alikes_do_not_crowd_out_the_earliest() {
     let copy = photo(1);
     let burst = (0..10_000).map(|n| (flipped(copy.hash(), if n == 0 { 30 } else { n % 3 }, n), copy.shape()));
     let candidates = scan(&mut Search::new(&copy), burst);
-    assert_eq!(indexes(&candidates), [3, 6, 9, 12, 15, 18, 21, 24, 1, 4, 2, 0]);
+    assert_eq!(indexes(&candidates), [3, 6, 9, 12, 1, 4, 7, 10, 2, 5, 8, 0]);
     assert_eq!(candidates.left_out, 10_000 - 12);
 }
 

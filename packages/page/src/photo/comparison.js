@@ -20,7 +20,7 @@ import { differences, marksOf } from "./marks.js";
  * @property {Region} shared The part that both show.
  * @property {Region[]} marks The places where they differ, the largest first. There are at most 32.
  * @property {Area[]} cutOff Up to four strips of the signed picture that the copy lacks.
- * @property {Area[]} notCompared Up to four strips of the copy that lie outside the signed picture.
+ * @property {Area[]} notCompared The strips of the copy outside the signed picture, and corners that seem rounded.
  */
 
 /** Strips that are thinner than this fraction of a picture are not reported. */
@@ -40,6 +40,8 @@ export function* comparisonOf(signed, copy, frame, alignment) {
   const region = (area) => ({ signed: area, copy: within(bounds(placement.map, area), placement.part) });
   const shared = region(shownBy(placement));
   const { scores, recoloured } = yield* differences(signed, copy, placement);
+  const paper = stripsAround(shared.copy);
+  const { marks, corners } = marksOf(scores, shared.signed, paper.length > 0);
   return {
     agreement: alignment.agreement,
     confirmed: true,
@@ -47,9 +49,9 @@ export function* comparisonOf(signed, copy, frame, alignment) {
     quarterTurns: quarterTurns(placement.map),
     recoloured,
     shared,
-    marks: marksOf(scores, shared.signed).map(region),
+    marks: marks.map(region),
     cutOff: stripsAround(shared.signed),
-    notCompared: stripsAround(shared.copy),
+    notCompared: [...paper, ...corners.map((corner) => region(corner).copy)],
   };
 }
 

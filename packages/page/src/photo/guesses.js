@@ -116,7 +116,10 @@ export class View {
     for (const [across, down] of sizes) {
       const columns = cached(COLUMNS, across, () => spans(across, ALL));
       const rows = cached(this.rows, down, () =>
-        spans(down, this.way.used).map((span) => ({ ...span, axis: multiply(span.axis, this.square, new Float64Array(span.axis.length)) })),
+        spans(down, this.way.used).map((span) => ({
+          ...span,
+          axis: multiply(span.axis, this.square, new Float64Array(span.axis.length)),
+        })),
       );
       for (const row of rows) {
         for (const column of columns) {

@@ -63,11 +63,13 @@ function slackFor([red, green, blue], levels) {
 }
 
 /**
- * The rectangles around the differences, in the signed picture.
+ * The rectangles around the differences in the signed picture, and apart from them its rounded corners.
+ * A difference in a corner counts as rounding if the photo lies on paper, or if another corner has one too.
  * @param {Plane} scores
  * @param {Area} shown
+ * @param {boolean} isOnPaper
  */
-export function marksOf(scores, shown) {
+export function marksOf(scores, shown, isOnPaper) {
   const { width, height } = scores;
   const cells = peaks(scores);
   const corner = CORNER * Math.max(widthOf(shown) * width, heightOf(shown) * height) + 2 * CELL_PIXELS;
@@ -76,7 +78,7 @@ export function marksOf(scores, shown) {
     Math.min(mark.right - shown.left, shown.right - mark.left) * width < corner &&
     Math.min(mark.bottom - shown.top, shown.bottom - mark.top) * height < corner;
 
-  const marks = [];
+  const patches = [];
   for (let start = 0; start < cells.values.length; start++) {
     if (cells.values[start] >= MARKING_SCORE) {
       const [left, top, right, bottom] = takePatch(cells, start).map((cell) => cell * CELL_PIXELS);
@@ -84,13 +86,16 @@ export function marksOf(scores, shown) {
         { left: left / width, top: top / height, right: right / width, bottom: bottom / height },
         shown,
       );
-      if (sizeOf(mark) > 0 && !isInCorner(mark)) marks.push(mark);
+      if (sizeOf(mark) > 0) patches.push(mark);
     }
   }
+  const isRounded = isOnPaper || patches.filter(isInCorner).length > 1;
+  const corners = isRounded ? patches.filter(isInCorner) : [];
+  const marks = patches.filter((patch) => !corners.includes(patch));
   marks.sort((a, b) => sizeOf(b) - sizeOf(a));
   // The smallest marks become one, so that no difference goes unmarked.
   if (marks.length > MAX_MARKS) marks.push(marks.splice(MAX_MARKS - 1).reduce(joined));
-  return marks.sort((a, b) => sizeOf(b) - sizeOf(a));
+  return { marks: marks.sort((a, b) => sizeOf(b) - sizeOf(a)), corners };
 }
 
 /**
