@@ -43,8 +43,8 @@ impl Hash {
     /// Returns the number of bits that differ. Unrelated pictures differ in about 128.
     #[inline]
     pub fn distance(&self, other: &Self) -> u32 {
-        let (own, other) = (self.words(), other.words());
-        (0..8).map(|n| (own[n] ^ other[n]).count_ones()).sum()
+        let half = |hash: &Self, n: usize| u128::from_ne_bytes(hash.0.as_chunks().0[n]);
+        (half(self, 0) ^ half(other, 0)).count_ones() + (half(self, 1) ^ half(other, 1)).count_ones()
     }
 
     /// Returns the bits in words, from the lowest up.

@@ -37,10 +37,14 @@ impl Sieve {
     pub(crate) fn nearest(&self, hash: &Hash) -> Option<(u32, &Guess)> {
         let mut bits = [0; 256];
         let mut count = 0;
-        for_each_bit(hash.words(), |bit| {
-            bits[count] = bit as u8;
-            count += 1;
-        });
+        for (number, &word) in hash.words().iter().enumerate() {
+            if count < SAMPLED_BITS {
+                for_each_bit([word], |bit| {
+                    bits[count] = (32 * number + bit) as u8;
+                    count += 1;
+                });
+            }
+        }
         if count < SAMPLED_BITS {
             return None;
         }
