@@ -27,6 +27,7 @@ mod keys;
 mod member;
 mod notes;
 mod owner;
+mod pictures;
 mod post_quantum;
 mod receipts;
 mod reconciling;
@@ -90,6 +91,9 @@ const MACHINE: Memory = Memory { fixed: 16 << 20, per_byte: 4096 };
 /// The limit for archives, which may expand to 32 MiB plus 100 times their size, into buffers that double.
 const ARCHIVE: Memory = Memory { fixed: 128 << 20, per_byte: 400 };
 
+/// The limit for pictures, whose size in pixels doesn't follow from that of the file, and for the guesses of a search.
+const PICTURES: Memory = Memory { fixed: 64 << 20, per_byte: 64 };
+
 /// All targets.
 pub const TARGETS: &[Target] = &[
     Target { name: "vkey", body: keys::vkey, seeds: keys::vkey_seeds, memory: DECODER },
@@ -109,6 +113,8 @@ pub const TARGETS: &[Target] = &[
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
     Target { name: "pack", body: files::pack, seeds: files::pack_seeds, memory: ARCHIVE },
+    Target { name: "picture", body: pictures::picture, seeds: pictures::picture_seeds, memory: PICTURES },
+    Target { name: "photo_rows", body: pictures::list, seeds: pictures::list_seeds, memory: PICTURES },
     Target { name: "bag_info", body: files::bag_info, seeds: files::bag_info_seeds, memory: DECODER },
     Target { name: "data_tile", body: data_tiles::tile, seeds: data_tiles::seeds, memory: DECODER },
     Target { name: "note", body: notes::note, seeds: notes::note_seeds, memory: DECODER },

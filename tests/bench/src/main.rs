@@ -13,6 +13,7 @@ mod gossip;
 mod http;
 mod limits;
 mod log;
+mod photos;
 mod plot;
 mod publish;
 mod report;
@@ -26,7 +27,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 9] = [
+const BENCHES: [Bench; 10] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -53,6 +54,7 @@ const BENCHES: [Bench; 9] = [
         "appends, roots, proofs and verifications, beside ct-merkle, tlog_tiles and raw SHA-256",
         log::run,
     ),
+    ("photos", "scanning lists of photos, and how many altered copies are found and marked", photos::run),
     ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
     (
         "scale",
