@@ -16,6 +16,11 @@ static PHOTO: LazyLock<Picture> = LazyLock::new(|| Drawing::new(7, 24, 16).pictu
 
 /// A picture has the size that was checked against the limit.
 pub(super) fn picture(input: &[u8]) -> Option<()> {
+    if let [width @ 1..=8, height, rgba @ ..] = input {
+        let picture = Picture::from_rgba((*width).into(), (*height).into(), rgba).ok()?;
+        assert_eq!(4 * picture.width() as usize * picture.height() as usize, rgba.len());
+        return Some(());
+    }
     let pixels = announced_pixels(input).ok().filter(|&pixels| pixels <= MAX_FUZZED_PIXELS)?;
     let picture = Picture::decode(input).ok()?;
     assert_eq!(u64::from(picture.width()) * u64::from(picture.height()), pixels);
