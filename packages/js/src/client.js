@@ -12,6 +12,7 @@ import { Lookup, receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
 import { PLAIN_TYPE } from "./nature.js";
 import { warn, warnOfUnknown } from "./options.js";
+import { describePhoto, digestsOfPhoto, photoIn, subjectsIn } from "./photo.js";
 import { readReceipt } from "./receipt.js";
 import { refuseSecrets } from "./secrets.js";
 import { Source, unusable } from "./source.js";
@@ -30,6 +31,7 @@ import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
+/** @import { Subject } from "./photo.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 const SALT_BYTES = 32;
@@ -47,14 +49,40 @@ export async function attest(file, key, node, anchor, options = {}) {
   const writer = new Writer(key, new Source(node, options.signal), readAnchor(anchor, options));
   const { type = PLAIN_TYPE } = options;
   const predicate = predicateOf(options);
-  const sha256 = await digest(file, options);
-  const subject = { name: nameOf(file, options) ?? undefined, digest: { sha256 } };
+  if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
+  if (options.photo && options.private)
+    throw new TypeError("a photo's hash reveals its outlines, so it can't be private");
+  if (options.photo && "finding" in predicate) throw new TypeError("a finding needs no photo: it reaches all sizes");
+
+  const subject = await subjectOf(file, options);
+  const { sha256 } = subject.digest;
   if (options.private) return attestPrivately(writer, subject, type, predicate);
 
-  const logged = await writer.log(subject, type, predicate);
+  const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
+  let subjects = [subject];
+  if (options.photo) subjects = await subjectsOfPhoto(subject, options.photo, options);
+  else if (isCaption) subjects = (await writer.latestPhoto(sha256)) ?? subjects;
+
+  const logged = await writer.log(subjects, type, predicate, sha256);
   const status = await statusOf(writer, sha256, logged);
   if (status !== "stands") warn(`the statement in entry ${logged.verdict.index} ${STATUS_WARNINGS[status]}`);
   return { ...logged, status };
+}
+
+/** @param {api.Content} file @param {api.Options & { name?: string | null }} options @returns {Promise<Subject>} */
+async function subjectOf(file, options) {
+  return { name: nameOf(file, options) ?? undefined, digest: { sha256: await digest(file, options) } };
+}
+
+/** @param {Subject} original @param {api.Photo} photo @param {api.AttestOptions} options */
+async function subjectsOfPhoto(original, photo, { renditions = [], name, signal }) {
+  const described = [];
+  for (const { file, ...rendition } of renditions) {
+    // A rendition's name usually has that of the original in it.
+    const naming = name === null ? { name, ...rendition } : rendition;
+    described.push({ ...rendition, subject: await subjectOf(file, { ...naming, signal }) });
+  }
+  return describePhoto(original, photo, described);
 }
 
 /** @type {typeof api.withdraw} */
@@ -81,17 +109,23 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const writer = new Writer(key, new Source(node, signal), readAnchor(anchor, options));
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
-  const { claims, list } = await ruleOnFile(sha256, [], writer.anchor, { attestors: [key.vkey], node, signal });
+  const first = await writer.plainStatements(sha256);
+  const { own } = first;
+  const sizes = new Set(first.standing.flatMap(({ attestation }) => digestsOfPhoto(attestation)));
+  sizes.delete(sha256);
+  const others = [];
+  for (const size of sizes) others.push(await writer.plainStatements(size));
 
-  const own = claims.filter(({ verdict }) => verdict.plain && verdict.fingerprint === fingerprint(key.vkey));
-  const standing = own.filter(({ verdict }) => verdict.failed !== "withdrawn");
+  // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
+  const linked = others.flatMap(({ standing }) => standing).filter(({ id }) => own.every((one) => one.id !== id));
   const withdrawals = [];
-  for (const id of new Set(standing.map(({ signed }) => signed?.id))) {
-    if (id && id !== spared) withdrawals.push(await writer.withdraw(id, reason));
+  for (const id of new Set([...linked, ...first.standing].map(({ id }) => id))) {
+    if (id !== spared) withdrawals.push(await writer.withdraw(id, reason));
   }
 
-  if (!list?.complete) {
-    const cause = list?.reason ?? "the node doesn't list them all";
+  const broken = [first, ...others].find(({ list }) => !list?.complete);
+  if (broken) {
+    const cause = broken.list?.reason ?? "the node doesn't list them all";
     throw unusable(`statements about the file may still stand: ${cause}; try again, or ask another node`);
   }
   if (own.length === 0) {
@@ -115,13 +149,14 @@ class Writer {
 
   /**
    * Signs a statement, has it logged, and checks the receipt.
-   * @param {{ name?: string, digest: { sha256: string } }} subject
+   * @param {Subject[]} subjects
    * @param {string} type
    * @param {object} predicate
+   * @param {string} sha256 The subject that the verdict is about.
    */
-  async log(subject, type, predicate) {
+  async log(subjects, type, predicate, sha256 = subjects[0].digest.sha256) {
     const { vkey } = this.key;
-    const payload = utf8(writeStatement(subject, type, { attestor: vkey, ...predicate }));
+    const payload = utf8(writeStatement(subjects, type, { attestor: vkey, ...predicate }));
     const unsigned = { payloadType: PAYLOAD_TYPE, payload };
     const envelope = writeEnvelope(vkey, { ...unsigned, signature: this.key.sign(signedMessage(unsigned)) });
     // A statement that the log would refuse is not sent.
@@ -129,7 +164,7 @@ class Writer {
 
     await this.checkLog();
     const receipt = receiptIn(await submitAndPay(this.source, envelope, leaf), utf8(envelope));
-    const check = () => verify(subject.digest, receipt, this.anchor, { attestors: [vkey] });
+    const check = () => verify({ sha256 }, receipt, this.anchor, { attestors: [vkey] });
     let verdict = await check();
     if (verdict.failed === "epoch") {
       this.anchor = (await Lookup.updated(this.source, this.anchor)).anchor;
@@ -161,15 +196,37 @@ class Writer {
     }
   }
 
+  /** Returns this key's plain statements about a digest, the oldest first. @param {string} sha256 */
+  async plainStatements(sha256) {
+    const { key, source, anchor } = this;
+    const options = { attestors: [key.vkey], node: source.url, signal: source.signal };
+    const { claims, list } = await ruleOnFile(sha256, [], anchor, options);
+
+    const own = claims
+      .filter(({ verdict }) => verdict.plain && verdict.fingerprint === fingerprint(key.vkey))
+      .flatMap(({ signed, verdict }) => (signed ? { ...signed, isWithdrawn: verdict.failed === "withdrawn" } : []))
+      .sort((one, other) => one.index - other.index);
+    return { own, standing: own.filter(({ isWithdrawn }) => !isWithdrawn), list };
+  }
+
+  /** Returns the subjects of this key's latest photo statement about a file, for a new caption. @param {string} sha256 */
+  async latestPhoto(sha256) {
+    // Another log must not learn the digest.
+    await this.checkLog();
+    const { own } = await this.plainStatements(sha256);
+    const latest = own.filter(({ attestation }) => photoIn(attestation)).pop();
+    return latest && subjectsIn(latest.attestation);
+  }
+
   /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
   withdraw(sha256, reason) {
-    return this.log({ digest: { sha256 } }, WITHDRAWAL_TYPE, { reason });
+    return this.log([{ digest: { sha256 } }], WITHDRAWAL_TYPE, { reason });
   }
 }
 
-/** @param {object} subject @param {string} predicateType @param {object} predicate */
-function writeStatement(subject, predicateType, predicate) {
-  const statement = JSON.stringify({ _type: STATEMENT_TYPE, subject: [subject], predicateType, predicate });
+/** @param {object[]} subjects @param {string} predicateType @param {object} predicate */
+function writeStatement(subjects, predicateType, predicate) {
+  const statement = JSON.stringify({ _type: STATEMENT_TYPE, subject: subjects, predicateType, predicate });
   refuseSecrets(statement);
   return statement;
 }
@@ -199,12 +256,16 @@ function predicateOf({ predicate = {}, caption, finding }) {
  * @returns {Promise<api.Attested>}
  */
 async function attestPrivately(writer, subject, type, predicate) {
-  const manifest = writeStatement({ ...subject, annotations: { salt: hex(randomBytes(SALT_BYTES)) } }, type, predicate);
+  const manifest = writeStatement(
+    [{ ...subject, annotations: { salt: hex(randomBytes(SALT_BYTES)) } }],
+    type,
+    predicate,
+  );
   // A manifest that readers would refuse is not logged.
   parseManifest(utf8(manifest));
   if ("finding" in predicate) warn("the finding is private, so no reader will find it without its manifest");
 
-  const logged = await writer.log({ digest: { sha256: await digest(manifest) } }, MANIFEST_TYPE, {});
+  const logged = await writer.log([{ digest: { sha256: await digest(manifest) } }], MANIFEST_TYPE, {});
   return { ...logged, manifest, status: "stands" };
 }
 

@@ -13,7 +13,7 @@ const STANDINGS = ["unknown", "in-use", "in-grace", "revoked"];
 const MAX_PAGES = 1000;
 
 /** The text is not quoted, because it may be a private key. @param {string} text */
-function publicKey(text) {
+export function publicKey(text) {
   const vkey = parseVkey(text.trim());
   const key = vkey?.type === LOG ? vkey.key : parseHexHash(text.trim().toLowerCase());
   if (!key) throw new TypeError("an attestor is a public key: NAME+ID+KEY, or 64 hex digits");

@@ -304,6 +304,34 @@ export interface AttestOptions extends NetworkOptions {
   finding?: string;
   /** Logs only the digest of a salted manifest, which has the file's digest and name, and your words. */
   private?: boolean;
+  /**
+   * Makes the file a photo that readers can find from a copy. The hash reveals its outlines, so it can't be `private`.
+   * Without this, a caption keeps the hash and renditions of the key's latest photo statement about the file.
+   */
+  photo?: Photo;
+  /** Up to 16 other sizes of the `photo`. The receipt holds for each, and a withdrawal or finding reaches them all. */
+  renditions?: Rendition[];
+}
+
+/** A picture as it is shown, after its EXIF turn. This package decodes nothing, so you supply these values. */
+export interface Photo {
+  /** The PDQ hash, as 64 hex digits. */
+  pdq: string;
+  width: number;
+  height: number;
+  /** The address at which you serve these very bytes. It is public for ever. */
+  url?: string | URL;
+}
+
+/** Another size or format of a photo. Nothing checks that it shows the same picture. */
+export interface Rendition {
+  file: Content;
+  /** By default that of a `File`, unless the photo's own name is left out. */
+  name?: string | null;
+  /** The address from which readers fetch it, to compare it with their copy. */
+  url?: string | URL;
+  width?: number;
+  height?: number;
 }
 
 /** What has become of a statement. The log answers a repeated one with its first receipt. */
@@ -487,7 +515,7 @@ export function withdraw(
 
 /**
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
- * Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
+ * For a photo, that includes those about its other sizes. Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
  */
 export function withdrawAll(
   file: Content,

@@ -8,6 +8,7 @@ import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
 import { decide, isStale, QUESTIONS, stands } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
+import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
 import { signerIn } from "./redaction.js";
 import { withdrawalSubject } from "./statement.js";
@@ -117,14 +118,33 @@ class Inquiry {
     if (isPrivate) this.isSilenced = Boolean(sha256) || parts.size > 0;
     else await this.readParts(lookup, parts);
 
+    await this.consultFrom(lookup, 0);
+    const consulted = this.claims.length;
+    await this.readParts(lookup, this.otherSizes());
+    await this.consultFrom(lookup, consulted);
+  }
+
+  /** Asks what has become of the claims from a place on. @param {Lookup} lookup @param {number} from */
+  async consultFrom(lookup, from) {
     for (const [at, claim] of this.claims.entries()) {
-      if (!isGenuine(claim)) continue;
+      if (at < from || !isGenuine(claim)) continue;
       const context = { first: this.firsts.get(claim.signed.id) ?? claim.signed.index, federations: this.pins.ids };
-      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), at < claims.length, context);
+      const isAtHand = at < this.evidence.claims.length;
+      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), isAtHand, context);
     }
   }
 
-  /** Looks for findings against the files of a folder. @param {Lookup} lookup @param {Set<string>} parts */
+  /** Returns the other files in their standing photo statements. Only findings about these count, so links never chain. */
+  otherSizes() {
+    const digests = this.statements().flatMap((one) => {
+      const attestation = one.claim?.signed.attestation;
+      const links = attestation && !this.pins.isEmpty && this.matters(attestation, one.index) && stands(one);
+      return links ? digestsOfPhoto(attestation) : [];
+    });
+    return new Set(digests.filter((digest) => digest !== this.evidence.sha256));
+  }
+
+  /** Looks for findings against the files of a folder or a photo. @param {Lookup} lookup @param {Set<string>} parts */
   async readParts(lookup, parts) {
     if (parts.size > MAX_LISTED_ENTRIES) {
       this.doubts.push("incomplete");
@@ -150,7 +170,7 @@ class Inquiry {
    * Reads the list about a digest to its end. Statements that were proven before a failure still count.
    * @param {Lookup} lookup
    * @param {string} sha256
-   * @param {Genuine | "part"} [listing] The claim of the manifest that has this digest; "part" for a file in the folder.
+   * @param {Genuine | "part"} [listing] The claim of the manifest that has this digest; "part" for a file of the folder or photo.
    * @returns {Promise<List>}
    */
   async read(lookup, sha256, listing) {
@@ -213,9 +233,17 @@ class Inquiry {
   /** @param {Pack} pack */
   unpack(pack) {
     this.claims = this.claims.map((claim) => (isGenuine(claim) ? applyPacked(claim, pack) : claim));
-    const { isWithheld, erased } = gapsInPack(pack, this.evidence.sha256, this.list);
-    if (isWithheld) this.doubts.push("incomplete");
-    this.erased.push(...erased);
+    const sizes = this.otherSizes();
+    for (const finding of pack.findings ?? []) {
+      const { subjects } = finding.signed.attestation.statement;
+      if (subjects.some(({ sha256 }) => sizes.has(sha256 ?? ""))) this.claims.push(applyPacked(finding, pack));
+    }
+
+    for (const sha256 of [this.evidence.sha256, ...sizes]) {
+      const { isWithheld, erased } = gapsInPack(pack, sha256, this.list);
+      if (isWithheld) this.doubts.push("incomplete");
+      this.erased.push(...erased);
+    }
   }
 
   /** Returns each statement once, by its earliest receipt. @returns {(Statement & { claim?: Genuine })[]} */

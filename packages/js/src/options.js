@@ -6,7 +6,7 @@ const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers"
 const VERIFYING = [...DEMANDS, "node"];
 
 const KNOWN = {
-  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private"],
+  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private", "photo", "renditions"],
   export: ["passphrase"],
   find: [...DEMANDS, "limit"],
   judge: VERIFYING,

@@ -12,6 +12,7 @@ import { BLANK, withWithdrawal } from "./withdrawal.js";
 /**
  * @typedef {object} Pack
  * @property {{ sha256: string, verdict: Valid }[]} withdrawals The verified withdrawals, each with its subject.
+ * @property {Genuine[]} [findings] The verified findings. One about any file of a photo disputes them all.
  * @property {StandIn[]} standIns They only raise doubts, so they need no proof.
  */
 

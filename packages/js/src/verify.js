@@ -69,8 +69,9 @@ export async function find(file, node, anchor, { limit = DEFAULT_LIMIT, ...optio
   const ruling = await ruleOnFile(sha256, [], anchor, { ...options, node, limit, name: nameOf(file, options) });
   const judgement = judgementOf(ruling);
 
+  // A finding about another size of a photo counts for the outcome, but is not in this file's list.
   const attestations = ruling.claims
-    .filter(({ signed }) => signed)
+    .filter(({ signed }) => signed?.attestation.statement.subjects.some((subject) => subject.sha256 === sha256))
     .slice(0, limit)
     .sort((one, other) => (one.verdict.index ?? 0) - (other.verdict.index ?? 0))
     .map((claim) => ({ receipt: String(claim.receipt), verdict: { ...demanded(claim), ...judgement } }));

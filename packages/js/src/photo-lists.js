@@ -1,0 +1,149 @@
+// The lists of photos that nodes and published logs serve. They are unsigned, so each hit is proven before it counts.
+
+import { concat, fromUtf8, hex, parseHexHash } from "./bytes.js";
+import { checkLogged } from "./claim.js";
+import { fingerprint, fingerprintOf, Pins, publicKey } from "./identity.js";
+import { inquire } from "./inquiry.js";
+import { fieldsOf, itemsOf, textOf } from "./json.js";
+import { provenStanding } from "./lookup.js";
+import { photoIn } from "./photo.js";
+import { bodyOf, objectIn, unusable } from "./source.js";
+import { envelopeOf, parseAttestation } from "./statement.js";
+
+/** @import { Genuine } from "./claim.js" */
+/** @import * as api from "./index.js" */
+/** @import { Ruling } from "./inquiry.js" */
+/** @import { Lookup, Search } from "./lookup.js" */
+/** @import { Photo } from "./photo.js" */
+/** @import { Source } from "./source.js" */
+
+/** @typedef {api.Demands & { standings?: api.Standing[] }} Demands */
+/** @typedef {{ index: number, photo: Photo, claim: Genuine, ruling: Ruling }} Hit The ruling is about the original. */
+
+const ROW_BYTES = 40;
+const PAGE_ROWS = 16384;
+const KEYS_AT_ONCE = 64;
+const MAX_KEYS = 4096;
+/** A source could otherwise fill the reader's memory. */
+const MAX_ROWS = 4_000_000;
+/** Maximum number of files that are read from a published log. */
+const MAX_FILES = 20_000;
+/** Any proof comes with a checkpoint, and this subject tells the source nothing. */
+const NO_SUBJECT = "0".repeat(64);
+
+/**
+ * Returns the rows of all signers whom the reader searches, end to end.
+ * @param {Source} source
+ * @param {Demands} demands
+ * @param {(rows: number) => void} [onProgress]
+ */
+export async function fetchRows(source, demands, onProgress) {
+  const hints = await source.file("photos/signers");
+  if (!hints) return new Uint8Array();
+  const { signers, published } = objectIn(hints);
+  const keys = searchedKeys(itemsOf(signers), demands);
+  if (keys.length > MAX_KEYS) throw unusable(`more than ${MAX_KEYS} keys have photos; pin those that you trust`);
+
+  const pages = [];
+  let rows = 0;
+  for await (const page of (published ? publishedPages : nodePages)(source, keys)) {
+    if (page.length % ROW_BYTES !== 0) throw unusable("a list of photos is damaged");
+    rows += page.length / ROW_BYTES;
+    if (rows > MAX_ROWS) throw unusable(`the lists have more than ${MAX_ROWS} photos; pin fewer signers`);
+    pages.push(page);
+    onProgress?.(rows);
+  }
+  return concat(...pages);
+}
+
+/** A reader who pins nobody searches the seated and admitted federations. @param {Demands} demands */
+const pinsOf = (demands) => new Pins({ ...demands, admitted: demands.admitted || new Pins(demands).isEmpty });
+
+/** @param {unknown[]} hints @param {Demands} demands */
+function searchedKeys(hints, demands) {
+  const pins = pinsOf(demands);
+  const { attestors = [], standings = [], federations = [] } = demands;
+  const listed = federations.flatMap((pin) => (typeof pin === "string" ? [] : pin.keys));
+  const pinned = [...attestors, ...standings, ...listed].map((pin) =>
+    hex(publicKey(typeof pin === "string" ? pin : pin.key)),
+  );
+
+  const hinted = hints.map(fieldsOf).filter(({ federation, admitted, successors }) => {
+    const isReplacedByPin = itemsOf(successors).some((key) => pinned.includes(textOf(key)));
+    return isReplacedByPin || pins.ids.has(textOf(federation)) || (pins.trustsAdmitted && admitted === true);
+  });
+  return [...new Set([...pinned, ...hinted.map(({ key }) => textOf(key)).filter(parseHexHash)])];
+}
+
+/** @param {Source} source @param {string[]} keys @returns {AsyncGenerator<Uint8Array>} */
+async function* nodePages(source, keys) {
+  for (let first = 0; first < keys.length; first += KEYS_AT_ONCE) {
+    const query = new URLSearchParams(keys.slice(first, first + KEYS_AT_ONCE).map((key) => ["key", key]));
+    for (;;) {
+      const page = bodyOf(await source.request(`api/v1/photos?${query}`));
+      yield page;
+      if (page.length < PAGE_ROWS * ROW_BYTES) break;
+      query.set("after", String(Number.parseInt(hex(page.subarray(-6)), 16)));
+    }
+  }
+}
+
+/** @param {Source} source @param {string[]} keys @returns {AsyncGenerator<Uint8Array>} */
+async function* publishedPages(source, keys) {
+  let files = 0;
+  for (const key of keys) {
+    const list = await source.file(`photos/${key}/runs`);
+    const runs = new Set((list && fromUtf8(list))?.match(/^\d{1,10}$/gm));
+    files += runs.size;
+    if (files > MAX_FILES) throw unusable(`the lists of photos have more than ${MAX_FILES} files`);
+    for (const run of runs) yield (await source.file(`photos/${key}/${run}`)) ?? new Uint8Array();
+  }
+}
+
+/**
+ * Proves the entry of a row, and rules on its photo. Returns `null` if the row is false, or its entry is gone or not
+ * certified yet. The source learns which photo it is.
+ * @param {Lookup} lookup
+ * @param {{ index: number, pdq: string }} row
+ * @param {Demands} demands
+ * @returns {Promise<Hit | null>}
+ */
+export async function checkHit(lookup, row, demands) {
+  const search = await lookup.open(NO_SUBJECT);
+  const index = BigInt(row.index);
+  if (index >= search.checkpoint.size) return null;
+  const bytes = await search.tiles.entry(index);
+  const envelope = envelopeOf(bytes);
+  if (!envelope) return null;
+
+  const hashes = await search.tiles.prove(index, bytes);
+  const attestation = parseAttestation(envelope);
+  const photo = photoIn(attestation);
+  if (photo?.pdq !== row.pdq || !(await isSearched(search, attestation.attestor.key, row.index, demands))) return null;
+
+  const [{ sha256 }] = photo.files;
+  const options = { ...demands, name: null };
+  const claim = await checkLogged(lookup, { ...search, sha256 }, { index, envelope, attestation, hashes }, options);
+  const ruling = await inquire({ sha256, claims: [claim] }, lookup, options);
+  // The inquiry adds the log's answers about the signer.
+  const [answered] = ruling.atHand;
+  return { index: row.index, photo, claim: { ...claim, verdict: answered.verdict }, ruling };
+}
+
+/**
+ * Whether a signer is one whom the reader searches. If the source can't prove that, the ruling says so.
+ * @param {Search} search
+ * @param {Uint8Array} key
+ * @param {number} index
+ * @param {Demands} demands
+ */
+async function isSearched(search, key, index, demands) {
+  const pins = pinsOf(demands);
+  const signer = fingerprintOf(key);
+  if (pins.forEver.has(signer)) return true;
+
+  const standing = await provenStanding(search, key);
+  if (!standing) return pins.trusts(signer, index) || (pins.needsLog && !pins.keys.has(signer));
+  pins.learn(standing);
+  return pins.trusts(signer, index) || Boolean(standing.successor && pins.forEver.has(fingerprint(standing.successor)));
+}
