@@ -209,12 +209,12 @@ class Writer {
     return { own, standing: own.filter(({ isWithdrawn }) => !isWithdrawn), list };
   }
 
-  /** Returns the subjects of this key's latest photo statement about a file, for a new caption. @param {string} sha256 */
+  /** Returns the subjects of this key's latest standing photo statement about a file, for a new caption. @param {string} sha256 */
   async latestPhoto(sha256) {
     // Another log must not learn the digest.
     await this.checkLog();
-    const { own } = await this.plainStatements(sha256);
-    const latest = own.filter(({ attestation }) => photoIn(attestation)).pop();
+    const { standing } = await this.plainStatements(sha256);
+    const latest = standing.filter(({ attestation }) => photoIn(attestation)).pop();
     return latest && subjectsIn(latest.attestation);
   }
 

@@ -306,7 +306,7 @@ export interface AttestOptions extends NetworkOptions {
   private?: boolean;
   /**
    * Makes the file a photo that readers can find from a copy. The hash reveals its outlines, so it can't be `private`.
-   * Without this, a caption keeps the hash and renditions of the key's latest photo statement about the file.
+   * Without this, a caption keeps the hash and renditions of the key's standing photo statement about the file.
    */
   photo?: Photo;
   /** Up to 16 other sizes of the `photo`. The receipt holds for each, and a withdrawal or finding reaches them all. */
