@@ -14,8 +14,8 @@ const TABLES = new Set(["en.json", ...readdirSync(new URL("texts/", SOURCE)).sor
 
 /** The styles and the tables of each page. */
 const PAGES = {
-  node: { styles: ["page.css", "verdict.css", "node.css"], tables: ["en.json"] },
-  verify: { styles: ["page.css", "verdict.css"], tables: [...TABLES] },
+  node: { styles: ["page.css", "verdict.css", "similar.css", "node.css"], tables: ["en.json"] },
+  verify: { styles: ["page.css", "verdict.css", "similar.css"], tables: [...TABLES] },
 };
 
 const read = (name) => readFileSync(new URL(name, SOURCE), "utf8");
@@ -26,11 +26,12 @@ const LICENCE = ["@noble/curves/LICENSE", "@noble/ciphers/LICENSE", "client-zip/
   .join("\n\n");
 
 /** One script without imports, for browsers from 2021 on; licences of what is in it stay. */
-async function bundle(entry) {
+async function bundle(entry, define = {}) {
   const { outputFiles } = await build({
     entryPoints: [fileURLToPath(new URL(entry, SOURCE))],
     bundle: true,
     charset: "utf8",
+    define,
     format: "iife",
     legalComments: "inline",
     minify: true,
@@ -49,10 +50,13 @@ function contentSecurityPolicy(script, style) {
     `style-src ${hash(style)}`,
     "img-src blob:",
     "connect-src 'self'",
+    // The worker. Safari knows `worker-src` only from version 15.5 on.
+    "child-src blob:",
+    "frame-src 'none'",
     "base-uri 'none'",
     "form-action 'none'",
     "require-trusted-types-for 'script'",
-    "trusted-types 'none'",
+    "trusted-types worker",
   ].join("; ");
 }
 
@@ -62,10 +66,11 @@ function inAllLanguages(tables, key) {
   return tables.map(({ language, direction, texts }) => `<p lang="${language}" dir="${direction}">${escaped(texts[key])}</p>`).join("");
 }
 
+const worker = await bundle("worker.js");
 for (const [name, { styles, tables: files }] of Object.entries(PAGES)) {
   const tables = files.map((file) => JSON.parse(read(`texts/${file}`)));
   const texts = JSON.stringify(tables).replaceAll("<", "\\u003c");
-  const script = await bundle(`${name}.js`);
+  const script = await bundle(`${name}.js`, { WORKER_SCRIPT: JSON.stringify(worker) });
   const style = styles.map(read).join("\n");
   const parts = { script, style, texts, licence: LICENCE, footer: read("footer.html"), csp: contentSecurityPolicy(script, style) };
   const page = read(`${name}.html`).replace(/{{([\w.]+)}}/g, (_, part) => parts[part] ?? inAllLanguages(tables, part));

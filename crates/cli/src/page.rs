@@ -71,7 +71,7 @@ pub(super) struct Arguments {
     /// Repeat it, and the page turns to the next if one is silent, stale or can't prove its answer
     #[arg(long, value_name = "URL", value_parser = lookup_url)]
     lookup: Vec<String>,
-    /// Let links load files from this origin as well as from the page's own, such as your image server
+    /// Let the page load linked files and signed photos from this origin as well as from its own, such as your image server
     #[arg(long, value_name = "ORIGIN", value_parser = origin)]
     files_from: Vec<String>,
     /// Show the page in this language, unless a link chooses another: en, es, fr, de, ar, or one from --texts

@@ -39,6 +39,7 @@ import { folded, otherName, showStatement, signedName, statementOf } from "./sta
 /**
  * @typedef {object} Context What the other statements about the file add to a verdict.
  * @property {string} [reported] A failure of the log that the caller reports, so that it isn't repeated.
+ * @property {string} [photo] The digest of the file, if it is a picture.
  * @property {Child} [words] It is shown in place of the statement.
  */
 
@@ -51,7 +52,7 @@ export const named = (text) => element("strong", {}, isolated(text));
 /** @param {Key} key */
 export const stressed = (key) => element("strong", {}, say(key));
 
-/** @param {Headline} headline @param {Child[]} children */
+/** @param {Omit<Headline, "tone"> & { tone: Headline["tone"] | "similar" }} headline @param {Child[]} children */
 export const card = ({ tone, title, advice, notes = [] }, ...children) =>
   element(
     "article",
@@ -113,10 +114,11 @@ function titleOfWords({ pinned, finding }) {
 }
 
 /** @param {Valid} verdict @param {string} path @param {string} sha256 @param {Context} context */
-function confirmation(verdict, path, sha256, { reported, words }) {
+function confirmation(verdict, path, sha256, { reported, photo, words }) {
   const { manifest, pinned, no_later_than: time } = verdict;
   const signer = signerOf(verdict);
-  const formerName = otherName(verdict, path);
+  const isOtherSize = photo !== undefined && photo !== sha256 && !manifest;
+  const formerName = !isOtherSize && otherName(verdict, path);
   const isOneOfFolder = path.endsWith("/") && !manifest;
 
   return [
@@ -127,10 +129,14 @@ function confirmation(verdict, path, sha256, { reported, words }) {
     words || showStatement(statementOf(verdict), say(titleOfWords(verdict))),
     !pinned && stranger(verdict, signer),
     isOneOfFolder && notice(say("folder.oneFile", { file: named(signedName(verdict) ?? sha256) })),
+    isOtherSize && notice(say("file.otherSize")),
     formerName && notice(say("file.renamed", { file: named(formerName) })),
     ...differences(manifest),
     definitions([
-      [say("row.content"), say(pinned ? "file.unchanged" : "file.unchangedByStranger", { file: named(path) })],
+      [
+        say("row.content"),
+        !isOtherSize && say(pinned ? "file.unchanged" : "file.unchangedByStranger", { file: named(path) }),
+      ],
       [
         say("row.list"),
         manifest && say(manifest.private ? "file.listedPrivately" : "file.listed", { count: manifest.subjects }),
@@ -145,7 +151,7 @@ function confirmation(verdict, path, sha256, { reported, words }) {
 }
 
 /** @param {Valid} verdict @param {Signer} signer */
-const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isNamesake }) =>
+export const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isNamesake }) =>
   element(
     "div",
     {},
@@ -178,7 +184,7 @@ function organisation({ federation: pinned, standing }) {
 }
 
 /** @param {Valid} verdict @param {Signer} signer */
-function revocation(verdict, { standing }) {
+export function revocation(verdict, { standing }) {
   if (!standing?.revoked_at) return null;
   if (!mayBeStolen(standing, verdict.no_later_than)) {
     return hint(sentences(describeRevocation(standing), standing.stolen_since && say("key.signedBefore")));
@@ -207,7 +213,7 @@ function withdrawalStatus({ withdrawal }) {
 }
 
 /** The content of "Details", in the words of the program and the manual. @param {Valid} verdict */
-function facts(verdict) {
+export function facts(verdict) {
   const { federation, standing } = signerOf(verdict);
   const voucher = standing?.federation ?? federation;
   const { status, index, reason } = verdict.withdrawal ?? {};

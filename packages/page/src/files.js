@@ -76,6 +76,18 @@ export function onDrop(place, receive) {
   });
 }
 
+/** Passes on the files that are pasted anywhere on the page, such as a screenshot. @param {Receiver} receive */
+export function onPaste(receive) {
+  document.addEventListener("paste", (event) => {
+    const files = Array.from(event.clipboardData?.files ?? [], pick);
+    // Text from an office program comes with a picture of itself.
+    const isTyping = event.target instanceof Element && event.target.matches("textarea, input:not([type=file])");
+    if (files.length === 0 || isTyping) return;
+    event.preventDefault();
+    receive(Promise.resolve(sorted(files)));
+  });
+}
+
 /** @param {DataTransfer} transfer */
 async function dropped(transfer) {
   // The browser empties the list of items as soon as the event's handler returns.
@@ -149,6 +161,11 @@ export class Task {
       this.place.hidden = true;
       failed(error);
     }
+  }
+
+  cancel() {
+    this.controller.abort();
+    this.place.hidden = true;
   }
 
   /** Shows progress, or throws if the work was cancelled. @param {AbortSignal} signal @param {Node} text @param {number} share */

@@ -16,6 +16,7 @@ import { signerOf } from "./signer.js";
  * @typedef {object} Result Everything that is known about a file, or about a folder if the path ends with a slash.
  * @property {string} path
  * @property {import("./picture.js").Picture} [picture]
+ * @property {() => import("./similar/panel.js").Panel | null} [offerSearch] For signed photos that it resembles.
  * @property {Ruling} [ruling]
  * @property {Ruling} [search] A search of the log that found nothing better than the receipts, which then decide.
  * @property {Genuine[]} [objections] Standing findings by seated or admitted federations that the page doesn't pin.

@@ -1,7 +1,7 @@
 // A node's page. Its front checks files; attesting and browsing the log are separate views.
 
 import { byId, field } from "./dom.js";
-import { onChoice, onDrop } from "./files.js";
+import { onChoice, onDrop, onPaste } from "./files.js";
 import { translatePage } from "./language.js";
 import { choose, showAttesting } from "./node/attesting.js";
 import { showEntries } from "./node/entries.js";
@@ -59,5 +59,6 @@ onDrop(document.documentElement, (files) => {
   checker.take(files, "document", { asksLog: currentView() === FRONT });
   location.hash = FRONT;
 });
+onPaste((files) => currentView() === FRONT && checker.take(files, "document", { asksLog: true }));
 
 keepFresh();

@@ -4,7 +4,7 @@ import { element, paragraph, prose, sentences } from "./dom.js";
 import { stressed } from "./explain.js";
 import { signed, TONES } from "./headline.js";
 import { listOf, say } from "./language.js";
-import { federationName } from "./signer.js";
+import { federationName, signerOf } from "./signer.js";
 import { brief, statementOf } from "./statement.js";
 import { council } from "./trust.js";
 
@@ -17,13 +17,15 @@ import { council } from "./trust.js";
 const QUOTED_OBJECTORS = 2;
 const QUOTED_CHARACTERS = 140;
 
-/** Returns the newest objection of each federation, by the federation's name. @param {Claim[]} objections */
+/** Returns the newest objection of each known signer or federation, by its name. @param {Claim[]} objections */
 export function objectors(objections) {
-  /** @type {Map<string, Claim>} */
+  /** @type {Map<string | HTMLElement, Claim>} */
   const newest = new Map();
   for (const claim of objections) {
     const federation = claim.verdict.attestor_key?.federation;
-    if (federation) newest.set(federationName(federation), claim);
+    const sound = signed(claim.verdict);
+    if (sound?.pinned) newest.set(signerOf(sound).name, claim);
+    else if (federation) newest.set(federationName(federation), claim);
   }
   return newest;
 }
@@ -59,6 +61,9 @@ export function blindSpot({ ruling, mayLackObjections }) {
   if (ruling.notAsked.includes("findings")) return "objection.notAsked";
   return mayLackObjections ? "objection.unproven" : null;
 }
+
+/** Whether a look-up failed because the source is down. @param {string} reason */
+export const isSilence = (reason) => /^the log (can't be reached|answers 5)/.test(reason);
 
 /** @param {Child[]} children */
 export const reservationNote = (...children) => element("div", { className: "reservation" }, ...children);

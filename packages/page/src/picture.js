@@ -4,21 +4,19 @@ import { element } from "./dom.js";
 import { MIB } from "./files.js";
 import { TONES } from "./headline.js";
 import { say } from "./language.js";
+import { formatOf, MAX_PIXELS } from "./photo/file.js";
 
 /** @import { Picked } from "./files.js" */
 /** @import { Tone } from "./headline.js" */
-/** @typedef {{ content: Blob, host?: string }} Picture */
+/** @typedef {{ content: Blob, host?: string, sha256?: string }} Picture */
 
 const MAX_PICTURE_BYTES = 64 * MIB;
 
-/** The first bytes of raster formats. An SVG file can look different to each reader, and can hold scripts. */
-const RASTER_FORMATS = {
-  "image/jpeg": /^\xff\xd8\xff/,
-  "image/png": /^\x89PNG\r\n/,
-  "image/gif": /^GIF8[79]a/,
-  "image/webp": /^RIFF.{4}WEBP/s,
-  "image/avif": /^\0.{3}ftypavi[fs]/s,
-};
+/**
+ * The raster formats that all browsers show. An SVG file can look different to each reader, and can hold scripts.
+ * @type {Record<string, string | undefined>}
+ */
+const SHOWN_TYPES = { JPEG: "image/jpeg", PNG: "image/png", GIF: "image/gif", WebP: "image/webp", AVIF: "image/avif" };
 
 /**
  * Only the content decides whether a file is a picture, whatever its name or a server says.
@@ -27,13 +25,13 @@ const RASTER_FORMATS = {
  * @returns {Picture | undefined}
  */
 export function pictureOf({ file, host }, beginning) {
-  const start = String.fromCharCode(...beginning.subarray(0, 12));
-  const [type] = Object.entries(RASTER_FORMATS).find(([, pattern]) => pattern.test(start)) ?? [];
-  return type && file.size <= MAX_PICTURE_BYTES ? { content: file.slice(0, file.size, type), host } : undefined;
+  const format = formatOf(beginning);
+  return format ? { content: file.slice(0, file.size, SHOWN_TYPES[format]), host } : undefined;
 }
 
 /** Puts a picture after a card's headline. @param {HTMLElement} card @param {Picture} picture @param {Tone} tone */
 export function showPicture(card, { content, host }, tone) {
+  if (!content.type || content.size > MAX_PICTURE_BYTES) return;
   const image = element("img", {
     src: URL.createObjectURL(content),
     alt: say("picture.alt").textContent ?? "",
@@ -51,9 +49,12 @@ export function showPicture(card, { content, host }, tone) {
   card.dataset.pictured = "";
   card.firstElementChild?.after(frame);
 
-  image.onload = () => URL.revokeObjectURL(image.src);
-  image.onerror = () => {
+  // Until an image is visible, the browser reads only its header. A small file can claim gigabytes of pixels.
+  image.style.visibility = "hidden";
+  image.onload = image.onerror = () => {
     URL.revokeObjectURL(image.src);
+    const pixels = image.naturalWidth * image.naturalHeight;
+    if (pixels > 0 && pixels <= MAX_PIXELS) return image.style.removeProperty("visibility");
     delete card.dataset.pictured;
     frame.remove();
   };

@@ -21,7 +21,15 @@ import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, decisiveObjection, headlineFor, headlineOf, signed, TONES } from "./headline.js";
 import { listOf, say } from "./language.js";
-import { blindSpot, meaningNote, objectionNote, objectionSummary, objectors, reservationNote } from "./notes.js";
+import {
+  blindSpot,
+  isSilence,
+  meaningNote,
+  objectionNote,
+  objectionSummary,
+  objectors,
+  reservationNote,
+} from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
@@ -109,10 +117,13 @@ function inFull(judged, reservation) {
     reservation,
     meaningNote(decisive && decisive !== ruling?.decisive ? undefined : headline.tone, isObjected),
   ];
+  const photo = picture?.sha256;
   const top = { ...headline, notes };
   const first = decisive
-    ? explain(decisive, top, path, { reported: found?.reason, words: correction && showCorrection(correction) })
+    ? explain(decisive, top, path, { reported: found?.reason, photo, words: correction && showCorrection(correction) })
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
+  const search = judged.offerSearch?.();
+  if (search) first.lastElementChild?.append(search.offer);
   const gaps = found?.redacted.map(missing) ?? [];
   first.lastElementChild?.append(
     element("div", {}, ...gaps, note && notice(note), found && coverage(found, claims, path, Boolean(reservation))),
@@ -120,29 +131,33 @@ function inFull(judged, reservation) {
   if (picture) showPicture(first, picture, isObjected && headline.tone === "good" ? "disputed" : headline.tone);
 
   const further = [
-    ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, {})),
+    ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, { photo })),
     ...furtherCards(judged, correction),
   ];
-  if (further.length === 0) return first;
+  if (further.length === 0 && !search) return first;
   const title = element("h3", {}, say("file.moreReceipts", { count: further.length }));
-  return element("div", {}, first, element("section", { className: "further" }, title, ...further));
+  const more = further.length > 0 && element("section", { className: "further" }, title, ...further);
+  return element("div", {}, first, search?.section, more);
 }
 
 /** @param {Judged} judged @param {Correction | null} correction */
-function furtherCards({ path, claims, objections, found, ruling }, correction) {
+function furtherCards({ path, picture, claims, objections, found, ruling }, correction) {
   if (!ruling?.decisive) return [];
   const shown = new Set(objections.map(({ signed }) => signed.id));
   const others = claims.slice(1).filter(({ signed }) => !signed || !shown.has(signed.id));
   return others.sort(byInterest).map((claim) => {
     const replaced = correction?.replaced.find(({ id }) => id === claim.signed?.id);
     const words = replaced && showReplaced(replaced);
-    return explain(claim, furtherHeadline(claim, ruling), path, { reported: found?.reason, words });
+    return explain(claim, furtherHeadline(claim, ruling), path, {
+      reported: found?.reason,
+      photo: picture?.sha256,
+      words,
+    });
   });
 }
 
 /** Says why a look-up failed. */
-export const logFailure = (reason = "") =>
-  say(/^the log (can't be reached|answers 5)/.test(reason) ? "log.silent" : "log.unusable");
+export const logFailure = (reason = "") => say(isSilence(reason) ? "log.silent" : "log.unusable");
 
 /**
  * Says how much of the log's answer is proven.
@@ -216,10 +231,11 @@ function summary(judged, reservation) {
 
 /** @param {Judged} judged */
 function warnings(judged) {
-  const { path, claims, objections, found } = judged;
+  const { path, picture, claims, objections, found } = judged;
+  const isOtherSize = picture && claims[0]?.sha256 !== picture.sha256;
   const unseen = blindSpot(judged);
   const verdict = claims[0]?.verdict;
-  const formerName = verdict && otherName(verdict, path);
+  const formerName = verdict && !isOtherSize && otherName(verdict, path);
   const isWithdrawn = claims.slice(1).some(({ verdict }) => verdict.pinned && verdict.failed === "withdrawn");
   const doubt = verdict && caveat(verdict);
   return [

@@ -10,6 +10,7 @@ import {
   definitions,
   element,
   field,
+  fill,
   isolated,
   lines,
   longList,
@@ -30,10 +31,12 @@ import { anchor, lookupAt, refreshHistory } from "../trust.js";
 import { download } from "./download.js";
 import { offerEnrolment } from "./enrolment.js";
 import { ownKey, showKey } from "./key.js";
+import { describePhotos, flawOf, photoOptions, readPhotos, warningsAbout } from "./photos.js";
 
 /** @import { Key } from "jurat" */
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
+/** @import { Hashed, Photo } from "./photos.js" */
 
 /** A node that refuses this many files in a row won't take the rest either. */
 const MAX_FAILURES_IN_A_ROW = 3;
@@ -41,13 +44,29 @@ const MAX_FAILURES_IN_A_ROW = 3;
 const task = new Task(byId("attested-busy"));
 const builtInPins = settings.attestors;
 
-/** @type {(Picked & { sha256: string })[]} */
+/** The reader's choices, which are read again when they become photos. */
+const picks = { files: none(), renditions: none() };
+
+/** The files that are ready to be attested. @type {(Hashed & { photo?: Photo })[]} */
 let chosen = [];
+
+/** @returns {Promise<Picked[]>} */
+async function none() {
+  return [];
+}
+
+const isPhoto = () => field("is-photo").checked && !field("is-finding").checked;
 
 export function showAttesting() {
   onChoice(field("attested"), choose);
   onChoice(field("attested-folder"), choose);
-  for (const id of ["caption", "is-finding", "with-name"]) byId(id).addEventListener("input", preview);
+  onChoice(field("renditions"), chooseRenditions);
+  byId("drop-renditions").addEventListener("click", () => chooseRenditions(none()));
+  for (const id of ["caption", "is-finding", "with-name", "prefix", "serves-original"]) {
+    byId(id).addEventListener("input", preview);
+  }
+  byId("is-photo").addEventListener("input", readPicks);
+  byId("is-finding").addEventListener("input", () => field("is-photo").checked && readPicks());
   byId("attest-form").addEventListener("submit", (event) => {
     event.preventDefault();
     submit();
@@ -67,24 +86,52 @@ function useKey() {
 /** @param {unknown} error */
 const showProblem = (error) => reveal(byId("attested-result"), problem(error));
 
-/** Nothing can be attested while files are read, least of all those chosen before. @param {Promise<Picked[]>} picked */
+/** @param {Promise<Picked[]>} picked */
 export function choose(picked) {
   if (field("statement").disabled) return;
+  picks.files = picked;
+  byId("rendition-choice").hidden = true;
+  chooseRenditions(none());
+}
+
+/** @param {Promise<Picked[]>} picked */
+function chooseRenditions(picked) {
+  picks.renditions = picked;
+  readPicks();
+}
+
+/** Nothing can be attested while files are read, least of all those chosen before. */
+function readPicks() {
   chosen = [];
   byId("attested-result").replaceChildren();
   byId("attested-count").textContent = "";
   preview();
 
   task.run(
-    async (signal) => read(await picked, signal),
-    ({ files, skipped }) => {
-      const rest = skipped.length > 0 ? ` Hidden files and receipts that are left out: ${skipped.length}.` : "";
-      byId("attested-count").textContent = `${count(files.length, "file")} chosen.${rest}`;
+    async (signal) => {
+      const { files, skipped } = await read(await picks.files, signal);
+      const { files: renditions } = await read(await picks.renditions, signal);
+      showCounts(files.length, skipped.length, renditions.length);
+      return isPhoto() ? readPhotos(files, renditions, task, signal) : files;
+    },
+    (files) => {
       chosen = files;
       preview();
     },
     showProblem,
   );
+}
+
+/** @param {number} files @param {number} skipped @param {number} renditions */
+function showCounts(files, skipped, renditions) {
+  const rest = skipped > 0 ? ` Hidden files and receipts that are left out: ${skipped}.` : "";
+  byId("attested-count").textContent = `${count(files, "file")} chosen.${rest}`;
+  byId("rendition-choice").hidden = files !== 1;
+  byId("rendition-count").textContent =
+    renditions > 0
+      ? `${count(renditions, "other size")} chosen.`
+      : "These are the files that your site serves. One statement covers them all, and so does its withdrawal.";
+  byId("drop-renditions").hidden = byId("original-choice").hidden = renditions === 0;
 }
 
 /** @param {Picked[]} picked @param {AbortSignal} signal */
@@ -104,6 +151,13 @@ async function read(picked, signal) {
 /** @param {string} path */
 const publicName = (path) => (field("with-name").checked ? baseName(path) : null);
 
+/** Returns how files get their public names and addresses. */
+const publicity = () => ({
+  nameOf: publicName,
+  prefix: isPhoto() ? field("prefix").value.trim() : "",
+  servesOriginal: field("serves-original").checked,
+});
+
 function predicate() {
   const text = field("caption").value.trim();
   return text ? { [field("is-finding").checked ? "finding" : "caption"]: text } : {};
@@ -112,23 +166,36 @@ function predicate() {
 function preview() {
   const key = ownKey();
   field("caption").required = field("is-finding").checked;
+  byId("photo-choice").hidden = field("is-finding").checked;
+  byId("photo-options").hidden = !isPhoto();
+  field("prefix").setCustomValidity(flawOf(publicity().prefix));
   byId("needs-key").hidden = key !== undefined || chosen.length === 0;
   byId("preview").hidden = !key || chosen.length === 0;
   if (!key) return;
 
   const { caption, finding } = predicate();
-  const digests = longList(chosen, ({ path, sha256 }) => span(isolated(publicName(path) ?? ""), " ", code(sha256)), 20);
+  const photos = chosen.flatMap(({ photo }) => photo ?? []);
+  const files = chosen.flatMap(filesOf);
+  const digests = longList(files, ({ path, sha256 }) => span(isolated(publicName(path) ?? ""), " ", code(sha256)), 20);
   const facts = definitions([
     ["Your name and key", code(key.vkey)],
     ["Your caption", caption && lines(caption)],
     ["Your finding", finding && lines(finding)],
-    ["Each file's name", field("with-name").checked ? "becomes public" : "stays private"],
+    ["Each file's name", field("with-name").checked ? "becomes public" : fateOfNames()],
     ["The time", "when the council orders it"],
     ["Each file's digest", element("div", { className: "digests" }, digests)],
+    ...describePhotos(photos, publicity()),
   ]);
   byId("public").replaceChildren(facts);
-  byId("submit").textContent = `Attest ${count(chosen.length, "file")}`;
+  const warnings = photos.flatMap((photo) => warningsAbout(photo, publicity()));
+  fill(byId("photo-warnings"), warnings, (texts) => texts.map((text) => notice(text)));
+  byId("submit").textContent = `Attest ${count(chosen.length, isPhoto() ? "photo" : "file")}`;
 }
+
+const fateOfNames = () => (publicity().prefix ? "becomes public in its address, if it gets one" : "stays private");
+
+/** One statement is about all of these. @param {(typeof chosen)[number]} one @returns {Hashed[]} */
+const filesOf = (one) => [one, ...(one.photo?.renditions ?? [])];
 
 async function submit() {
   const key = ownKey();
@@ -157,25 +224,28 @@ async function attestAll(key, signal) {
   const results = [];
   const attested = [];
   let failures = 0;
-  for (const { path, file, sha256 } of chosen) {
+  let missing = 0;
+  for (const one of chosen) {
+    const { path, sha256, photo } = one;
     await task.step(signal, "progress.attesting", results.length, chosen.length);
     try {
       if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
       const { receipt } = await attest({ sha256 }, key, ".", anchor(), {
         name: publicName(path),
         predicate: predicate(),
+        ...(photo && photoOptions(photo, publicity())),
         signal,
       });
       results.push({ path, ruling: await ruleOnOwn(sha256, receipt, key, signal) });
-      attested.push({ path, file, receipt });
+      attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
       failures = 0;
     } catch (error) {
       results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: messageOf(error) } });
       failures += 1;
+      missing += 1;
     }
   }
 
-  const missing = chosen.length - attested.length;
   return element(
     "div",
     {},

@@ -1,6 +1,7 @@
 // Withdrawing your own statements about the files that you looked up.
 
-import { fingerprint, withdraw } from "jurat";
+import { fingerprint, withdraw, withdrawAll } from "jurat";
+import { photoIn } from "../../../js/src/photo.js";
 import { details, element, problem } from "../dom.js";
 import { signed } from "../headline.js";
 import { count } from "../text.js";
@@ -19,6 +20,11 @@ export function offerWithdrawal(results, done) {
     .flatMap(({ ruling }) => ruling?.claims ?? [])
     .filter(({ verdict }) => signed(verdict)?.fingerprint === fingerprint(key.vkey) && verdict.failed !== "withdrawn");
   if (own.length === 0) return null;
+  const photos = new Set(
+    own.flatMap(({ sha256, signed, verdict }) =>
+      sha256 && signed && verdict.plain && photoIn(signed.attestation) ? sha256 : [],
+    ),
+  );
 
   const reason = element("input", { type: "text", required: true, dir: "auto" });
   const submit = element("button", {}, "Withdraw for good");
@@ -30,6 +36,8 @@ export function offerWithdrawal(results, done) {
     submit.disabled = true;
     const text = reason.value;
     try {
+      // This also reaches the key's earlier statements about a photo's other sizes.
+      for (const sha256 of photos) await withdrawAll({ sha256 }, text, key, ".", anchor());
       for (const { receipt } of own) await withdraw(receipt, text, key, ".", anchor());
       done();
     } catch (error) {

@@ -10,6 +10,7 @@ import { ReaderError, say } from "../language.js";
 import { reservationNote } from "../notes.js";
 import { logFailure, report } from "../report.js";
 import { logAddresses } from "../settings.js";
+import { offerSearch } from "../similar/panel.js";
 import { council, extendHistory, hasOwnAnchor } from "../trust.js";
 import { checkAll } from "./checks.js";
 import { loadLinked } from "./link.js";
@@ -84,6 +85,7 @@ export class Checker {
 
     const sources = asksLog && logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined;
     const { results, skipped } = await checkAll(chosen, this.task, { signal, sources });
+    for (const result of results) result.offerSearch = () => offerSearch(result, signal);
     if (results.length === 0) return [report(results, skipped), notice(say("form.nextFiles"))];
     if (!sources) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
 

@@ -2,6 +2,7 @@
 
 import { checkFile, checkFolder } from "../../../js/src/claim.js";
 import { children } from "../../../js/src/json.js";
+import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { unchecked } from "../headline.js";
 import { say } from "../language.js";
@@ -44,10 +45,12 @@ export async function checkAll(chosen, task, { signal, sources }) {
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
-  const pack = { standIns, withdrawals: await withdrawalsIn(chosen) };
+  const pack = { standIns, withdrawals: await withdrawalsIn(chosen), findings: await findingsIn(chosen) };
   const isPrivate = await privacyOf(sources ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
-  const pictures = new Map(chosen.map(({ sha256, picture }) => [sha256, picture]));
+  const pictures = new Map(
+    chosen.map(({ sha256, picture }) => [sha256, picture && sha256 ? { ...picture, sha256 } : undefined]),
+  );
 
   /** @type {Result[]} */
   const results = [];
@@ -59,7 +62,11 @@ export async function checkAll(chosen, task, { signal, sources }) {
     const result = await (sources ? sources.ask(question) : question(null));
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
+  const claims = orphans.length > 0 ? results.flatMap(({ ruling }) => ruling?.claims ?? []) : [];
+  const sizes = new Set(claims.flatMap(({ signed }) => (signed ? digestsOfPhoto(signed.attestation) : [])));
   for (const { source } of orphans) {
+    // A pack has the findings about all sizes of a photo, but only the files that were packed.
+    if (source.receipt?.isFinding && source.receipt.digests.some((digest) => sizes.has(digest))) continue;
     results.push({ path: source.path, instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });
   }
   return { results: matches.length > 0 ? results : [], skipped };
@@ -76,6 +83,19 @@ async function withdrawalsIn(chosen) {
     if (verdict.valid) withdrawals.push(...digests.map((sha256) => ({ sha256, verdict })));
   }
   return withdrawals;
+}
+
+/** Returns the genuine findings whose receipts the reader has. They may be about another size of a photo. @param {Chosen[]} chosen */
+async function findingsIn(chosen) {
+  const findings = [];
+  for (const { receipt } of chosen) {
+    if (!receipt?.isFinding) continue;
+    const { bytes, digests } = receipt;
+    const subject = { sha256: digests[0] ?? "" };
+    const claim = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, pins(false)));
+    if (claim.signed) findings.push({ ...claim, signed: claim.signed });
+  }
+  return findings;
 }
 
 /**

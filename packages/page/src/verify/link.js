@@ -29,7 +29,9 @@ export async function loadLinked(link, task, signal) {
   const receiptAddress = receipt ? allowed(receipt) : null;
   /** @type {Load} */
   const load = (url) =>
-    download(url, signal, (share) => task.report(signal, say("progress.loading", { host: url.host }), share));
+    download(url, MAX_DOWNLOAD_BYTES, signal, (share) =>
+      task.report(signal, say("progress.loading", { host: url.host }), share),
+    );
 
   const [hashed] = await task.hash([await load(address)], signal);
   const { picture } = await classify(hashed, "document");
@@ -82,17 +84,37 @@ async function loadEvidence(url, sha256, load) {
   return !summary.private && subjects.some((subject) => subject.sha256 === sha256) ? [manifest, chosen] : [];
 }
 
+/** Returns `null` for a text that a browser can't read as an address. @param {string | null} text */
+export function parseAddress(text) {
+  try {
+    return new URL(text ?? "");
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the page may load files from an address. @param {URL | null} url */
+export function isAllowed(url) {
+  const origins = [location.href, ...(settings.files_from ?? [])].map((known) => new URL(known).origin);
+  return url !== null && /^https?:$/.test(url.protocol) && origins.includes(url.origin);
+}
+
 /** Resolves an address, and throws unless the page may load from it. @param {string} address */
 function allowed(address) {
   const url = new URL(address, location.href);
   if (location.protocol === "file:" && url.protocol === "file:") throw new ReaderError("link.noServer");
-  const origins = [location.href, ...(settings.files_from ?? [])].map((known) => new URL(known).origin);
-  if (!/^https?:$/.test(url.protocol) || !origins.includes(url.origin)) throw new ReaderError("link.foreign");
+  if (!isAllowed(url)) throw new ReaderError("link.foreign");
   return url;
 }
 
-/** @param {URL} url @param {AbortSignal} signal @param {(share: number) => void} progress @returns {Promise<Picked>} */
-async function download(url, signal, progress) {
+/**
+ * @param {URL} url
+ * @param {number} maxBytes
+ * @param {AbortSignal} signal
+ * @param {(share: number) => void} progress
+ * @returns {Promise<Picked>}
+ */
+export async function download(url, maxBytes, signal, progress = () => {}) {
   const control = new AbortController();
   const abort = () => control.abort();
   /** @template T @param {Promise<T>} answer */
@@ -122,14 +144,14 @@ async function download(url, signal, progress) {
     const reader = response.body.getReader();
     const pieces = [];
     let length = 0;
-    while (Math.max(length, announced) <= MAX_DOWNLOAD_BYTES) {
+    while (Math.max(length, announced) <= maxBytes) {
       const { value } = await inTime(reader.read());
       if (!value) return { path: nameOf(url), file: new File(pieces, ""), host };
       pieces.push(value);
       length += value.length;
       progress(announced && length / announced);
     }
-    throw new ReaderError("link.tooLarge", { limit: MAX_DOWNLOAD_BYTES / MIB });
+    throw new ReaderError("link.tooLarge", { limit: maxBytes / MIB });
   } finally {
     signal.removeEventListener("abort", abort);
     abort();

@@ -11,16 +11,20 @@ import { settings } from "../settings.js";
 /** @param {Claim} claim @returns {claim is Genuine} */
 const isGenuine = (claim) => claim.signed !== undefined;
 
+/** @param {Evidence} evidence @param {Lookup | null} lookup @param {Options} options */
+export const inquireWithObjections = async (evidence, lookup, options) =>
+  withObjections(await inquire(evidence, lookup, options), evidence, lookup, options);
+
 /**
  * Returns the page's ruling with the objections. They come from a second ruling that also trusts these federations, so
  * the package's rules decide about terms, thefts and withdrawals, and no flood of strangers can push a finding out.
+ * @param {Ruling} ruling
  * @param {Evidence} evidence
  * @param {Lookup | null} lookup
  * @param {Options} options
  * @returns {Promise<Pick<Result, "objections" | "mayLackObjections"> & { ruling: Ruling }>}
  */
-export async function inquireWithObjections(evidence, lookup, options) {
-  const ruling = await inquire(evidence, lookup, options);
+export async function withObjections(ruling, evidence, lookup, options) {
   if (!lookup || options.admitted || !mayHaveObjections(ruling, evidence)) return { ruling };
 
   const wider = await inquire(evidence, lookup, { ...options, admitted: true, limit: 0 });

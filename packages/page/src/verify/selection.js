@@ -1,5 +1,6 @@
 // What a reader has chosen so far, sorted by what the files contain.
 
+import { natureOf } from "../../../js/src/nature.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
@@ -25,6 +26,7 @@ import { pictureOf } from "../picture.js";
  * @property {string | null} type
  * @property {string[]} digests
  * @property {(string | null)[]} [names]
+ * @property {boolean} [isFinding]
  * @property {StandIn} [standIn] Set if a pack has this in place of an erased or withheld entry.
  */
 
@@ -69,9 +71,10 @@ function describe(bytes) {
     const standIn = readStandIn(extra);
     if (standIn) return { bytes, type: null, digests: [], standIn };
 
-    const { subjects, predicateType } = parseAttestation(extra).statement;
+    const { subjects, predicateType, predicate } = parseAttestation(extra).statement;
     const names = subjects.map(({ name }) => name);
-    return { bytes, names, type: predicateType, digests: subjects.flatMap(({ sha256 }) => sha256 ?? []) };
+    const digests = subjects.flatMap(({ sha256 }) => sha256 ?? []);
+    return { bytes, names, type: predicateType, digests, isFinding: natureOf(predicateType, predicate).finding };
   } catch {
     // The verdict says what is wrong with it.
     return { bytes, type: null, digests: [] };

@@ -1,0 +1,143 @@
+// Preparing photos for the Attest view: their hashes, their other sizes and their addresses.
+
+import { Background } from "../background.js";
+import { decode, Unsupported } from "../decoding.js";
+import { code, copy, element, longList, messageOf, span } from "../dom.js";
+import { baseName } from "../files.js";
+import { parseAddress } from "../verify/link.js";
+
+/** @import { Decoded } from "../decoding.js" */
+/** @import { Child } from "../dom.js" */
+/** @import { Picked, Task } from "../files.js" */
+
+/** @typedef {Picked & { sha256: string }} Hashed */
+/** @typedef {Hashed & { width?: number, height?: number, hasPosition?: boolean }} Size Unknown for some formats. */
+/** @typedef {{ pdq: string, width: number, height: number, isPlain: boolean, original: Size, renditions: Size[] }} Photo */
+/** @typedef {{ nameOf: (path: string) => string | null, prefix: string, servesOriginal: boolean }} Publicity */
+
+const MAX_RENDITIONS = 16;
+
+/**
+ * Hashes each photo. Throws if one can't be hashed, or if a rendition shows another picture.
+ * @param {Hashed[]} files
+ * @param {Hashed[]} renditions Of the only file.
+ * @param {Task} task
+ * @param {AbortSignal} signal
+ */
+export async function readPhotos(files, renditions, task, signal) {
+  const photos = [];
+  const total = files.length + renditions.length;
+  let done = 0;
+  /** @param {Hashed} hashed */
+  const read = async ({ path, file }) => {
+    await task.step(signal, "progress.checking", done++, total);
+    return decode(file, signal, { isExact: true }).catch((error) => {
+      if (error instanceof Unsupported) return null;
+      throw new Error(`${path}: ${messageOf(error)}`);
+    });
+  };
+
+  for (const file of files) {
+    const others = renditions.filter(
+      ({ sha256 }, at) => sha256 !== file.sha256 && renditions.findIndex((one) => one.sha256 === sha256) === at,
+    );
+    if (others.length > MAX_RENDITIONS) throw new Error(`A photo can have at most ${MAX_RENDITIONS} other sizes.`);
+    const original = await read(file);
+    const sizes = [];
+    for (const other of others) sizes.push({ hashed: other, decoded: await read(other) });
+    photos.push({ ...file, photo: await photoOf(file, original, sizes, signal) });
+  }
+  return photos;
+}
+
+/**
+ * @param {Hashed} file
+ * @param {Decoded | null} original
+ * @param {{ hashed: Hashed, decoded: Decoded | null }[]} sizes
+ * @param {AbortSignal} signal
+ * @returns {Promise<Photo>}
+ */
+async function photoOf(file, original, sizes, signal) {
+  const pictures = sizes.flatMap(({ decoded }) => decoded?.picture ?? []);
+  const [largest] = pictures.sort((one, other) => other.width * other.height - one.width * one.height);
+  const model = original?.picture ?? largest;
+  if (!model)
+    throw new Error(`${file.path} is not a JPEG, PNG or WebP picture. Choose it alone, and add another size that is.`);
+
+  for (const { hashed, decoded } of sizes) {
+    if (!decoded || decoded.picture === model) continue;
+    const worker = new Background(signal);
+    const isRendition = await worker.run("hasRendition", model, decoded.picture).finally(() => worker.close());
+    if (!isRendition) {
+      throw new Error(`${hashed.path} shows another picture than ${file.path}. Choose the other sizes again.`);
+    }
+  }
+
+  const renditions = sizes.map(({ hashed, decoded }) => sizeOf(hashed, decoded));
+  const { hash: pdq, width, height, plain: isPlain } = model;
+  return { pdq, width, height, isPlain, original: sizeOf(file, original), renditions };
+}
+
+/** @param {Hashed} hashed @param {Decoded | null} decoded @returns {Size} */
+const sizeOf = (hashed, decoded) => ({
+  ...hashed,
+  width: decoded?.picture.width,
+  height: decoded?.picture.height,
+  hasPosition: decoded?.hasPosition,
+});
+
+/** Says why a text can't begin public addresses, or nothing if it can. @param {string} prefix */
+export function flawOf(prefix) {
+  const isSound = prefix === "" || (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(prefix) && parseAddress(prefix));
+  return isSound ? "" : "Give an address such as https://images.paper.example/2026/, without a password or a query.";
+}
+
+/** @param {Size} size @param {string} prefix */
+function addressOf({ path }, prefix) {
+  if (!prefix || flawOf(prefix)) return undefined;
+  return `${prefix.replace(/\/?$/, "/")}${encodeURIComponent(baseName(path))}`;
+}
+
+/** Returns a photo's files with their addresses, the original first. @param {Photo} photo @param {Publicity} publicity */
+function published({ original, renditions }, { prefix, servesOriginal }) {
+  const isServed = servesOriginal || renditions.length === 0;
+  return [
+    { ...original, url: isServed ? addressOf(original, prefix) : undefined },
+    ...renditions.map((rendition) => ({ ...rendition, url: addressOf(rendition, prefix) })),
+  ];
+}
+
+/** The options that make the package log a photo. @param {Photo} photo @param {Publicity} publicity */
+export function photoOptions(photo, publicity) {
+  const { pdq, width, height } = photo;
+  const [{ url }, ...renditions] = published(photo, publicity);
+  return {
+    photo: { pdq, width, height, url },
+    renditions: renditions.map(({ path, sha256, url, width, height }) => {
+      return { file: { sha256 }, name: publicity.nameOf(path), url, width, height };
+    }),
+  };
+}
+
+/** Rows for the list of what becomes public. @param {Photo[]} photos @param {Publicity} publicity @returns {[Child, Child][]} */
+export function describePhotos(photos, publicity) {
+  const hashes = photos.map(({ pdq, width, height }) => span(`${width} \u00d7 ${height} `, code(pdq)));
+  const addresses = photos.flatMap((photo) => published(photo, publicity)).flatMap(({ url }) => (url ? code(url) : []));
+  /** @param {Node[]} items */
+  const list = (items) => items.length > 0 && element("div", { className: "digests" }, longList(items, copy, 20));
+  return [
+    ["Each photo's size and hash, which reveals its outlines", list(hashes)],
+    ["Addresses", list(addresses)],
+  ];
+}
+
+/** @param {Photo} photo @param {Publicity} publicity */
+export function warningsAbout(photo, publicity) {
+  const warnings = published(photo, publicity).flatMap(({ path, url, width, hasPosition }) => {
+    if (url && hasPosition)
+      return `${path} has a GPS position, and gets a public address. Anyone who loads it learns where it was taken.`;
+    return width ? [] : `This page can't read ${path}. Make sure that it shows this photo, and has no GPS position.`;
+  });
+  if (photo.isPlain) warnings.push(`${photo.original.path} has too little detail for readers to find it from a copy.`);
+  return warnings;
+}

@@ -1,0 +1,227 @@
+// Finds the signed photos that a picture resembles. The lists come to the reader, so the picture never leaves.
+
+import { digest } from "jurat";
+import { equal } from "../../../js/src/bytes.js";
+import { Failure } from "../../../js/src/failure.js";
+import { filesToCompare } from "../../../js/src/photo.js";
+import { checkHit, fetchRows } from "../../../js/src/photo-lists.js";
+import { Source, unusable } from "../../../js/src/source.js";
+import { Background } from "../background.js";
+import { decode } from "../decoding.js";
+import { messageOf } from "../dom.js";
+import { MIB } from "../files.js";
+import { ReaderError, say } from "../language.js";
+import { isLike, shapeOf } from "../photo/rows.js";
+import { CLOSE_DISTANCE } from "../photo/search.js";
+import { logAddresses, settings } from "../settings.js";
+import { pins } from "../signer.js";
+import { download, isAllowed, parseAddress } from "../verify/link.js";
+import { withObjections } from "../verify/objections.js";
+import { Sources } from "../verify/sources.js";
+
+/** @import { Hit } from "../../../js/src/photo-lists.js" */
+/** @import { Decoded } from "../decoding.js" */
+/** @import { Task } from "../files.js" */
+/** @import { Result } from "../headline.js" */
+/** @import { Picture } from "../picture.js" */
+/** @import { Area } from "../photo/area.js" */
+/** @import { Comparison } from "../photo/comparison.js" */
+/** @import { Row } from "../photo/rows.js" */
+
+/** @typedef {Hit["photo"]["files"][number]} PhotoFile */
+/** @typedef {Result & Hit} Proven An entry of the log, with all that was said about its photo since. */
+/**
+ * @typedef {object} Look What became of a photo's pixels.
+ * @property {{ comparison: Comparison, preview: HTMLCanvasElement }} [confirmed]
+ * @property {boolean} [isRefuted] Whether it was compared, and shows something else.
+ * @property {Node} [obstacle] Why it couldn't be compared.
+ */
+/** @typedef {Proven & Look & { isClose: boolean }} Candidate */
+/** @typedef {{ url: URL, rows?: Uint8Array, reason?: string }} List One source's answer, or why there is none. */
+/**
+ * @typedef {object} Findings They grow while the search runs.
+ * @property {List[]} lists
+ * @property {Candidate[]} candidates
+ * @property {number} unproven Rows for which no source proved an entry.
+ * @property {number} leftOut Near rows beyond the limit of candidates.
+ */
+
+/** A signer chooses the address, and a reader may pay for each byte. */
+const MAX_RENDITION_BYTES = 32 * MIB;
+const MAX_TRIED_FILES = 3;
+/** Time that the other sources get for their lists, once one has been searched. */
+const GRACE_MS = 8000;
+
+/** A page that pins nobody searches the same signers as a node's page. */
+function demands() {
+  const pinsNobody = settings.attestors.length + settings.federations.length === 0;
+  return { ...pins(true), admitted: settings.admitted || pinsNobody };
+}
+
+/** Keeps what it has loaded, so that a search with another frame needn't load it again. */
+export class Finder {
+  /** @param {Picture} copy @param {Task} task */
+  constructor(copy, task) {
+    this.copy = copy;
+    this.task = task;
+    /** @type {Decoded | undefined} */
+    this.decoded = undefined;
+    /** @type {Map<URL, Uint8Array>} */
+    this.rows = new Map();
+    /** Files by their digests. The reader's own may be a signed one. @type {Map<string | undefined, Blob>} */
+    this.files = new Map([[copy.sha256, copy.content]]);
+  }
+
+  /** Takes a file from the reader, and returns false unless it is one of these. @param {Blob} file @param {PhotoFile[]} signed */
+  async supply(file, signed) {
+    const sha256 = await digest(file).catch(() => undefined);
+    const isSigned = signed.some((one) => one.sha256 === sha256);
+    if (isSigned) this.files.set(sha256, file);
+    return isSigned;
+  }
+
+  /**
+   * Yields the findings after each source's list, since any source may hide a photo or be slow.
+   * @param {Area | undefined} frame
+   * @param {AbortSignal} signal
+   * @returns {AsyncGenerator<Findings>}
+   */
+  async *search(frame, signal) {
+    /** @param {number} share */
+    const progress = (share) => this.task.report(signal, say("progress.picture"), 0.2 * share);
+    progress(0);
+    this.decoded ??= await decode(this.copy.content, signal, { progress });
+    const worker = new Background(signal);
+    try {
+      if (!(await worker.run("start", this.decoded.picture, frame))) throw new ReaderError("picture.plain");
+      yield* this.searchLists(worker, signal);
+    } finally {
+      worker.close();
+    }
+  }
+
+  /** @param {Background} worker @param {AbortSignal} signal */
+  async *searchLists(worker, signal) {
+    const { task } = this;
+    /** @type {Findings} */
+    const findings = { lists: [], candidates: [], unproven: 0, leftOut: 0 };
+    const sources = new Sources(logAddresses, signal);
+    const seen = new Set();
+    for await (const list of this.lists(signal)) {
+      const { rows, url } = list;
+      if (rows && !findings.lists.some((earlier) => earlier.rows && equal(earlier.rows, rows))) {
+        task.report(signal, say("progress.searching", { host: url.host }), 0.3);
+        const { kept, leftOut } = await worker.run("scan", rows);
+        findings.leftOut = Math.max(findings.leftOut, leftOut);
+
+        for (const [at, { row }] of kept.entries()) {
+          const name = `${row.index} ${row.hash}`;
+          if (seen.has(name)) continue;
+          seen.add(name);
+          const share = 0.4 + (0.6 * at) / kept.length;
+          task.report(signal, say("progress.comparing", { number: at + 1, total: kept.length }), share);
+          const proven = await prove(row, sources, signal);
+          if (proven) findings.candidates.push(await this.examine(proven, worker, signal));
+          else findings.unproven += 1;
+        }
+      }
+      findings.lists.push(list);
+      yield findings;
+    }
+  }
+
+  /** Asks all sources at once, and yields their lists as they arrive. @param {AbortSignal} signal */
+  async *lists(signal) {
+    const control = new AbortController();
+    signal.addEventListener("abort", () => control.abort());
+    const pending = new Map(logAddresses.map((url) => [url, this.load(url, control.signal)]));
+    let hasRows = false;
+    while (pending.size > 0) {
+      const [{ host }] = pending.keys();
+      this.task.report(signal, say("progress.loading", { host }), hasRows ? 0.9 : 0.25);
+      const timer = hasRows ? setTimeout(() => control.abort(), GRACE_MS) : undefined;
+      const list = await Promise.race(pending.values());
+      clearTimeout(timer);
+
+      pending.delete(list.url);
+      hasRows ||= list.rows !== undefined;
+      yield list;
+    }
+  }
+
+  /** @param {URL} url @param {AbortSignal} signal @returns {Promise<List>} */
+  async load(url, signal) {
+    try {
+      const rows = this.rows.get(url) ?? (await fetchRows(new Source(url, signal), demands()));
+      this.rows.set(url, rows);
+      return { url, rows };
+    } catch (error) {
+      return { url, reason: signal.aborted ? "the log can't be reached in time" : messageOf(error) };
+    }
+  }
+
+  /** @param {Proven} proven @param {Background} worker @param {AbortSignal} signal @returns {Promise<Candidate>} */
+  async examine(proven, worker, signal) {
+    const { pdq, width, height } = proven.photo;
+    // Only the statement's own shape counts, whatever the list says.
+    const distance = await worker.run("distance", pdq, shapeOf(width, height));
+    const isClose = distance !== null && distance <= CLOSE_DISTANCE;
+    return { ...proven, isClose, ...(await this.compare(proven.photo, worker, signal)) };
+  }
+
+  /** @param {Hit["photo"]} photo @param {Background} worker @param {AbortSignal} signal @returns {Promise<Look>} */
+  async compare(photo, worker, signal) {
+    const atHand = photo.files.filter(({ sha256 }) => this.files.has(sha256));
+    const fetchable = filesToCompare(photo).filter(({ url }) => isAllowed(parseAddress(url)));
+    /** @type {Node | undefined} */
+    let obstacle;
+    for (const file of [...new Set([...atHand, ...fetchable.slice(0, MAX_TRIED_FILES)])]) {
+      try {
+        const { picture, preview } = await decode(await this.content(file, signal), signal);
+        const comparison = await worker.run("compare", picture);
+        if (comparison.confirmed) return { confirmed: { comparison, preview } };
+        // A site's crop may lack the part that the copy shows.
+        if (isLike(picture.shape, shapeOf(photo.width, photo.height))) return { isRefuted: true };
+        obstacle ??= say("compare.onlyCrop");
+      } catch (error) {
+        if (signal.aborted || !(error instanceof ReaderError)) throw error;
+        obstacle ??= error.said;
+      }
+    }
+    return { obstacle };
+  }
+
+  /** Returns the bytes that were signed, or throws. @param {PhotoFile} file @param {AbortSignal} signal */
+  async content({ sha256, url }, signal) {
+    const known = this.files.get(sha256);
+    if (known) return known;
+
+    const { file, host } = await download(new URL(url ?? ""), MAX_RENDITION_BYTES, signal);
+    if ((await digest(file, { signal })) !== sha256) throw new ReaderError("compare.otherFile", { host });
+    this.files.set(sha256, file);
+    return file;
+  }
+}
+
+/**
+ * Checks a row against its entry and receipt. The sources are asked as for a verdict, so a stale one hides no withdrawal.
+ * @param {Row} row
+ * @param {Sources} sources
+ * @param {AbortSignal} signal
+ * @returns {Promise<Proven | null>}
+ */
+async function prove({ index, hash }, sources, signal) {
+  const options = { ...demands(), signal };
+  try {
+    const proven = await sources.ask(async (lookup) => {
+      const hit = await checkHit(lookup, { index, pdq: hash }, options);
+      if (!hit) throw unusable(`entry ${index} is not the photo that the list names`);
+      const evidence = { sha256: hit.photo.files[0].sha256, claims: [hit.claim] };
+      return { path: "", ...hit, ...(await withObjections(hit.ruling, evidence, lookup, options)) };
+    });
+    return /** @type {Proven} */ (proven);
+  } catch (error) {
+    if (signal.aborted || !(error instanceof Failure)) throw error;
+    return null;
+  }
+}

@@ -1,0 +1,181 @@
+// One signed photo that the reader's picture resembles. A resemblance is never a verdict, and so never green.
+
+import { mayBeStolen } from "../../../js/src/identity.js";
+import { correctionOf, showCorrection } from "../captions.js";
+import { code, element, hint, isolated, localTime, paragraph, saveLink, sentences, technical } from "../dom.js";
+import { card, facts, notice, outsideTerm, revocation, stranger, withdrawal } from "../explain.js";
+import { baseName, onDrop } from "../files.js";
+import { headlineFor, signed } from "../headline.js";
+import { say } from "../language.js";
+import { blindSpot, objectionNote, reservationNote } from "../notes.js";
+import { signerOf } from "../signer.js";
+import { showStatement, statementOf } from "../statement.js";
+import { isAllowed, parseAddress } from "../verify/link.js";
+import { showPair } from "./pair.js";
+
+/** @import { Valid, Verdict } from "jurat" */
+/** @import { Claim } from "../../../js/src/claim.js" */
+/** @import { Tone } from "../headline.js" */
+/** @import { Key } from "../language.js" */
+/** @import { Candidate, PhotoFile } from "./finder.js" */
+
+/** @typedef {Candidate & { files: PhotoFile[] }} Match A signer's earliest statement about a photo, with the files of all. */
+/**
+ * @typedef {object} Context
+ * @property {HTMLCanvasElement} preview Of the reader's picture.
+ * @property {string} [sha256] Its digest.
+ * @property {(file: Blob, signed: PhotoFile[]) => Promise<boolean>} supply Searches again with a file, if it is signed.
+ */
+
+const SHOWN_ADDRESSES = 3;
+
+/** Says why a statement doesn't stand. @param {Verdict} verdict @returns {{ tone: Tone, warning: Key } | null} */
+function fateOf({ withdrawal, attestor_key: standing, no_later_than: time }) {
+  if (withdrawal?.status === "withdrawn") return { tone: "withdrawn", warning: "match.withdrawn" };
+  return mayBeStolen(standing, time) ? { tone: "revoked", warning: "match.stolen" } : null;
+}
+
+/** Joins each signer's statements about one photo, and puts the earliest photo first. @param {Candidate[]} candidates */
+export function matchesOf(candidates) {
+  /** @type {Map<string, Match>} */
+  const matches = new Map();
+  for (const candidate of [...candidates].sort((one, other) => one.index - other.index)) {
+    const { claim, photo, confirmed, isRefuted, obstacle } = candidate;
+    const name = `${claim.verdict.fingerprint} ${photo.files[0].sha256}`;
+    const match = matches.get(name) ?? { ...candidate, files: [] };
+    match.files.push(
+      ...photo.files.filter(({ sha256, url }) => url || !match.files.some((one) => one.sha256 === sha256)),
+    );
+    match.confirmed ??= confirmed;
+    match.isRefuted ||= isRefuted;
+    match.obstacle ??= obstacle;
+    matches.set(name, match);
+  }
+  return [...matches.values()];
+}
+
+/**
+ * Returns the signer's earliest statement that stands, or else their last. Another signer's doesn't hide a withdrawal.
+ * @param {Match} match
+ */
+function leadingClaim({ claim, ruling: { claims } }) {
+  const own = claims
+    .filter(({ verdict }) => verdict.fingerprint === claim.verdict.fingerprint && !verdict.finding)
+    .sort((one, other) => (one.signed?.index ?? 0) - (other.signed?.index ?? 0));
+  return own.find(({ verdict }) => !fateOf(verdict)) ?? own.pop() ?? claim;
+}
+
+/** @param {Match} match @param {Context} context */
+export function showMatch(match, context) {
+  const { ruling, confirmed, files, index } = match;
+  const leading = leadingClaim(match);
+  const verdict = /** @type {Valid} */ (signed(leading.verdict));
+  const signer = signerOf(verdict);
+  const fate = fateOf(verdict);
+  const findings = [
+    ...ruling.claims.filter((one) => ruling.alone.get(one) === "disputed"),
+    ...(match.objections ?? []),
+  ];
+  const isVoided = ruling.doubt === "voided-finding";
+  const voided = isVoided ? ruling.claims.filter(({ verdict }) => verdict.pinned && verdict.finding) : [];
+  const correction = correctionOf({ ...ruling, decisive: leading });
+  const time = match.claim.verdict.no_later_than;
+
+  const receiptName = `${baseName(files[0].name ?? `entry-${index}`)}.jurat`;
+  const isItself = files.some(({ sha256 }) => sha256 === context.sha256);
+  /** @type {Parameters<typeof card>[0]} */
+  const headline = {
+    tone: fate?.tone ?? (verdict.pinned ? "similar" : "unsure"),
+    title: verdict.pinned ? say("match.title", { name: signer.name }) : say("match.byStranger"),
+    advice: say(isItself ? "match.itself" : "match.advice"),
+    notes: [
+      fate && element("strong", { className: "fate" }, say(fate.warning)),
+      objectionNote(findings),
+      doubtNote(match, verdict),
+      !confirmed &&
+        reservationNote(paragraph(element("strong", {}, say("match.uncompared")), say("match.outlineOnly"))),
+    ],
+  };
+  const shown = card(
+    headline,
+    hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
+    withdrawal(verdict, verdict.withdrawal?.reason ?? undefined),
+    revocation(verdict, signer),
+    outsideTerm(signer),
+    correction?.replaced.length ? showCorrection(correction) : showWords(correction?.current.verdict ?? verdict),
+    ...[...(isQuotedWhole(findings) ? [] : findings), ...voided].map(showFinding),
+    !verdict.pinned && stranger(verdict, signer),
+    confirmed ? showPair(context.preview, confirmed.preview, confirmed.comparison) : askForFile(match, context),
+    technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the signed photo's receipt")),
+  );
+  shown.classList.add("match");
+  Object.assign(shown.dataset, { entry: String(index), compared: String(Boolean(confirmed)) });
+  return shown;
+}
+
+/** @param {Valid} verdict */
+const showWords = (verdict) =>
+  showStatement(statementOf(verdict), say(verdict.pinned ? "match.words" : "words.stranger"));
+
+/** Whether the headline has room for all that the findings say. @param {Claim[]} findings */
+function isQuotedWhole([first, second]) {
+  const verdict = first && signed(first.verdict);
+  return !second && verdict && statementOf(verdict).isBrief;
+}
+
+/** @param {Claim} claim */
+function showFinding(claim) {
+  const verdict = signed(claim.verdict);
+  const title = verdict && say("verdict.disputed", { name: signerOf(verdict).name });
+  const shown = title && showStatement(statementOf(verdict), title);
+  shown?.classList.add("finding");
+  return shown;
+}
+
+/** Says what the log has left unproven about the signed photo. @param {Match} match @param {Valid} verdict */
+function doubtNote(match, verdict) {
+  const { outcome, doubt, decisive } = match.ruling;
+  const unseen = blindSpot(match);
+  if (unseen) return reservationNote(paragraph(say(unseen)));
+  if (outcome === "unchecked") return reservationNote(paragraph(headlineFor(verdict, outcome, doubt).advice));
+  // A statement that has to be read, such as a fact check, may be no finding.
+  const isStated = outcome === "trusted" && decisive && !decisive.verdict.plain && signed(decisive.verdict);
+  if (!isStated || isStated.fingerprint === verdict.fingerprint) return null;
+  return reservationNote(
+    showStatement(statementOf(isStated), say("verdict.stated", { name: signerOf(isStated).name })),
+  );
+}
+
+/** Shows where the signed photo is, and takes it from the reader. @param {Match} match @param {Context} context */
+export function askForFile({ files, obstacle, index }, { supply }) {
+  const addresses = [...new Set(files.flatMap(({ url }) => url ?? []))].flatMap((url) => parseAddress(url) ?? []);
+  const isBarred = addresses.length > 0 && !addresses.some(isAllowed);
+  const name = files[0].name;
+  const refusal = element("div", { role: "alert" });
+  /** @param {Blob | undefined} file */
+  const take = async (file) => {
+    if (file && !(await supply(file, files))) refusal.replaceChildren(notice(say("compare.notSigned")));
+  };
+
+  const input = element("input", { type: "file", onchange: () => take(input.files?.[0]) });
+  const zone = element(
+    "div",
+    { className: "zone" },
+    paragraph(
+      sentences(
+        obstacle?.cloneNode(true),
+        isBarred && say("compare.barred"),
+        say(addresses.length > 0 ? "compare.fetchIt" : "compare.noAddress"),
+      ),
+    ),
+    ...addresses.slice(0, SHOWN_ADDRESSES).map(link),
+    addresses.length === 0 && hint(sentences(name && isolated(name), say("compare.entry", { entry: String(index) }))),
+    element("label", { className: "button" }, say("button.supply"), input),
+    refusal,
+  );
+  onDrop(zone, async (picked) => take((await picked.catch(() => []))[0]?.file));
+  return zone;
+}
+
+/** A parsed address has only ASCII, so it can't pass for another. @param {URL} address */
+const link = ({ href }) => paragraph(element("a", { href, target: "_blank", rel: "noreferrer" }, code(href)));
