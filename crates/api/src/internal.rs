@@ -1,6 +1,7 @@
 //! Types for the other crates of this workspace. Their JSON is stable, but their Rust names may change.
 
 mod collusion;
+mod photos;
 mod records;
 mod redactions;
 mod sources;
@@ -10,6 +11,9 @@ mod submissions;
 mod summary;
 
 pub use collusion::WholeCollusionReport;
+pub use photos::{
+    MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoSigner, PhotoSigners, PhotoStatement,
+};
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};

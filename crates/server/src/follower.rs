@@ -43,6 +43,7 @@ use super::{
     mirror::Mirrors,
     on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
+    photos::PhotoLists,
     problems::{self, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
@@ -130,8 +131,16 @@ pub async fn run_follower_with(
     let witnessed = Witnessed::open(&config, &origin, &reader, rules.cosigners())?;
     let outside =
         OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None, later.witness_interval());
+    let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
-        Publisher::new(place, &config, reader.clone(), rules.cosigners().clone(), witnessed.clone())
+        Publisher::new(
+            place,
+            &config,
+            reader.clone(),
+            rules.cosigners().clone(),
+            witnessed.clone(),
+            photos.clone(),
+        )
     });
     let following = Arc::new(Following {
         data: config.data.clone(),
@@ -147,6 +156,7 @@ pub async fn run_follower_with(
             reader,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
+            photos: photos.clone(),
             first_registry: rules
                 .history()
                 .and_then(|history| history.genesis().registry().ok())
@@ -175,6 +185,7 @@ pub async fn run_follower_with(
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     tasks.spawn(copying);
+    let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));
     let watched = following.clone();
     let look = move || std::future::ready(watched.whole_status().problems);
     let problems_task = tokio::spawn(problems::keep_logging(look, stopped.clone()));
@@ -188,7 +199,7 @@ pub async fn run_follower_with(
     };
     following.patience.set(false);
     let _ = stop_tasks.send(true);
-    let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task, problems_task);
+    let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task, problems_task, photos_task);
     while let Some(next) = tasks.join_next().await {
         ended.push(next);
     }

@@ -19,6 +19,7 @@ pub(crate) mod mirror_metrics;
 pub(crate) mod mirrors;
 pub(crate) mod operations;
 pub(crate) mod pages;
+pub(crate) mod photos;
 mod plain_checkpoint;
 pub(crate) mod publish_metrics;
 pub(crate) mod read;
@@ -54,7 +55,7 @@ use super::mirror::Mirrors;
 const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 53] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -71,6 +72,8 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
         ("/api/v1/attestations", get(search::find).post(attestations::submit)),
         ("/api/v1/receipts/{leaf_hash}", get(attestations::receipt)),
         ("/api/v1/redactions", get(hidden::list)),
+        ("/api/v1/photos", get(photos::rows)),
+        ("/photos/signers", get(photos::signers)),
         ("/api/v1/council", get(council::history)),
         ("/api/v1/council/changes", post(council::change)),
         ("/api/v1/operations", post(operations::submit)),

@@ -19,6 +19,7 @@ mod old_data;
 mod on_disk;
 mod outside_witnesses;
 mod pages;
+mod photos;
 mod problems;
 mod publisher;
 mod redactions;

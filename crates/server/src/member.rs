@@ -20,6 +20,7 @@ use crate::{
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
+    photos::PhotoLists,
     problems::{MemberProblems, keep_logging},
     publisher::{Place, Publisher},
     run_mark,
@@ -105,8 +106,10 @@ pub async fn run_with(
     let signer = Some(plain_signer.clone());
     let outside =
         OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), signer, later.witness_interval());
-    let publisher =
-        place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone()));
+    let photos = PhotoLists::new(reader.clone(), &config.data);
+    let publisher = place.map(|place| {
+        Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
+    });
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
         receipt: crate::config::duration(config.http.receipt_timeout),
@@ -128,6 +131,7 @@ pub async fn run_with(
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             withheld: crate::redactions::WithheldFile::of(&config),
+            photos: photos.clone(),
             first_registry: genesis.registry().ok().map(Arc::new),
         },
         mirrors: mirrors.clone(),
@@ -148,6 +152,7 @@ pub async fn run_with(
     crate::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
+    let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));
     let look = move || {
         let status = shared.clone().fresh_status();
         async { status.await.problems }
@@ -160,7 +165,7 @@ pub async fn run_with(
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();
-    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, problems_task);
+    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, problems_task, photos_task);
     for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }

@@ -9,6 +9,7 @@
 mod bucket;
 mod conditions;
 mod keys;
+mod photos;
 mod place;
 mod progress;
 mod redactions;
@@ -40,8 +41,10 @@ pub(crate) use progress::Progress;
 use crate::{
     Config,
     outside_witnesses::Witnessed,
+    photos::PhotoLists,
     redactions::{Withheld, WithheldFile},
 };
+use photos::PhotoFiles;
 use place::{PublishError, Writer};
 use source::{Page, Source, There};
 
@@ -83,6 +86,7 @@ impl Publisher {
         log: LogReader,
         cosigners: Cosigners,
         witnessed: Witnessed,
+        photos: Arc<PhotoLists>,
     ) -> Self {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
@@ -94,6 +98,7 @@ impl Publisher {
                 own_list: WithheldFile::of(config),
                 withheld: Withheld::default(),
                 applied: None,
+                photos: PhotoFiles::new(photos),
             },
             progress: Progress::new(place.to_string()),
             witnessed,
@@ -192,7 +197,7 @@ impl Publisher {
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
         if !is_known || self.source.has_new_redactions() {
             self.progress.fall_behind();
-        } else if self.idle_rounds < IDLE_ROUNDS {
+        } else if self.idle_rounds < IDLE_ROUNDS && !self.source.photos.is_behind {
             self.idle_rounds += 1;
             return Ok(());
         }
@@ -202,6 +207,7 @@ impl Publisher {
         let there = self.source.there(&mut *writer, checkpoint.origin())?;
         self.source.redact(&mut *writer, &there)?;
         let There { shown, stored } = there;
+        self.source.add_photos(&mut *writer, shown, size)?;
         if shown < size || (shown == size && !is_known) {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };

@@ -21,8 +21,8 @@ use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
     LogView, attestations, council, hidden, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
-    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, tiles, witness,
-    writers,
+    operations, pages, photos, publish_metrics::PublishMetrics, read, records, search, subjects, tiles,
+    witness, writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
 
@@ -67,6 +67,8 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/api/v1/attestations", get(search::find).post(attestations::submit))
         .route("/api/v1/receipts/{leaf_hash}", get(receipt))
         .route("/api/v1/redactions", get(hidden::list))
+        .route("/api/v1/photos", get(photos::rows))
+        .route("/photos/signers", get(photos::signers))
         .route("/api/v1/council", get(history))
         .route("/api/v1/operations", post(operations::submit))
         .route("/api/v1/subjects/{sha256}/proof", get(subjects::proof))

@@ -13,7 +13,7 @@ use jurat_http::Problem;
 use super::state::Shared;
 
 /// Beginnings of the routes whose answers depend on the end of the log.
-const NEED_WHOLE_LOG: [&str; 13] = [
+const NEED_WHOLE_LOG: [&str; 15] = [
     "/checkpoint",
     "/plain-checkpoint",
     "/records",
@@ -21,6 +21,8 @@ const NEED_WHOLE_LOG: [&str; 13] = [
     "/api/v1/attestations",
     "/api/v1/receipts",
     "/api/v1/redactions",
+    "/api/v1/photos",
+    "/photos",
     "/api/v1/subjects",
     "/api/v1/registry",
     "/api/v1/federations",

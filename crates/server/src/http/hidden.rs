@@ -57,7 +57,7 @@ pub(crate) struct HiddenMetrics(pub(crate) LogView);
 
 impl Collector for HiddenMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
-        let LogView { reader, withheld, .. } = &self.0;
+        let LogView { reader, withheld, photos, .. } = &self.0;
         // A node that can't read its list serves no entry.
         let withheld =
             withheld.current().map_or_else(|_| reader.head().size.value(), |list| list.0.len() as u64);
@@ -68,6 +68,12 @@ impl Collector for HiddenMetrics {
                 "Entries erased here by decision of the council",
                 reader.erased_count() as u64,
             ),
+            (
+                "listed_photos",
+                "Photo statements in the node's lists, withheld ones included",
+                photos.count() as u64,
+            ),
+            ("photo_list_lag", "Entries that the lists of photos don't cover yet", photos.lag()),
         ];
         plain_gauges(&mut encoder, gauges)?;
         plain_counters(

@@ -13,6 +13,7 @@ use crate::{
     bulletins::Bulletins,
     mirror::Mirrors,
     outside_witnesses::{PlainSigner, Witnessed},
+    photos::PhotoLists,
     problems::MemberProblems,
     publisher::Progress,
     redactions::WithheldFile,
@@ -51,6 +52,7 @@ pub(crate) struct LogView {
     /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
     pub(crate) withheld: Arc<WithheldFile>,
+    pub(crate) photos: Arc<PhotoLists>,
     /// The registry of the genesis, unless the node follows its log by a policy.
     pub(crate) first_registry: Option<Arc<jurat_trust::Registry>>,
 }

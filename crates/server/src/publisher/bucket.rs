@@ -303,9 +303,9 @@ fn is_binary(name: &str) -> bool {
 
 fn kind_of(name: &str) -> header::HeaderValue {
     match name {
-        "api/v1/council" | super::redactions::LIST => JSON,
+        "api/v1/council" | super::redactions::LIST | "photos/signers" => JSON,
         "verify.html" => HTML,
-        name if is_binary(name) => OCTETS,
+        name if is_binary(name) || (name.starts_with("photos/") && !name.ends_with("/runs")) => OCTETS,
         _ => TEXT,
     }
 }

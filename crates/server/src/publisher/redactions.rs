@@ -50,14 +50,19 @@ impl Source {
             all.values().filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason.clone())));
         self.withheld = Withheld(reasons.collect());
 
-        let mut bundles: BTreeSet<u64> = changed_bundles(&listed, &all).collect();
+        let mut changed: BTreeSet<u64> = changed_entries(&listed, &all).collect();
         if let Some(applied) = &self.applied {
             // This node may have stored the entry again while another one removed it.
-            bundles.extend(changed_bundles(&applied.all, &all).chain(changed_bundles(&applied.own, &own)));
+            changed.extend(changed_entries(&applied.all, &all).chain(changed_entries(&applied.own, &own)));
         }
-        for number in bundles {
+        for number in changed.iter().map(|index| index / TILE_WIDTH as u64).collect::<BTreeSet<_>>() {
             self.replace_bundle(writer, number, there)?;
         }
+        if self.applied.is_none() {
+            // The rows so far may be those of a node that keeps no lists of photos.
+            changed.extend(all.keys());
+        }
+        self.redact_photos(writer, &changed)?;
 
         if listed != all {
             let list = RedactionList { redacted: all.values().cloned().collect() };
@@ -109,7 +114,6 @@ fn read_list(writer: &mut dyn Writer) -> Result<Rows, PublishError> {
     Ok(list.redacted.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect())
 }
 
-fn changed_bundles<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
-    let changed = old.keys().chain(new.keys()).filter(|index| old.get(index) != new.get(index));
-    changed.map(|index| index / TILE_WIDTH as u64)
+fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
+    old.keys().chain(new.keys()).filter(|index| old.get(index) != new.get(index)).copied()
 }

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use super::{
     HISTORY, STORED,
+    photos::PhotoFiles,
     place::{File, PublishError, Writer},
     redactions::Applied,
 };
@@ -37,6 +38,7 @@ pub(super) struct Source {
     /// The entries that any node keeps from the place.
     pub(super) withheld: Withheld,
     pub(super) applied: Option<Applied>,
+    pub(super) photos: PhotoFiles,
 }
 
 /// The state of a published log.

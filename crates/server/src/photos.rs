@@ -1,0 +1,263 @@
+//! The lists of photos: a row for each photo statement, by signing key. Nodes decode no pictures.
+//!
+//! The lists follow from the log alone. A task reads each entry once, soon after it is stored, so an upgrade, a restore
+//! or a repair needs no step of its own.
+
+mod run;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter::successors,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
+    time::Duration,
+};
+
+use jurat_api::internal::{PHOTO_PAGE_ROWS, PhotoSigner, PhotoSigners};
+use jurat_log::LOOKUP_RUN;
+use jurat_member::internal::standing_in;
+use jurat_photo::Row;
+use jurat_store::{LogError, LogReader};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Standing};
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
+use tracing::warn;
+
+use self::run::Run;
+pub(crate) use self::run::row_of;
+
+/// Interval at which the task looks for new entries.
+const LOOK: Duration = Duration::from_millis(500);
+/// Pause after the log could not be read.
+const REST: Duration = Duration::from_mins(10);
+/// Maximum size of the entries that one step reads, in bytes.
+const STEP_BYTES: usize = 2 << 20;
+/// Maximum number of steps that a reader takes itself.
+const READERS_STEPS: usize = 8;
+/// Maximum number of rotations that are followed to name a key's successors.
+const MAX_ROTATIONS: usize = 16;
+
+/// The lists of one log.
+#[derive(Debug)]
+pub(crate) struct PhotoLists {
+    log: LogReader,
+    /// The folder with a file for each complete run. It only saves time at the next start.
+    dir: PathBuf,
+    /// Held during a step, so that readers of the lists never wait for the disk.
+    stepping: Mutex<()>,
+    lists: RwLock<Lists>,
+}
+
+#[derive(Debug, Default)]
+struct Lists {
+    /// Number of entries that were read.
+    size: u64,
+    runs: BTreeMap<u64, Run>,
+    erased: BTreeSet<u64>,
+    /// The federation of each enrolled attestor, and the key that replaced it.
+    attestors: BTreeMap<KeyBytes, (FederationId, Option<KeyBytes>)>,
+    admitted: BTreeSet<FederationId>,
+}
+
+impl PhotoLists {
+    pub(crate) fn new(log: LogReader, data: &Path) -> Arc<Self> {
+        let dir = data.join("photos");
+        Arc::new(Self { log, dir, stepping: Mutex::default(), lists: RwLock::default() })
+    }
+
+    /// Follows the log until `stop` changes.
+    pub(crate) async fn keep_current(self: Arc<Self>, mut stop: watch::Receiver<bool>) {
+        loop {
+            let mut pause = LOOK;
+            if self.has_news() {
+                let wanted = self.log.head().size.value();
+                let lists = self.clone();
+                pause = match spawn_blocking(move || lists.step()).await {
+                    Ok(Ok(())) if self.size() < wanted => Duration::ZERO,
+                    Ok(Ok(())) => LOOK,
+                    Ok(Err(error)) => {
+                        warn!(%error, "the lists of photos can't be brought up to date");
+                        REST
+                    }
+                    Err(_) => return,
+                };
+            }
+            if timeout(pause, stop.changed()).await.is_ok() {
+                return;
+            }
+        }
+    }
+
+    /// Reads the newest entries. Returns false if too many are left, as while the lists are first built.
+    pub(crate) fn catch_up(&self) -> Result<bool, LogError> {
+        let wanted = self.log.head().size.value();
+        if self.lag() > LOOKUP_RUN {
+            return Ok(false);
+        }
+        for _ in 0..READERS_STEPS {
+            if self.has_news() {
+                self.step()?;
+            }
+            if self.size() >= wanted {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn has_news(&self) -> bool {
+        self.lag() > 0 || self.log.erased_count() != self.read().erased.len()
+    }
+
+    /// Number of entries that the lists cover.
+    pub(crate) fn size(&self) -> u64 {
+        self.read().size
+    }
+
+    /// Number of entries that the lists don't cover yet.
+    pub(crate) fn lag(&self) -> u64 {
+        self.log.head().size.value().saturating_sub(self.size())
+    }
+
+    /// Number of rows, including those that are withheld.
+    pub(crate) fn count(&self) -> usize {
+        self.read().runs.values().map(Run::count).sum()
+    }
+
+    /// Adds a stored run, or some entries of one.
+    fn step(&self) -> Result<(), LogError> {
+        let _stepping = self.stepping.lock().unwrap_or_else(PoisonError::into_inner);
+        self.forget_erased();
+
+        let from = self.size();
+        let number = from / LOOKUP_RUN;
+        let end = (number + 1) * LOOKUP_RUN;
+        let stored =
+            if from.is_multiple_of(LOOKUP_RUN) { Run::load(&self.dir, number, &self.log) } else { None };
+        if let Some(mut run) = stored {
+            let has_changed = run.remove(&self.read().erased);
+            self.write().add(number, run, end);
+            if has_changed {
+                self.save(number);
+            }
+            return Ok(());
+        }
+
+        let entries = self.log.entries_within(from..end, STEP_BYTES)?;
+        let size = from + entries.len() as u64;
+        self.write().add(number, Run::of_entries(from, &entries), size);
+        if size == end {
+            self.save(number);
+        }
+        Ok(())
+    }
+
+    /// Removes the rows of erased entries, from the disk too: a hash shows the outlines of its photo.
+    fn forget_erased(&self) {
+        if self.log.erased_count() == self.read().erased.len() {
+            return;
+        }
+        let erased: BTreeSet<u64> = self.log.erased().into_iter().map(|(index, _)| index.value()).collect();
+        let numbers: BTreeSet<u64> = erased.iter().map(|index| index / LOOKUP_RUN).collect();
+        for number in numbers {
+            let has_changed = self.write().runs.get_mut(&number).is_some_and(|run| run.remove(&erased));
+            if has_changed && self.size() >= (number + 1) * LOOKUP_RUN {
+                self.save(number);
+            }
+        }
+        self.write().erased = erased;
+    }
+
+    fn save(&self, number: u64) {
+        let saved = self.read().runs.get(&number).map(|run| run.save(&self.dir, number, &self.log));
+        if let Some(Err(error)) = saved {
+            warn!(%error, run = number, "a list of photos can't be stored, so the next start reads its entries again");
+        }
+    }
+
+    /// Returns the first rows of some keys, by index, from an entry on.
+    pub(crate) fn page(
+        &self,
+        keys: &BTreeSet<KeyBytes>,
+        from: u64,
+        is_served: impl Fn(u64) -> bool,
+    ) -> Vec<Row> {
+        let mut page = Vec::new();
+        for run in self.read().runs.range(from / LOOKUP_RUN..).map(|(_, run)| run) {
+            let rows = keys.iter().flat_map(|key| run.rows_of(key));
+            page.extend(rows.filter(|row| row.index() >= from && is_served(row.index())));
+            if page.len() >= PHOTO_PAGE_ROWS {
+                break;
+            }
+        }
+        page.sort_by_key(|row: &Row| row.index());
+        page.truncate(PHOTO_PAGE_ROWS);
+        page
+    }
+
+    /// Returns the keys that have rows from an entry to the end of its run. Each comes after the index of its first one.
+    pub(crate) fn keys_from(&self, from: u64) -> Vec<(u64, KeyBytes)> {
+        let mut keys =
+            self.read().runs.get(&(from / LOOKUP_RUN)).map(|run| run.keys_from(from)).unwrap_or_default();
+        keys.sort_unstable();
+        keys
+    }
+
+    /// Returns a key's rows in one run.
+    pub(crate) fn rows_in(&self, run: u64, key: &KeyBytes) -> Vec<Row> {
+        self.read().runs.get(&run).map(|run| run.rows_of(key).to_vec()).unwrap_or_default()
+    }
+
+    /// Returns the enrolled attestors that have rows. Any other key can be searched only by pinning it.
+    pub(crate) fn signers(&self) -> PhotoSigners {
+        let lists = self.read();
+        let has_rows = |key: &KeyBytes| lists.runs.values().any(|run| !run.rows_of(key).is_empty());
+        let next = |key: &KeyBytes| lists.attestors.get(key)?.1;
+
+        let signers = lists.attestors.iter().filter(|(key, _)| has_rows(key));
+        let signers = signers.map(|(key, (federation, replaced_by))| PhotoSigner {
+            key: key.to_string(),
+            federation: federation.clone(),
+            admitted: lists.admitted.contains(federation),
+            successors: successors(*replaced_by, next)
+                .take(MAX_ROTATIONS)
+                .map(|key| key.to_string())
+                .collect(),
+        });
+        PhotoSigners { log_size: lists.size, published: false, signers: signers.collect() }
+    }
+
+    fn read(&self) -> RwLockReadGuard<'_, Lists> {
+        self.lists.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn write(&self) -> RwLockWriteGuard<'_, Lists> {
+        self.lists.write().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Lists {
+    /// Adds the next part of a run, after which the lists cover `size` entries.
+    fn add(&mut self, number: u64, part: Run, size: u64) {
+        for standing in part.standings().iter().filter_map(|entry| standing_in(entry)) {
+            match standing {
+                Standing::Federation(federation) if federation.admitted => {
+                    self.admitted.insert(federation.id);
+                }
+                Standing::Federation(federation) => {
+                    self.admitted.remove(&federation.id);
+                }
+                Standing::Key(record) => {
+                    if let Some((federation, KeyRole::Attestor)) = record.holder {
+                        self.attestors.insert(record.key, (federation, record.replaced_by));
+                    }
+                }
+                Standing::Start { .. } => {}
+            }
+        }
+        self.runs.entry(number).or_default().append(part);
+        self.size = size;
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,123 @@
+//! The photos in one run of 65 536 entries, and the file that keeps them between starts.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    io::{self, Read as _},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use jurat_api::internal::PhotoStatement;
+use jurat_codec::MAX_ENCODED;
+use jurat_crypto::Digest;
+use jurat_log::{LOOKUP_RUN, TreeSize};
+use jurat_member::internal::standing_in;
+use jurat_photo::{Hash, Row, Rows, Shape};
+use jurat_store::LogReader;
+use jurat_trust::KeyBytes;
+
+/// The layout of a run's file after its checksum: the rows of each key, and the entries of standing.
+type Stored = (Vec<([u8; 32], Vec<u8>)>, Vec<Vec<u8>>);
+
+/// A run, or some of its entries.
+#[derive(Debug, Default)]
+pub(super) struct Run {
+    /// The rows of each key, by index.
+    rows: BTreeMap<KeyBytes, Vec<Row>>,
+    /// The entries that say whose a key is.
+    standings: Vec<Vec<u8>>,
+}
+
+/// Returns the signer and the row of an entry, if it is a photo statement.
+pub(crate) fn row_of(index: u64, entry: &[u8]) -> Option<(KeyBytes, Row)> {
+    let (key, PhotoStatement { pdq, size: (width, height), .. }) = PhotoStatement::of_entry(entry)?;
+    Some((key, Row::new(Hash::from_bytes(pdq), Shape::new(width, height)?, index)?))
+}
+
+impl Run {
+    /// Reads entries, the first of which has the index `first`.
+    pub(super) fn of_entries(first: u64, entries: &[Arc<[u8]>]) -> Self {
+        let mut run = Self::default();
+        for (index, entry) in (first..).zip(entries) {
+            if let Some((key, row)) = row_of(index, entry) {
+                // Most strangers have one photo, and a list would begin with room for four.
+                run.rows.entry(key).or_insert_with(|| Vec::with_capacity(1)).push(row);
+            } else if standing_in(entry).is_some() {
+                run.standings.push(entry.to_vec());
+            }
+        }
+        run
+    }
+
+    pub(super) fn append(&mut self, later: Self) {
+        for (key, rows) in later.rows {
+            self.rows.entry(key).and_modify(|known| known.extend(&rows)).or_insert(rows);
+        }
+        self.standings.extend(later.standings);
+    }
+
+    /// Removes the rows of some entries. Returns true if it had any.
+    pub(super) fn remove(&mut self, indexes: &BTreeSet<u64>) -> bool {
+        let before = self.count();
+        self.rows.retain(|_, rows| {
+            rows.retain(|row| !indexes.contains(&row.index()));
+            !rows.is_empty()
+        });
+        self.count() < before
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.rows.values().map(Vec::len).sum()
+    }
+
+    pub(super) fn rows_of(&self, key: &KeyBytes) -> &[Row] {
+        self.rows.get(key).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns each key that has a row from an index on, after the index of its first such row.
+    pub(super) fn keys_from(&self, from: u64) -> Vec<(u64, KeyBytes)> {
+        let first = |rows: &[Row]| Some(rows.get(rows.partition_point(|row| row.index() < from))?.index());
+        self.rows.iter().filter_map(|(key, rows)| Some((first(rows)?, *key))).collect()
+    }
+
+    pub(super) fn standings(&self) -> &[Vec<u8>] {
+        &self.standings
+    }
+
+    /// Reads the file of a complete run. Returns `None` if it is missing, damaged, or of another log than this one.
+    pub(super) fn load(dir: &Path, number: u64, log: &LogReader) -> Option<Self> {
+        let mut content = Vec::new();
+        File::open(path(dir, number)).ok()?.take(MAX_ENCODED as u64).read_to_end(&mut content).ok()?;
+        let (sum, body) = content.split_first_chunk::<32>()?;
+        if checksum(body, number, log).ok()?.as_bytes() != sum {
+            return None;
+        }
+
+        let (lists, standings): Stored = jurat_codec::decode(body).ok()?;
+        let rows =
+            lists.iter().map(|(key, list)| Some((KeyBytes(*key), Rows::parse(list).ok()?.iter().collect())));
+        Some(Self { rows: rows.collect::<Option<_>>()?, standings })
+    }
+
+    /// Writes the file of a complete run. It is not synced: after a crash, its checksum decides.
+    pub(super) fn save(&self, dir: &Path, number: u64, log: &LogReader) -> io::Result<()> {
+        let bytes_of = |rows: &[Row]| rows.iter().flat_map(|row| row.to_bytes()).collect();
+        let lists = self.rows.iter().map(|(key, rows)| (key.0, bytes_of(rows))).collect();
+        let body = jurat_codec::encode::<Stored>(&(lists, self.standings.clone()));
+
+        fs::create_dir_all(dir)?;
+        fs::write(path(dir, number), [checksum(&body, number, log)?.as_bytes().as_slice(), &body].concat())
+    }
+}
+
+fn path(dir: &Path, number: u64) -> PathBuf {
+    dir.join(number.to_string())
+}
+
+/// The checksum covers the log's root at the end of the run, so the file fits no other log.
+fn checksum(body: &[u8], number: u64, log: &LogReader) -> io::Result<Digest> {
+    let end = TreeSize::new((number + 1) * LOOKUP_RUN).map_err(io::Error::other)?;
+    let root = log.root_at(end).map_err(io::Error::other)?;
+    Ok(Digest::of(&[root.as_bytes().as_slice(), body].concat()))
+}
