@@ -42,6 +42,8 @@ mod manifest;
 #[doc(hidden)]
 mod omissions;
 #[doc(hidden)]
+mod photos;
+#[doc(hidden)]
 mod replay;
 #[doc(hidden)]
 mod report;
@@ -96,6 +98,8 @@ pub mod internal {
     };
 
     pub use crate::internal_files::*;
+    pub use crate::photos::{PhotoSource, Searched, SignedPhoto};
+    pub use jurat_api::internal::{MAX_RENDITIONS, PhotoStatement};
 
     pub mod names {
         pub use crate::names::*;

@@ -6,6 +6,8 @@ mod collector;
 mod completeness;
 #[doc(hidden)]
 pub mod contents;
+#[doc(hidden)]
+pub mod linked;
 mod packer;
 mod recording;
 #[doc(hidden)]

@@ -169,7 +169,12 @@ impl Verifier {
         self.requires_signer || self.trusts_anybody()
     }
 
-    pub(crate) fn trusts_anybody(&self) -> bool {
+    pub(crate) fn pinned_keys(&self) -> &[KeyBytes] {
+        &self.attestors
+    }
+
+    #[doc(hidden)]
+    pub fn trusts_anybody(&self) -> bool {
         !self.attestors.is_empty() || !self.federations.is_empty()
     }
 

@@ -10,10 +10,11 @@ use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
     internal::{Redaction, withdrawal_subject},
+    validate_attestation,
 };
 use jurat_trust::KeyBytes;
 
-use super::{contents::Contents, selection::Chosen};
+use super::{contents::Contents, linked::sizes_in, selection::Chosen};
 use crate::{
     Anchor, Failure,
     evidence::sidecar::MANIFEST_SUFFIX,
@@ -21,6 +22,7 @@ use crate::{
     lookup::{Lookup, Node, Prover, Records},
     manifest,
     source::SharedSource,
+    statement::Nature,
     tiles::prove_failure,
 };
 
@@ -28,6 +30,10 @@ use crate::{
 const MAX_ENTRIES: usize = 50_000;
 /// Number of records of standing from which no further key is added. Strangers can bring any number of keys.
 const MAX_RECORDS: usize = 4000;
+/// Maximum number of other sizes that are followed from one file. Strangers can call anything a size of it.
+const MAX_SIZES: usize = 128;
+/// Maximum number of entries about one such size.
+const MAX_ENTRIES_OF_SIZE: u64 = 1000;
 
 pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
@@ -38,6 +44,8 @@ pub(super) struct Collector<'a> {
     kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
+    /// The files that the photo statements so far name.
+    sizes: BTreeSet<Digest>,
     /// The signer of each entry so far.
     signers: BTreeMap<u64, KeyBytes>,
 }
@@ -55,6 +63,7 @@ impl<'a> Collector<'a> {
             anchor,
             kept,
             seen: HashSet::new(),
+            sizes: BTreeSet::new(),
             signers: BTreeMap::new(),
         })
     }
@@ -70,12 +79,43 @@ impl<'a> Collector<'a> {
         self.contents.files.insert(name.into(), digest);
 
         if self.seen.insert(digest) {
-            for attestation in self.add_subject(&digest)? {
-                let subject = withdrawal_subject(&attestation);
-                if !self.contents.proofs.contains_key(&subject) {
-                    self.add_subject(&subject)?;
-                }
+            let attestations = self.add_with_withdrawals(&digest)?;
+            self.sizes.extend(sizes_in(&attestations).into_iter().take(MAX_SIZES));
+        }
+        Ok(())
+    }
+
+    /// Adds the statements about a digest and their withdrawals, and returns the statements.
+    fn add_with_withdrawals(&mut self, digest: &Digest) -> Result<Vec<Attestation>, Failure> {
+        let attestations = self.add_subject(digest)?;
+        for subject in attestations.iter().map(withdrawal_subject) {
+            if !self.contents.proofs.contains_key(&subject) {
+                self.add_subject(&subject)?;
             }
+        }
+        Ok(attestations)
+    }
+
+    /// Adds the statements about the sizes of photos that are not packed. If one is left out, a reader who trusts the
+    /// photo's signer finds the pack's files unchecked.
+    pub(super) fn add_other_sizes(&mut self) -> Result<(), Failure> {
+        let is_finding = |attestation: &Attestation| {
+            validate_attestation(attestation)
+                .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
+        };
+        let own: BTreeSet<String> = self.contents.evidence().map(|(name, _)| name).collect();
+
+        let mut has_finding = false;
+        for size in std::mem::take(&mut self.sizes) {
+            if !self.contents.proofs.contains_key(&size)
+                && self.node.proof(&size, &self.lookup.log.checkpoint)?.proven.entries <= MAX_ENTRIES_OF_SIZE
+            {
+                has_finding |= self.add_with_withdrawals(&size)?.iter().any(is_finding);
+            }
+        }
+        if !has_finding {
+            self.contents.linked =
+                self.contents.evidence().map(|(name, _)| name).filter(|name| !own.contains(name)).collect();
         }
         Ok(())
     }

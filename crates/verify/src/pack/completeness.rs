@@ -12,6 +12,7 @@ use jurat_log::{
 
 use super::{
     contents::{Contents, receipt_name},
+    linked::sizes_in,
     recording::{Recorded, Recording},
 };
 use crate::{
@@ -38,9 +39,16 @@ pub(super) fn verify(contents: &Contents, anchor: &Anchor) -> Result<Recording, 
     recording.lists.values_mut().for_each(|list| list.sort_unstable());
 
     let mut subjects = BTreeMap::new();
-    let files: BTreeMap<_, _> = contents.files.iter().map(|(name, digest)| (digest, name)).collect();
-    for (digest, name) in files {
-        subjects.insert(*digest, format!("statements about {name:?}"));
+    let mut files: BTreeMap<_, _> =
+        contents.files.iter().map(|(name, digest)| (*digest, format!("{name:?}"))).collect();
+    // A verdict that needs the proof about a size, and doesn't find it, says so itself.
+    let attestations =
+        files.keys().flat_map(|digest| recording.about(digest)).map(|(_, attestation)| attestation);
+    for size in sizes_in(attestations).into_iter().filter(|size| contents.proofs.contains_key(size)) {
+        files.entry(size).or_insert_with(|| "another size of a photo".into());
+    }
+    for (digest, name) in &files {
+        subjects.insert(*digest, format!("statements about {name}"));
         subjects.extend(recording.about(digest).map(|(index, attestation)| {
             (withdrawal_subject(attestation), format!("withdrawals of entry {index}"))
         }));

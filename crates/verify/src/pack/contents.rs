@@ -1,6 +1,11 @@
 //! The layout of a pack inside its bag (`docs/formats.md`).
 
-use std::{collections::BTreeMap, fs::File, io, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    io,
+    path::Path,
+};
 
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::Digest;
@@ -8,6 +13,7 @@ use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
 
 use super::{
     bag::{Bag, BagWriter},
+    linked::{parse_linked, to_line},
     records::{RecordProofs, is_marked, parse_records},
 };
 use crate::{evidence::sidecar::MANIFEST_SUFFIX, manifest};
@@ -36,6 +42,8 @@ pub struct Contents {
     /// Proofs of the records of standing. Packs of earlier releases, and of logs under earlier rules, have none.
     pub records: RecordProofs,
     pub history: Vec<u8>,
+    /// The paths of the receipts, stand-ins and proofs that are written to `bag-info.txt`, and not to the payload.
+    pub linked: BTreeSet<String>,
 }
 
 impl Contents {
@@ -81,7 +89,41 @@ impl Contents {
                 return Err(io::Error::other(format!("{name:?} is not part of a pack")));
             }
         }
+
+        let damaged =
+            || io::Error::other("the evidence about a photo's other sizes in bag-info.txt is damaged");
+        for (name, bytes) in parse_linked(&bag.info).ok_or_else(damaged)? {
+            contents.add_linked(&name, bytes).ok_or_else(damaged)?;
+        }
         Ok(contents)
+    }
+
+    /// Returns `None` if the name is not that of a receipt, stand-in or proof, or if the payload has it too.
+    fn add_linked(&mut self, name: &str, bytes: Vec<u8>) -> Option<()> {
+        let stem = Path::new(name).file_stem()?.to_str()?;
+        let replaced = match (stem.parse(), stem.parse()) {
+            (Ok(index), _) if receipt_name(index) == name => self.receipts.insert(index, bytes),
+            (Ok(index), _) if stand_in_name(index) == name => self.stand_ins.insert(index, bytes),
+            (_, Ok(subject)) if proof_name(&subject) == name => self.proofs.insert(subject, bytes),
+            _ => return None,
+        };
+        replaced.is_none().then_some(())
+    }
+
+    /// Returns the receipts, stand-ins and proofs, each after its path.
+    pub(super) fn evidence(&self) -> impl Iterator<Item = (String, &[u8])> {
+        let receipts = self.receipts.iter().map(|(index, bytes)| (receipt_name(*index), bytes));
+        let stand_ins = self.stand_ins.iter().map(|(index, bytes)| (stand_in_name(*index), bytes));
+        let proofs = self.proofs.iter().map(|(subject, bytes)| (proof_name(subject), bytes));
+        receipts.chain(stand_ins).chain(proofs).map(|(name, bytes)| (name, bytes.as_slice()))
+    }
+
+    /// Returns the lines for `bag-info.txt` that have the linked evidence.
+    pub(super) fn linked_lines(&self) -> String {
+        self.evidence()
+            .filter(|(name, _)| self.linked.contains(name))
+            .map(|(name, bytes)| to_line(&name, bytes))
+            .collect()
     }
 
     /// Adds the payload to a bag. `source` gives the path of each file.
@@ -95,14 +137,8 @@ impl Contents {
                 bag.add(&packed, &file, file.metadata()?.len(), digest)?;
             }
         }
-        for (index, receipt) in &self.receipts {
-            bag.add_bytes(&receipt_name(*index), receipt)?;
-        }
-        for (index, stand_in) in &self.stand_ins {
-            bag.add_bytes(&stand_in_name(*index), stand_in)?;
-        }
-        for (subject, proof) in &self.proofs {
-            bag.add_bytes(&proof_name(subject), proof)?;
+        for (name, bytes) in self.evidence().filter(|(name, _)| !self.linked.contains(name)) {
+            bag.add_bytes(&name, bytes)?;
         }
         bag.add_bytes(HISTORY, &self.history)
     }

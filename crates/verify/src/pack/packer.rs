@@ -190,6 +190,7 @@ fn ask(
         return Err(Failure::Usage("there is no file to pack".into()));
     }
 
+    collector.add_other_sizes()?;
     collector.add_records()?;
     Ok(collector.contents)
 }
@@ -281,7 +282,7 @@ impl Draft {
             bag.add_bytes(PAGE, page.as_bytes())?;
         }
         bag.add_bytes(SUMMARY, summary::of(&self.pack, &self.verdicts).as_bytes())?;
-        bag.finish(&records::to_lines(&contents.records)?)?;
+        bag.finish(&(contents.linked_lines() + &records::to_lines(&contents.records)?))?;
 
         file.sync_all()?;
         Contents::read(zip).map(drop)

@@ -31,24 +31,33 @@ pub(super) fn is_marked(text: &[u8]) -> bool {
     String::from_utf8_lossy(text).split(['\r', '\n']).any(|line| line == MARK)
 }
 
-/// Reads the records in a `bag-info.txt`, or returns `None` if one is damaged. An archive may have added lines of its
-/// own, and folded long ones (RFC 8493, section 2.2.2).
+/// Reads the records in a `bag-info.txt`, or returns `None` if one is damaged.
 pub fn parse_records(info: &[u8]) -> Option<RecordProofs> {
-    let text = String::from_utf8_lossy(info);
-    let mut lines =
-        text.trim_start_matches('\u{feff}').split(['\r', '\n']).filter(|line| !line.is_empty()).peekable();
-
     let mut proofs = RecordProofs::new();
-    while let Some(line) = lines.next() {
-        let Some(start) = line.strip_prefix(LABEL) else { continue };
-        let mut value = start.trim().to_owned();
-        while let Some(more) = lines.next_if(|line| line.starts_with([' ', '\t'])) {
-            value += more.trim();
-        }
+    for value in values_of(info, LABEL) {
         let proof: RecordProof = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
         proofs.insert(proof.answer.proven.sha256.parse().ok()?, proof);
     }
     Some(proofs)
+}
+
+/// Returns the values of the lines with a label. An archive may have added lines of its own, and folded long ones
+/// (RFC 8493, section 2.2.2).
+pub(super) fn values_of(info: &[u8], label: &str) -> Vec<String> {
+    let text = String::from_utf8_lossy(info);
+    let mut lines =
+        text.trim_start_matches('\u{feff}').split(['\r', '\n']).filter(|line| !line.is_empty()).peekable();
+
+    let mut values = Vec::new();
+    while let Some(line) = lines.next() {
+        let Some(start) = line.strip_prefix(label) else { continue };
+        let mut value = start.trim().to_owned();
+        while let Some(more) = lines.next_if(|line| line.starts_with([' ', '\t'])) {
+            value += more.trim();
+        }
+        values.push(value);
+    }
+    values
 }
 
 #[cfg(test)]

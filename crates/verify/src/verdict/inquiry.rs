@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jurat_api::internal::PhotoStatement;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     SearchTerm,
@@ -47,7 +48,7 @@ enum About<'a> {
     File,
     /// A manifest, with its claim about the file or folder.
     Manifest(&'a Statement),
-    /// A file in the folder, or a manifest of which nothing shows that it was endorsed.
+    /// A file in the folder, another size of the photo, or a manifest of which nothing shows that it was endorsed.
     Part,
 }
 
@@ -183,7 +184,8 @@ impl Inquiry<'_> {
         for manifest in &self.case.unread_manifests {
             self.read_list(answers, manifest, About::Part, None, &at_hand);
         }
-        for part in parts {
+        let sizes = self.other_sizes(answers);
+        for part in parts.into_iter().chain(sizes) {
             // A source that fails would do so for each of thousands of files.
             if !self.read_list(answers, &part, About::Part, preferred.as_ref(), &at_hand) {
                 break;
@@ -208,6 +210,26 @@ impl Inquiry<'_> {
             self.doubt(Doubt::Incomplete, gap.message());
         }
         gap.is_none()
+    }
+
+    /// Returns the other files in their standing photo statements. Only findings about these count, so links never chain.
+    fn other_sizes(&mut self, answers: &dyn Answers) -> BTreeSet<Digest> {
+        let mut sizes = BTreeSet::new();
+        let mut candidates = std::mem::take(&mut self.candidates);
+        for (statement, withdrawal) in candidates.values_mut() {
+            if let Some(photo) = PhotoStatement::parse(statement.attestation.payload())
+                && self.case.verifier.trusts(&statement.attestor().key().into(), statement.index, self.keys)
+            {
+                let known =
+                    withdrawal.get_or_insert_with(|| answers.withdrawal(&statement.attestation)).clone();
+                if self.fate(statement, Some(known)) == Fate::Stands {
+                    sizes.extend(photo.digests());
+                }
+            }
+        }
+        self.candidates = candidates;
+        sizes.retain(|size| Some(*size) != self.case.digest);
+        sizes
     }
 
     /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.

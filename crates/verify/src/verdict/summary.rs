@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use jurat_crypto::VerifyingKey;
 use jurat_log::{Check, internal::fingerprint};
 use serde_json::Value;
 
@@ -9,7 +10,7 @@ use super::Verdict;
 use crate::{
     Outcome, Statement, names,
     outcome::Fate,
-    statement::{claim, shortened},
+    statement::{Nature, claim, shortened},
     withdrawal::Status,
 };
 
@@ -96,6 +97,16 @@ impl Verdict {
         }
         warnings.dedup();
         warnings
+    }
+
+    /// Returns a key's latest statement that vouches for the file. One that stands goes first, and then one with words.
+    pub(crate) fn last_words_of(&self, key: &VerifyingKey) -> Option<&Statement> {
+        let own = self
+            .facts
+            .theirs
+            .iter()
+            .filter(|(it, _)| it.attestor().key() == key && it.nature != Nature::Finding);
+        own.max_by_key(|(it, fate)| (*fate == Fate::Stands, it.words().is_some(), it.index)).map(|(it, _)| it)
     }
 
     /// Makes the receipts that don't fit their file unchecked, if `explain` knows what they are for. It gets the file and

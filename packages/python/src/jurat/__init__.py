@@ -7,6 +7,7 @@ from ._identity import Federation, Standing, Voucher, fetch_federation, fingerpr
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
 from ._outcome import Doubt, Outcome, Question
+from ._photo import Photo, Rendition
 from ._place import save_receipt
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
@@ -30,9 +31,11 @@ __all__ = [
     "Manifest",
     "NotTrusted",
     "Outcome",
+    "Photo",
     "ProofVerdict",
     "Question",
     "Redacted",
+    "Rendition",
     "Ruling",
     "Standing",
     "Statement",

@@ -16,11 +16,12 @@ from ._claim import Checker, Genuine, failed
 from ._content import Content, Digest, digest, name_of, read
 from ._identity import Federation, Pins, fingerprint
 from ._inquiry import Inquiry
-from ._json import fields_of, without_nulls
+from ._json import fields_of
 from ._key import Key
 from ._lookup import Listing, Lookup, Search, receipt_in
 from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
+from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo, subject_of, subjects_in
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
@@ -88,12 +89,16 @@ def attest(
     caption: str | None = None,
     finding: str | None = None,
     private: bool = False,
+    photo: Photo | None = None,
+    renditions: Sequence[Rendition] = (),
 ) -> Attested:
     """Signs a statement and has it logged.
 
     - The file's `name` is public for ever. It is by default that in its path; `None` leaves it out.
     - `caption` has your words about the file, and a `finding` disputes it.
     - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
+    - `photo` lets readers find the file from a copy, and up to 16 `renditions` share its receipt and its fate. Without
+      these, a caption keeps the hash and renditions of the key's standing photo statement about the file.
 
     Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
     unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
@@ -101,11 +106,19 @@ def attest(
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     words = _predicate_of(predicate or {}, caption, finding)
+    if renditions and not photo:
+        raise ValueError("renditions need a photo")
+    if photo and private:
+        raise ValueError("a photo's hash reveals its outlines, so it can't be private")
+    if photo and "finding" in words:
+        raise ValueError("a finding needs no photo: it reaches all sizes")
+
     sha256 = digest(file)
+    has_names = name is not None
     name = name_of(file) if isinstance(name, EllipsisType) else name
     if private:
-        salted = _subject(sha256, name) | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}
-        manifest = _write_statement(salted, type, words)
+        salted = subject_of(sha256, name) | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}
+        manifest = _write_statement([salted], type, words)
         # A manifest that readers would refuse is not logged.
         parse_manifest(manifest)
         if "finding" in words:
@@ -115,8 +128,15 @@ def attest(
         # The salt makes the statement a new one.
         return replace(logged, manifest=manifest, status="stands")
 
-    _refuse_private(file)
-    logged = _submit(sign(sha256, name, key, type, words), sha256, Source(node), checker)
+    for content in (file, *(rendition.file for rendition in renditions)):
+        _refuse_private(content)
+    subjects = [subject_of(sha256, name)]
+    if photo:
+        subjects = describe_photo(subjects[0], photo, renditions, has_names)
+    elif type == PLAIN_TYPE and words.keys() == {"caption"}:
+        subjects = _latest_photo(sha256, key, node, checker.anchor) or subjects
+
+    logged = _submit(_sign_subjects(subjects, key, type, words), sha256, Source(node), checker)
     status = _status_of(logged, sha256, key, node, checker.anchor)
     if status != "stands":
         warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
@@ -146,28 +166,55 @@ def withdraw_all(
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
-    Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node doesn't prove its
-    list.
+    For a photo, that includes those about its other sizes. Returns the new withdrawals. Raises `Failure` if there never
+    was such a statement, or if the node doesn't prove its list.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
-    inquiry = Question(Digest(digest(file)), None, Pins([key.vkey]), None).inquire([], checker.anchor, None, node)
-    claims = [claim for claim in inquiry.conclude().claims if isinstance(claim, Genuine)]
+    sha256 = digest(file)
+    first = _OwnStatements(sha256, key, node, checker.anchor)
+    sizes = {size for claim in first.standing for size in digests_of_photo(claim.attestation)} - {sha256}
+    others = [_OwnStatements(size, key, node, checker.anchor) for size in sorted(sizes)]
 
-    own = [claim for claim in claims if claim.verdict.plain and claim.verdict.fingerprint == fingerprint(key.vkey)]
-    standing = dict.fromkeys(claim.id for claim in own if claim.verdict.failed != "withdrawn" and claim.id != spared)
+    # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
+    direct = [claim.id for claim in first.standing]
+    linked = [claim.id for other in others for claim in other.standing if claim.id not in direct]
     withdrawals = [
-        _submit(sign(id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), id, Source(node), checker) for id in standing
+        _submit(sign(id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), id, Source(node), checker)
+        for id in dict.fromkeys(linked + direct)
+        if id != spared
     ]
 
-    answer = inquiry.answer
-    if not isinstance(answer, Listing) or not answer.is_complete:
-        cause = answer if isinstance(answer, Failure) else "the node doesn't list them all"
-        raise unusable(f"statements about the file may still stand: {cause}; try again, or ask another node")
-    if not own:
+    for answer in (each.answer for each in (first, *others)):
+        if not isinstance(answer, Listing) or not answer.is_complete:
+            cause = answer if isinstance(answer, Failure) else "the node doesn't list them all"
+            raise unusable(f"statements about the file may still stand: {cause}; try again, or ask another node")
+    if not first.all:
         advice = "withdraw a finding or a private statement by its receipt"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     return withdrawals
+
+
+class _OwnStatements:
+    """A key's plain statements about a digest, the oldest first."""
+
+    def __init__(self, sha256: str, key: Key, node: str, anchor: Anchor) -> None:
+        inquiry = Question(Digest(sha256), None, Pins([key.vkey]), None).inquire([], anchor, None, node)
+        claims = [claim for claim in inquiry.conclude().claims if isinstance(claim, Genuine)]
+        own = [claim for claim in claims if claim.verdict.plain and claim.verdict.fingerprint == fingerprint(key.vkey)]
+
+        self.all = sorted(own, key=lambda claim: claim.index)
+        self.standing = [claim for claim in self.all if claim.verdict.failed != "withdrawn"]
+        self.answer = inquiry.answer
+
+
+def _latest_photo(sha256: str, key: Key, node: str, anchor: Anchor) -> list[Subject]:
+    """The subjects of a key's latest standing photo statement about a file, for a new caption."""
+    # Another log must not learn the digest.
+    _check_log(Source(node), anchor)
+    standing = _OwnStatements(sha256, key, node, anchor).standing
+    photos = [claim.attestation for claim in standing if digests_of_photo(claim.attestation)]
+    return subjects_in(photos[-1]) if photos else []
 
 
 def find(
@@ -188,7 +235,9 @@ def find(
     conclusion = inquiry.conclude(now)
     judgement = conclusion.judgement
 
-    shown = [claim for claim in conclusion.claims if isinstance(claim, Genuine)][:limit]
+    # A finding about another size of a photo counts for the outcome, but is not in this file's list.
+    genuine = [claim for claim in conclusion.claims if isinstance(claim, Genuine)]
+    shown = [claim for claim in genuine if sha256 in dict(claim.attestation.statement.subjects)][:limit]
     shown.sort(key=lambda claim: claim.index)
     attestations = tuple(Attested(claim.receipt, judged(claim.demanded, judgement)) for claim in shown)
     found = Found(sha256=sha256, attestations=attestations, **vars(judgement))
@@ -205,19 +254,19 @@ def find(
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
-    payload = _write_statement(_subject(sha256, name), predicate_type, {"attestor": key.vkey, **predicate})
+    return _sign_subjects([subject_of(sha256, name)], key, predicate_type, predicate)
+
+
+def _sign_subjects(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    payload = _write_statement(subjects, predicate_type, {"attestor": key.vkey, **predicate})
     envelope = write_envelope(key.vkey, key.sign(signed_message(PAYLOAD_TYPE, payload)), PAYLOAD_TYPE, payload)
     # A statement that the log would refuse is not sent.
     parse_attestation(envelope)
     return envelope
 
 
-def _subject(sha256: str, name: str | None) -> dict[str, object]:
-    return without_nulls({"name": name, "digest": {"sha256": sha256}})
-
-
-def _write_statement(subject: Mapping[str, object], predicate_type: str, predicate: Mapping[str, object]) -> bytes:
-    statement = {"_type": STATEMENT_TYPE, "subject": [subject], "predicateType": predicate_type, "predicate": predicate}
+def _write_statement(subjects: list[Subject], predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    statement = {"_type": STATEMENT_TYPE, "subject": subjects, "predicateType": predicate_type, "predicate": predicate}
     text = json.dumps(statement, separators=(",", ":"), ensure_ascii=False)
     if contains_secret(text):
         raise Failure("attestation", "the statement has a secret key or token in it, so it was not sent")

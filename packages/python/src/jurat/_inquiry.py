@@ -11,6 +11,7 @@ from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
+from ._photo import digests_of_photo
 from ._redaction import Redacted, signer_in
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
@@ -18,7 +19,7 @@ from ._time import is_before, is_stale
 from ._verdict import Judgement
 from ._withdrawal import check_history, consult
 
-# A digest is that of the file, of a file in the folder, or of the manifest with this claim.
+# A digest is that of the file, of a file of the folder or photo, or of the manifest with this claim.
 About = Literal["file", "part"] | Genuine
 
 
@@ -81,6 +82,22 @@ class Inquiry:
         self.at_hand = [self._consult(lookup, claim, is_at_hand=True) for claim in self.at_hand]
         self._logged = [self._consult(lookup, claim, is_at_hand=False) for claim in self._logged]
 
+        consulted = len(self._logged)
+        self._read_parts(lookup, self._sizes() - {sha256})
+        self._logged[consulted:] = [
+            self._consult(lookup, claim, is_at_hand=False) for claim in self._logged[consulted:]
+        ]
+
+    def _sizes(self) -> set[str]:
+        """The files in their standing photo statements. Only findings about these count, so links never chain."""
+        genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
+        sizes = set()
+        for claim in () if self._pins.is_empty else _earliest(genuine).values():
+            facts = self._describe(claim)
+            if facts.stands and self._matters(claim.attestation, facts.index):
+                sizes.update(digests_of_photo(claim.attestation))
+        return sizes
+
     def _consult(self, lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
         if not isinstance(claim, Genuine):
             return claim
@@ -88,7 +105,7 @@ class Inquiry:
         return consult(lookup, pinned, self._firsts[claim.id], self._pins, is_at_hand=is_at_hand)
 
     def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
-        """Looks for findings against the files of a folder."""
+        """Looks for findings against the files of a folder or a photo."""
         if len(parts) > MAX_LISTED_ENTRIES:
             self._doubts.add("incomplete")
             return

@@ -1,0 +1,99 @@
+//! Downloads of the lists of photos, from a node's pages or from the files of a published log.
+
+use std::collections::BTreeSet;
+
+use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoSigners};
+use jurat_log::LOOKUP_RUN;
+use jurat_photo::{Row, Rows};
+use jurat_trust::KeyBytes;
+
+use crate::{Failure, Source};
+
+/// Maximum size of the list of signers, and of a published list, in bytes.
+const MAX_FILE_BYTES: usize = 16 << 20;
+/// Maximum number of requests for rows to one source. One that lies could otherwise keep a reader busy for ever.
+const MAX_REQUESTS: usize = 100_000;
+/// Maximum number of rows from one source.
+const MAX_ROWS: usize = 100_000_000;
+
+/// Returns the source's hints about signers, or `None` if it has no lists.
+pub(super) fn signers(source: &dyn Source) -> Result<Option<PhotoSigners>, Failure> {
+    let json = source.get(PhotoSigners::PATH, MAX_FILE_BYTES)?;
+    json.map(|json| serde_json::from_slice(&json).map_err(nonsense)).transpose()
+}
+
+/// Shows the rows of some keys to `visit`, and returns their number.
+pub(super) fn read(
+    source: &dyn Source,
+    keys: &[KeyBytes],
+    is_published: bool,
+    visit: &mut dyn FnMut(Rows<'_>),
+) -> Result<usize, Failure> {
+    let mut download = Download { source, visit, requests: 0, rows: 0 };
+    if is_published {
+        keys.iter().try_for_each(|key| download.files_of(key))?;
+    } else {
+        keys.chunks(MAX_PHOTO_KEYS).try_for_each(|keys| download.pages_of(keys))?;
+    }
+    Ok(download.rows)
+}
+
+struct Download<'a> {
+    source: &'a dyn Source,
+    visit: &'a mut dyn FnMut(Rows<'_>),
+    requests: usize,
+    rows: usize,
+}
+
+impl Download<'_> {
+    fn pages_of(&mut self, keys: &[KeyBytes]) -> Result<(), Failure> {
+        let query = keys.iter().map(|key| format!("key={key}")).collect::<Vec<_>>().join("&");
+        let mut after = None;
+        loop {
+            let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
+            let page = self.get(&format!("api/v1/photos?{query}{from}"), PHOTO_PAGE_ROWS * Row::BYTES)?;
+            let page = page.ok_or_else(|| Failure::unreachable("it does not serve api/v1/photos"))?;
+            let rows = self.show(&page)?;
+            if rows.len() < PHOTO_PAGE_ROWS {
+                return Ok(());
+            }
+
+            let last = rows.iter().last().map(Row::index);
+            if last <= after {
+                return Err(nonsense("they do not end"));
+            }
+            after = last;
+        }
+    }
+
+    fn files_of(&mut self, key: &KeyBytes) -> Result<(), Failure> {
+        let listed = self.get(&PhotoSigners::runs_path(key), MAX_FILE_BYTES)?.unwrap_or_default();
+        let runs: Result<BTreeSet<u64>, _> =
+            String::from_utf8_lossy(&listed).lines().map(str::parse).collect();
+        let limit = usize::try_from(LOOKUP_RUN).map_or(MAX_FILE_BYTES, |rows| rows * Row::BYTES);
+        for run in runs.map_err(nonsense)? {
+            let list = self.get(&PhotoSigners::rows_path(key, run), limit)?.unwrap_or_default();
+            self.show(&list)?;
+        }
+        Ok(())
+    }
+
+    fn get(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        self.requests += 1;
+        if self.requests > MAX_REQUESTS || self.rows > MAX_ROWS {
+            return Err(Failure::unreachable("its lists of photos are too long: search fewer signers"));
+        }
+        self.source.get(path, limit)
+    }
+
+    fn show<'l>(&mut self, list: &'l [u8]) -> Result<Rows<'l>, Failure> {
+        let rows = Rows::parse(list).map_err(nonsense)?;
+        self.rows += rows.len();
+        (self.visit)(rows);
+        Ok(rows)
+    }
+}
+
+fn nonsense(error: impl std::fmt::Display) -> Failure {
+    Failure::Unreachable(format!("its lists of photos make no sense: {error}"))
+}

@@ -1,0 +1,67 @@
+"""Photos in several sizes at a real node: a caption, a finding and a withdrawal reach each size."""
+
+import os
+import unittest
+
+import jurat
+from real_log import Log
+
+DESK = jurat.generate_key("paper.example/desk")
+STRANGER = jurat.generate_key("paper.example/desk")
+PHOTO = jurat.Photo("5a" * 32, 1200, 800)
+
+
+@unittest.skipUnless(os.environ.keys() & {"JURAT_BIN", "JURAT_NO_SKIPPING"}, "JURAT_BIN names no program")
+class Photos(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.log = Log(cls.addClassCleanup)
+        cls.log.start()
+
+    def attest(self, file: bytes, *sizes: bytes, key: jurat.Key = DESK, **options: str) -> jurat.Attested:
+        renditions = [jurat.Rendition(size, width=600, height=400) for size in sizes]
+        photo = PHOTO if sizes else None
+        return jurat.attest(file, key, self.log.url, self.log.anchor, photo=photo, renditions=renditions, **options)
+
+    def outcome(self, file: bytes) -> str:
+        """The outcome, which the command must share."""
+        outcome = jurat.judge(file, [], self.log.anchor, attestors=[DESK.vkey], node=self.log.url).outcome
+        self.log.write("file", file)
+        line = f"verify file --strict --attestor {DESK.vkey} --council council.json --node {self.log.url}"
+        self.assertEqual(self.log.run(line, 0 if outcome == "trusted" else 1)["outcome"], outcome)
+        return outcome
+
+    def test_a_finding_reaches_all_sizes_in_one_step_through_a_standing_statement(self) -> None:
+        first = self.attest(b"a", b"a small")
+        self.attest(b"b", b"a small")
+        self.attest(b"c")
+        self.attest(b"a", b"c", key=STRANGER)
+        self.attest(b"a", finding="staged")
+        self.assertEqual([self.outcome(file) for file in (b"a small", b"b", b"c")], ["disputed", "trusted", "trusted"])
+        self.assertTrue(jurat.find(b"a small", self.log.url, self.log.anchor, attestors=[DESK.vkey]).complete)
+
+        jurat.withdraw(first.receipt, "wrong size", DESK, self.log.url, self.log.anchor)
+        self.assertEqual(self.outcome(b"a small"), "trusted")
+
+    def test_a_caption_keeps_the_sizes_and_a_withdrawal_takes_them_all(self) -> None:
+        self.attest(b"d small")
+        self.attest(b"d", b"d small", caption="Monday")
+        corrected = self.attest(b"d", caption="Tuesday")
+        self.assertTrue(jurat.verify(b"d small", corrected.receipt, self.log.anchor).valid)
+
+        self.assertEqual(len(jurat.withdraw_all(b"d", "staged", DESK, self.log.url, self.log.anchor)), 3)
+        self.attest(b"d", caption="Wednesday")
+        self.assertEqual([self.outcome(file) for file in (b"d", b"d small")], ["trusted", "withdrawn"])
+
+    def test_a_photo_is_never_private_or_malformed(self) -> None:
+        for options in (
+            {"photo": PHOTO, "private": True},
+            {"photo": PHOTO, "finding": "staged"},
+            {"renditions": [jurat.Rendition(b"small")]},
+            {"photo": jurat.Photo("5a", 1, 1)},
+            {"photo": jurat.Photo(PHOTO.pdq, 0, 1)},
+            {"photo": jurat.Photo(PHOTO.pdq, 1, 1, "https://me:secret@images.example/a.jpg")},
+            {"photo": PHOTO, "renditions": [jurat.Rendition(b"small")] * 17},
+        ):
+            with self.assertRaises(ValueError):
+                jurat.attest(b"e", DESK, self.log.url, self.log.anchor, **options)
