@@ -66,8 +66,9 @@ impl Attester {
                 Event::Warning(Warning::KeptPrivate(file)) => {
                     return Err(Failure::Usage(format!("{file}; nothing was sent")));
                 }
-                // The notice about names is for someone who tries the command.
-                Event::Warning(warning) if warning != Warning::PublicNames => warnings.push(warning),
+                // These notices are for someone who tries the command.
+                Event::Warning(Warning::PublicNames | Warning::PublicOutlines) => {}
+                Event::Warning(warning) => warnings.push(warning),
                 _ => {}
             }
         }
@@ -83,6 +84,9 @@ impl Attester {
 
     /// Like [`attest_bytes`](Self::attest_bytes), for content of which you have the SHA-256 digest.
     pub fn attest_digest(&self, name: &str, digest: &Digest, claim: &Claim) -> Result<Attested, Failure> {
+        if claim.photo.is_some() {
+            return Err(Failure::Usage("a photo is attested from its files: use attest_file".into()));
+        }
         let file = Path::new(name);
         let mut warnings = claim.check()?;
         let manifest =
@@ -141,6 +145,7 @@ impl Attested {
             earlier_receipt: earlier,
             logged: self.logged.clone(),
             warnings: self.warnings.clone(),
+            other_sizes: Vec::new(),
         })
     }
 }

@@ -3,6 +3,7 @@
 mod envelopes;
 mod foreign;
 mod pause;
+mod photos;
 mod pipeline;
 mod publication;
 mod receipts;
@@ -47,6 +48,18 @@ pub(crate) struct Prepared {
     pub(crate) file: PathBuf,
     pub(crate) place: Place,
     pub(crate) attestation: Attestation,
+    /// The other files of a photo, each of which gets the receipt too.
+    pub(crate) sizes: Vec<(PathBuf, Place)>,
+}
+
+impl Prepared {
+    pub(crate) const fn new(file: PathBuf, place: Place, attestation: Attestation) -> Self {
+        Self { file, place, attestation, sizes: Vec::new() }
+    }
+
+    pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
+        std::iter::once(&self.place).chain(self.sizes.iter().map(|(_, place)| place))
+    }
 }
 
 impl<'a> Batch<'a> {
@@ -109,7 +122,8 @@ impl<'a> Batch<'a> {
     pub fn submit(self, council: &Council) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
 
-        // No node is asked until there is something to send.
+        // No node is asked until there is something to send, or a photo whose earlier statement matters.
+        rounds.may_ask(council);
         let sent = if reporter.has_several_files { Sent::OtherFiles } else { Sent::Nothing };
         let mut first = Vec::new();
         while first.is_empty() && rounds.left() > 0 {
@@ -121,6 +135,9 @@ impl<'a> Batch<'a> {
 
         if publishes_names && !have_receipts(&first) {
             reporter.warn(Warning::PublicNames);
+        }
+        if rounds.has_photos() {
+            reporter.warn(Warning::PublicOutlines);
         }
         let log = council.check(signer)?;
         Pipeline::run(council, &log, &reporter, &pause, first, rounds)?;

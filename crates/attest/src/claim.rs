@@ -8,7 +8,7 @@ use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use crate::{Failure, Signer, Warning, checksums, files, manifest, names, secrets};
+use crate::{Failure, Photo, Signer, Warning, checksums, files, manifest, names, secrets};
 
 /// Your claim about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
 #[derive(Debug, Clone)]
@@ -21,6 +21,7 @@ pub struct Claim {
     label: String,
     with_names: bool,
     form: Form,
+    pub(crate) photo: Option<Photo>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,10 +40,12 @@ impl Claim {
             label: String::new(),
             with_names: true,
             form: Form::InLog,
+            photo: None,
         }
     }
 
-    /// Vouches for a file, with words that readers see beside the verdict.
+    /// Vouches for a file, with words that readers see beside the verdict. If your standing statement about the file is
+    /// that of a [photo](Self::photo), [`attest_file`](crate::Attester::attest_file) keeps its hash and renditions.
     pub fn caption(text: &str) -> Self {
         Self::saying("the caption", json!({ "caption": text }).to_string())
     }
@@ -92,6 +95,12 @@ impl Claim {
         Self { form: Form::PrivateManifest, ..self }
     }
 
+    /// Makes the file a photo that readers can find from a copy. The statement gets its PDQ hash, which reveals its outlines,
+    /// so it can't be in a manifest. JPEG, PNG and WebP are decoded; any other picture needs a rendition in one of these.
+    pub fn photo(self, photo: Photo) -> Self {
+        Self { photo: Some(photo), ..self }
+    }
+
     /// Refuses a claim that is malformed or contains a secret key, and returns the warnings about any other.
     ///
     /// Attesting does this too. Call it yourself to reject a form before its upload is complete.
@@ -101,16 +110,43 @@ impl Claim {
             check_predicate(predicate, &self.label)?;
         }
 
+        if let Some(photo) = &self.photo {
+            self.check_photo(photo)?;
+        }
+
         let mut warnings = Vec::new();
         if !has_scheme(&self.predicate_type) {
             warnings.push(Warning::TypeIsNotUri(self.predicate_type.clone()));
         }
-        if self.has_manifest()
-            && Nature::of(&self.predicate_type, self.predicate.as_deref()) == Nature::Finding
-        {
+        if self.has_manifest() && self.nature() == Nature::Finding {
             warnings.push(Warning::HiddenFinding);
         }
         Ok(warnings)
+    }
+
+    fn check_photo(&self, photo: &Photo) -> Result<(), Failure> {
+        let conflict = if self.has_manifest() {
+            "a photo's hash is public and reveals its outlines, so a photo can't be private or in a manifest"
+        } else if self.nature() == Nature::Finding {
+            "a finding is not a photo: log it about any one size, and it reaches them all"
+        } else if photo.prefix.is_some() && !self.with_names {
+            "the address of a file has its name, so the names can't be left out"
+        } else {
+            return photo.check_form();
+        };
+        Err(Failure::Usage(conflict.into()))
+    }
+
+    fn nature(&self) -> Nature {
+        Nature::of(&self.predicate_type, self.predicate.as_deref())
+    }
+
+    /// Returns true if the claim takes over the hash and renditions of an earlier photo statement.
+    pub(crate) fn keeps_photo(&self) -> bool {
+        match &self.photo {
+            Some(photo) => photo.is_bare(),
+            None => self.predicate.is_some() && self.nature() == Nature::Plain,
+        }
     }
 
     /// Returns the claim that is logged about a manifest.

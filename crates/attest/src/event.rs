@@ -12,7 +12,7 @@ pub enum Event {
     Warning(Warning),
     /// One of several files has failed, and the others go on.
     Failed(Failure),
-    /// One more file is hashed, in a folder of this many.
+    /// One more file is hashed, in a folder or among photos of this many.
     Hashed(usize),
     /// The log is checked, and this many attestations are about to be sent.
     Sending(usize),

@@ -7,6 +7,7 @@ mod council;
 mod event;
 mod files;
 mod manifests;
+mod photo;
 mod place;
 mod secrets;
 mod signer;
@@ -21,6 +22,7 @@ pub use batch::{Batch, Files, Pause, Saved};
 pub use claim::Claim;
 pub use council::Council;
 pub use event::Event;
+pub use photo::Photo;
 pub use signer::Signer;
 pub use warning::Warning;
 pub use withdrawal::{Target, Withdrawal, Withdrawn};
@@ -37,6 +39,7 @@ pub mod internal {
             checks::{SignatureChecker, check_log},
             nodes_in,
         },
+        photo::{format_of, read_picture},
         place::named::{add_signatures, check_receipt_place, write_receipt},
         secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},
         signer::public_key::PublicKey,

@@ -23,8 +23,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_crypto::Digest;
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, validate_attestation};
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, Subject, validate_attestation};
 use jurat_verify::Anchor;
 use tempfile::TempPath;
 
@@ -44,6 +44,8 @@ pub(crate) struct Place {
     is_named: bool,
     /// True if the directory had no receipts when the batch began. That saves six look-ups for each file.
     is_vacant: bool,
+    /// The file's content, if its statement is about other files too.
+    content: Option<Digest>,
 }
 
 /// A receipt that was written.
@@ -70,12 +72,41 @@ enum Occupant {
 impl Place {
     /// Returns the place beside the file.
     pub(crate) fn beside(file: &Path) -> Self {
-        Self { first: receipt_path(file), is_named: false, is_vacant: false }
+        Self { first: receipt_path(file), is_named: false, is_vacant: false, content: None }
     }
 
     /// Returns a place that the user named.
     pub(crate) fn named(path: &Path) -> Self {
-        Self { first: path.into(), is_named: true, is_vacant: false }
+        Self { first: path.into(), is_named: true, is_vacant: false, content: None }
+    }
+
+    /// Returns the place for another file in the same directory. One that the user named has none.
+    pub(crate) fn neighbour(&self, file: &Path) -> Option<Self> {
+        let name = file.file_name().filter(|_| !self.is_named)?;
+        Some(Self::beside(&self.first.with_file_name(name)))
+    }
+
+    /// Says which subject of the statement the file is, so that a receipt for its earlier content gives way.
+    pub(crate) fn of_content(self, content: Digest) -> Self {
+        Self { content: Some(content), ..self }
+    }
+
+    /// Returns a key's statements in the usual receipts at this place, oldest first.
+    pub(crate) fn statements_by(&self, attestor: &Vkey) -> Vec<Attestation> {
+        if self.is_vacant {
+            return Vec::new();
+        }
+        let known = |path: PathBuf| {
+            let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
+            let known = Attestation::from_envelope(receipt.extra()).ok()?;
+            (known.attestor() == attestor && known.verify_signature().is_ok())
+                .then_some((receipt.index(), known))
+        };
+        // The name of the third place depends on the log, which is not known yet.
+        let places = [self.first.clone(), self.with_id(&attestor.id().to_string())];
+        let mut found: Vec<_> = places.into_iter().filter_map(known).collect();
+        found.sort_by_key(|(index, _)| *index);
+        found.into_iter().map(|(_, known)| known).collect()
     }
 
     /// Returns the path that is tried first.
@@ -105,20 +136,7 @@ impl Place {
     /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
     /// gives the same entry, and its receipts can be joined.
     pub(crate) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
-        if self.is_vacant {
-            return None;
-        }
-        let attestor = wanted.attestor();
-        let known = |path: PathBuf| {
-            let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
-            let known = Attestation::from_envelope(receipt.extra()).ok()?;
-            let is_same = known.attestor() == attestor
-                && says_the_same(&known, wanted)
-                && known.verify_signature().is_ok();
-            is_same.then_some(known)
-        };
-        // The name of the third place depends on the log, which is not known yet.
-        self.candidates(wanted, None).take(2).find_map(known)
+        self.statements_by(wanted.attestor()).into_iter().find(|known| says_the_same(known, wanted))
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
@@ -162,7 +180,7 @@ impl Place {
             }
             // Another thread or process may want the same place, so the file is read and replaced under a lock.
             let _lock = files::lock_directory_of(&path);
-            match occupant(&path, attestation, origin).map_err(unwritable)? {
+            match occupant(&path, attestation, origin, self.content).map_err(unwritable)? {
                 Occupant::Nothing | Occupant::Other => {}
                 Occupant::Empty => {
                     let whole = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
@@ -261,7 +279,12 @@ fn read(path: &Path) -> io::Result<Option<String>> {
     Ok(Some(String::from_utf8_lossy(&files::restore_signed(bytes, files::is_receipt)).into_owned()))
 }
 
-fn occupant(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> io::Result<Occupant> {
+fn occupant(
+    path: &Path,
+    attestation: &Attestation,
+    origin: Option<&Origin>,
+    content: Option<Digest>,
+) -> io::Result<Occupant> {
     let Some(text) = read(path)? else { return Ok(Occupant::Nothing) };
     if text.is_empty() {
         return Ok(Occupant::Empty);
@@ -278,9 +301,12 @@ fn occupant(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> 
     let (Ok(before), Ok(now)) = (validate_attestation(&known), validate_attestation(attestation)) else {
         return Ok(Occupant::Other);
     };
-    let still_holds = before.subjects().iter().any(|subject| {
-        now.subjects().iter().any(|other| subject.sha256().is_some() && subject.sha256() == other.sha256())
-    });
+    let still_holds = match content {
+        Some(content) => before.subject(&content).is_some(),
+        None => {
+            now.subjects().iter().filter_map(Subject::sha256).any(|digest| before.subject(&digest).is_some())
+        }
+    };
     if still_holds {
         return Ok(Occupant::Other);
     }

@@ -13,7 +13,7 @@ use jurat_log::{Attestation, AttestationError, STATEMENT_PAYLOAD_TYPE, Statement
 use zeroize::Zeroizing;
 
 use self::{agent::Agent, public_key::PublicKey};
-use crate::{Failure, files, secrets};
+use crate::{Digest, Failure, files, secrets};
 
 /// A key that signs statements, and operations of the registry.
 ///
@@ -146,6 +146,26 @@ impl Signer {
         let vkey = self.vkey()?;
         let payload = Statement::compose(subjects, predicate_type, predicate, vkey)
             .map_err(|error| Failure::Usage(error.to_string()))?;
+        self.sign_payload(payload)
+    }
+
+    /// Like [`sign_statement`](Self::sign_statement), for subjects in JSON, which may have further members.
+    pub(crate) fn sign_subjects(
+        &self,
+        subjects: &str,
+        predicate_type: &str,
+        predicate: Option<&str>,
+    ) -> Result<Attestation, Failure> {
+        let placeholder = [Subject::unnamed(&Digest::of(b""))];
+        let payload = Statement::compose(&placeholder, predicate_type, predicate, self.vkey()?)
+            .map_err(|error| Failure::Usage(error.to_string()))?;
+        // The subjects come before anything that the caller has written.
+        let placeholder = serde_json::to_string(&placeholder).map_err(Failure::unreachable)?;
+        self.sign_payload(String::from_utf8_lossy(&payload).replacen(&placeholder, subjects, 1).into())
+    }
+
+    fn sign_payload(&self, payload: Vec<u8>) -> Result<Attestation, Failure> {
+        let vkey = self.vkey()?;
         secrets::refuse_in("the statement", &String::from_utf8_lossy(&payload))?;
 
         let with = |payload, signature| {

@@ -62,6 +62,41 @@ pub enum Warning {
     )]
     PublicNames,
 
+    /// A [`Batch`](crate::Batch) is about to publish the hashes of photos.
+    #[error("a photo's hash is public for ever, and reveals its rough outlines")]
+    PublicOutlines,
+
+    /// This file of a photo gets a public address, and has a GPS position.
+    #[error(
+        "{} has a GPS position, which anyone can read at its address: serve and attest a copy without it",
+        shown(.0)
+    )]
+    Position(PathBuf),
+    /// This photo has so little detail that no search will find it.
+    #[error("{} has too little detail to be found from a copy", shown(.0))]
+    PlainPhoto(PathBuf),
+    /// A file of a photo is attested without being decoded.
+    #[error(
+        "{}: {format} can't be decoded, so nothing checks that it shows this photo, or that it has no GPS position",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    NotDecoded {
+        /// The file.
+        file: PathBuf,
+        /// The name of its format.
+        format: String,
+    },
+    /// The statement about a file takes over the files of an earlier photo statement.
+    #[error("{} is a photo in {sizes} sizes, and this statement covers them all", shown(file))]
+    #[non_exhaustive]
+    KeepsSizes {
+        /// The file.
+        file: PathBuf,
+        /// The number of the photo's files.
+        sizes: usize,
+    },
+
     /// Files were skipped. The text names them, with the reasons.
     #[error("{0}")]
     LeftOut(String),

@@ -62,6 +62,7 @@ pub struct Withdrawn {
 impl Attester {
     /// Withdraws a file, publicly and for good: all your plain statements about its content, whatever their captions, and
     /// whether or not you still have their receipts. Findings, other predicates and the manifests of folders above it stay.
+    /// For a photo, that includes your plain statements about its other sizes.
     ///
     /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
     /// beside it decide. So an admin can withdraw for an attestor of their federation, a folder's path withdraws its

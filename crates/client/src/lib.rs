@@ -15,6 +15,7 @@ pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time
 #[doc(hidden)]
 pub mod internal {
     pub use crate::outgoing::{
+        confined::{NotFetched, origin_of},
         failover::{Next, Servers, retry_after},
         password::without_passwords,
         proxy::Proxy,
@@ -22,5 +23,6 @@ pub mod internal {
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
         surroundings::{LONG_WAIT, Surroundings},
     };
+    pub use jurat_api::url::escape;
     pub use jurat_link::internal::{check_private, check_reachable, keep_private};
 }

@@ -1,6 +1,7 @@
 //! Requests to other machines over HTTP and HTTPS, directly or through a proxy. The node and the commands
 //! share this client.
 
+pub(crate) mod confined;
 mod connector;
 pub(crate) mod failover;
 pub(crate) mod impostor;

@@ -27,9 +27,10 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    pub(super) fn new(request: &Files, selection: &Selection) -> Self {
-        let files: Vec<_> = selection.files.iter().map(|selected| selected.file.as_path()).collect();
-        let linked = request.paths.iter().filter_map(|path| files::directory_behind(path));
+    pub(super) fn new(request: &Files, selection: &Selection, renditions: &[PathBuf]) -> Self {
+        let files = selection.files.iter().map(|selected| &selected.file).chain(renditions);
+        let files: Vec<_> = files.map(PathBuf::as_path).collect();
+        let linked = request.paths.iter().chain(renditions).filter_map(|path| files::directory_behind(path));
         let mut dirs: BTreeSet<_> = linked.chain(selection.walked.clone()).collect();
         dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
@@ -37,6 +38,7 @@ impl Guard {
             is_deliberate: request.publishes_lone_file
                 && request.paths.len() == 1
                 && request.checksums.is_none()
+                && renditions.is_empty()
                 && selection.walked.is_empty(),
             met: Mutex::default(),
         }

@@ -33,6 +33,8 @@ pub struct Saved {
     pub logged: LoggedReceipt,
     /// Warnings for the attestor. A [`Batch`](crate::Batch) reports its warnings as events instead.
     pub warnings: Vec<Warning>,
+    /// The other files of a photo, each with its own copy of the receipt.
+    pub other_sizes: Vec<Self>,
 }
 
 /// A line of the node's answer that is not a receipt.
@@ -108,12 +110,33 @@ fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<(Saved
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
-    let kept = synced
-        .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, anchor));
-    let Kept { path: receipt, earlier: earlier_receipt } =
-        kept.map_err(|failure| with_advice(failure, line.index))?;
-    let saved = Saved { file: prepared.file, receipt, earlier_receipt, logged: line, warnings: Vec::new() };
-    Ok((saved, prepared.attestation))
+    let Prepared { file, place, attestation, sizes } = prepared;
+    let kept = synced.and_then(|()| place.keep(&attestation, &line.receipt, &origin, text, anchor));
+    let kept = kept.map_err(|failure| with_advice(failure, line.index))?;
+
+    let mut other_sizes = Vec::new();
+    for (file, place) in sizes {
+        let kept = place.keep(&attestation, &line.receipt, &origin, None, anchor);
+        other_sizes.push(Saved::new(
+            file,
+            kept.map_err(|failure| with_advice(failure, line.index))?,
+            line.clone(),
+        ));
+    }
+    Ok((Saved { other_sizes, ..Saved::new(file, kept, line) }, attestation))
+}
+
+impl Saved {
+    fn new(file: PathBuf, Kept { path, earlier }: Kept, logged: LoggedReceipt) -> Self {
+        Self {
+            file,
+            receipt: path,
+            earlier_receipt: earlier,
+            logged,
+            warnings: Vec::new(),
+            other_sizes: Vec::new(),
+        }
+    }
 }
 
 fn with_advice(failure: Failure, index: u64) -> Failure {

@@ -13,11 +13,12 @@ use jurat_verify::internal::{Evidence, Omissions};
 
 use super::{
     Files, Pause, Prepared, envelopes,
+    photos::{self, Photos},
     publication::Guard,
     selection::{Selected, Selection},
 };
 use crate::{
-    Claim, Failure, Signer, Warning,
+    Claim, Council, Event, Failure, Signer, Warning,
     event::Reporter,
     files::{self, directory_of, receipt_path},
     manifest::{
@@ -45,6 +46,7 @@ pub(super) struct Unsigned<'a> {
     signer: &'a Signer,
     claim: Claim,
     guard: Guard,
+    photos: Photos,
     /// True once a file has passed the guard.
     has_signed: bool,
     placed: vec::IntoIter<(Selected, Place)>,
@@ -76,10 +78,15 @@ impl<'a> Rounds<'a> {
                 .map_err(|error| Failure::Usage(error.to_string()))?;
         }
 
-        let selection = Selection::of(request, claim)?;
+        let mut selection = Selection::of(request, claim)?;
+        if let Some(photo) = &claim.photo {
+            photos::select(photo, request, &mut selection)?;
+        }
         reporter.warn_of(selection.left_out.describe().map(Warning::LeftOut));
         selection.check_exclusions(request, reporter)?;
-        let mut guard = if claim.is_private() { Guard::default() } else { Guard::new(request, &selection) };
+        let renditions = claim.photo.as_ref().map_or(&[][..], |photo| &photo.renditions);
+        let mut guard =
+            if claim.is_private() { Guard::default() } else { Guard::new(request, &selection, renditions) };
         let Selection { mut files, omissions, unreadable, .. } = selection;
         // Otherwise `out` would get empty directories with the names of private ones.
         files.retain(|selected| guard.admits_path(&selected.file));
@@ -106,8 +113,9 @@ impl<'a> Rounds<'a> {
             reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
         }
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
+        let photos = Photos::new(request, !reporter.has_several_files);
         Ok(Self::Files(
-            Unsigned { signer, claim, guard, has_signed: false, placed: placed.into_iter() }.into(),
+            Unsigned { signer, claim, guard, photos, has_signed: false, placed: placed.into_iter() }.into(),
         ))
     }
 
@@ -117,6 +125,17 @@ impl<'a> Rounds<'a> {
         out: Option<&Path>,
     ) -> Result<Self, Failure> {
         read_envelopes(path, signer, out).map(Self::Signed)
+    }
+
+    /// Lets the rounds ask a council for the earlier statements about photos.
+    pub(super) fn may_ask(&mut self, council: &Council) {
+        if let Self::Files(unsigned) = self {
+            unsigned.photos.earlier.council = Some(council.clone());
+        }
+    }
+
+    pub(super) fn has_photos(&self) -> bool {
+        matches!(self, Self::Files(unsigned) if unsigned.claim.photo.is_some())
     }
 
     /// Returns the number of attestations that are left.
@@ -159,15 +178,27 @@ impl<'a> Rounds<'a> {
 
 impl Unsigned<'_> {
     fn sign_round(&mut self, reporter: &Reporter<'_>) -> Result<Vec<Prepared>, Failure> {
-        let round: Vec<_> = self.placed.by_ref().take(FILES_AT_ONCE).collect();
-        let mut prepared = Vec::with_capacity(round.len());
-        let sign_all = |files: Vec<(Selected, Place)>| {
-            files.into_iter().map(|(selected, place)| self.sign(selected, place)).collect()
+        let has_photos = self.claim.photo.is_some();
+        let size = self.claim.photo.as_ref().map_or(FILES_AT_ONCE, photos::round_size);
+        let threads = if has_photos { photos::decoders() } else { busy_threads() };
+        let round: Vec<_> = self.placed.by_ref().take(size).collect();
+        let count = round.len();
+
+        // After the first round, the receipts show the progress.
+        let shows_progress = has_photos && !self.has_signed && count > 1;
+        let sign = |(selected, place)| {
+            let signed = self.sign(selected, place, reporter);
+            if shows_progress {
+                reporter.tell(Event::Hashed(count));
+            }
+            signed
         };
-        for signed in in_parallel(busy_threads(), round, sign_all) {
+        let mut prepared = Vec::with_capacity(count);
+        for signed in in_parallel(threads, round, |files| files.into_iter().map(sign).collect()) {
             match signed {
                 Ok(signed) => prepared.extend(signed),
                 Err(failure @ Failure::Unreachable(_)) => reporter.fail(failure),
+                Err(refusal @ Failure::False(_)) if has_photos => reporter.fail(refusal),
                 Err(failure) => return Err(failure),
             }
         }
@@ -179,11 +210,20 @@ impl Unsigned<'_> {
     }
 
     /// Hashes and signs a file. Returns `None` if it stays private.
-    fn sign(&self, selected: Selected, place: Place) -> Result<Option<Prepared>, Failure> {
+    fn sign(
+        &self,
+        selected: Selected,
+        place: Place,
+        reporter: &Reporter<'_>,
+    ) -> Result<Option<Prepared>, Failure> {
         let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
+        let Self { signer, claim, guard, photos, .. } = self;
+        if let Some(photo) = photos.describe(signer, claim, guard, (&selected, &digest), &place)? {
+            return photos.sign(signer, claim, photo, &place, reporter).map(Some);
+        }
         let attestation = self.claim.sign(self.signer, &selected.file, &digest)?;
         let attestation = place.said_before(&attestation).unwrap_or(attestation);
-        Ok(Some(Prepared { file: selected.file, place, attestation }))
+        Ok(Some(Prepared::new(selected.file, place, attestation)))
     }
 }
 
@@ -192,7 +232,7 @@ fn read_envelopes(path: &Path, signer: Option<&Vkey>, out: Option<&Path>) -> Res
     let attestations = envelopes::read(path, signer)?;
     if let [attestation] = attestations.as_slice() {
         let place = out.map_or_else(|| Ok(Place::beside(path)), |out| place_of(out, path))?;
-        return Ok(vec![Prepared { file: path.into(), place, attestation: attestation.clone() }]);
+        return Ok(vec![Prepared::new(path.into(), place, attestation.clone())]);
     }
     let dir = out.unwrap_or(directory_of(path));
     make_directory(out)?;
@@ -203,14 +243,15 @@ fn read_envelopes(path: &Path, signer: Option<&Vkey>, out: Option<&Path>) -> Res
         if let Some(copies) = subject_name(&attestation).and_then(|subject| located.get_mut(&subject)) {
             // Copies of a file in several subfolders have equal envelopes, and take turns.
             copies.rotate_left(1);
-            return Prepared { place: Place::beside(&copies[0]), file: copies[0].clone(), attestation };
+            return Prepared::new(copies[0].clone(), Place::beside(&copies[0]), attestation);
         }
         let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
         let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
         let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
         let name = name.map(|(name, _)| name);
         let file = dir.join(name.unwrap_or_else(numbered));
-        Prepared { place: Place::beside(&file), file, attestation }
+        let place = Place::beside(&file);
+        Prepared::new(file, place, attestation)
     });
     Ok(prepared.collect())
 }

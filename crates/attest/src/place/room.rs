@@ -49,7 +49,9 @@ impl Place {
             return check_free(&self.first);
         }
         for path in self.candidates(attestation, None) {
-            match occupant(&path, attestation, None).map_err(|error| no_place(&path, &error, sent))? {
+            match occupant(&path, attestation, None, self.content)
+                .map_err(|error| no_place(&path, &error, sent))?
+            {
                 Occupant::Other if self.is_named => {
                     return Err(Failure::Unreachable(format!(
                         "{} is there already, and not a receipt of this; choose another place",
@@ -69,12 +71,19 @@ impl Place {
 /// Keeps only the files whose receipts can be written, as far as names and free space are concerned. `failed` is
 /// called for each of the others.
 pub(crate) fn retain_writable(prepared: &mut Vec<Prepared>, sent: Sent, mut failed: impl FnMut(Failure)) {
-    prepared.retain(|file| file.place.check_name(&file.attestation, sent).map_err(&mut failed).is_ok());
+    prepared.retain(|file| {
+        file.places()
+            .try_for_each(|place| place.check_name(&file.attestation, sent))
+            .map_err(&mut failed)
+            .is_ok()
+    });
     let mut directories: BTreeMap<OsString, usize> = BTreeMap::new();
-    for Prepared { place, attestation, .. } in &*prepared {
+    for file in &*prepared {
         // A receipt has the payload in base64 of base64.
-        let length = attestation.payload().len() * 16 / 9 + ROOM_FOR_CHECKPOINT;
-        *directories.entry(directory_of(&place.first).into()).or_default() += length;
+        let length = file.attestation.payload().len() * 16 / 9 + ROOM_FOR_CHECKPOINT;
+        for place in file.places() {
+            *directories.entry(directory_of(&place.first).into()).or_default() += length;
+        }
     }
     directories.retain(|dir, length| {
         let unwritable = |error| {
@@ -86,7 +95,8 @@ pub(crate) fn retain_writable(prepared: &mut Vec<Prepared>, sent: Sent, mut fail
         check_room(Path::new(dir), *length).map_err(unwritable).is_err()
     });
     if !directories.is_empty() {
-        prepared.retain(|file| !directories.contains_key(directory_of(&file.place.first).as_os_str()));
+        let is_unwritable = |place: &Place| directories.contains_key(directory_of(&place.first).as_os_str());
+        prepared.retain(|file| !file.places().any(is_unwritable));
     }
 }
 

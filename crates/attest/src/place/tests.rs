@@ -54,8 +54,7 @@ impl Place {
 }
 
 fn is_writable(place: &Place, said: &Attestation) -> bool {
-    let mut prepared =
-        vec![Prepared { file: "file".into(), place: place.clone(), attestation: said.clone() }];
+    let mut prepared = vec![Prepared::new("file".into(), place.clone(), said.clone())];
     retain_writable(&mut prepared, Sent::Nothing, |_| {});
     !prepared.is_empty()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_log::internal::withdrawal_subject;
-use jurat_verify::internal::{check_withdrawable, checkpoint};
+use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint};
 
 use super::held::{AttestedFile, Held};
 use crate::{
@@ -36,6 +36,7 @@ impl Chooser<'_> {
         if choice.statements.is_empty() {
             return Err(self.nothing_about(&format!("sha256:{digest}"), &choice.warnings));
         }
+        self.add_other_sizes(&mut choice, digest, self.own);
         Ok(self.without_withdrawn(choice))
     }
 
@@ -47,6 +48,7 @@ impl Chooser<'_> {
             let mut choice = self.plain_statements(file, signer, &digest)?;
             if !choice.statements.is_empty() {
                 self.check_unambiguous(file, &digest)?;
+                self.add_other_sizes(&mut choice, &digest, signer);
                 choice.warnings.extend(warnings);
                 return Ok(self.without_withdrawn(choice));
             }
@@ -131,6 +133,23 @@ impl Chooser<'_> {
         choice.warnings.extend(gap.map(|gap| Warning::MayHaveMore(gap.to_string())));
     }
 
+    /// Adds the signer's statements about the other files in their standing photo statements, in one step.
+    fn add_other_sizes(&self, choice: &mut Choice, digest: &Digest, signer: &Vkey) {
+        let mut sizes = BTreeSet::new();
+        for Found { attestation, .. } in &choice.statements {
+            if let Some(photo) = PhotoStatement::parse(attestation.payload())
+                && !self.log.is_withdrawn(attestation)
+            {
+                sizes.extend(photo.digests());
+            }
+        }
+        sizes.remove(digest);
+        for size in sizes {
+            self.add_logged(choice, &size, signer);
+        }
+        choice.warnings.dedup();
+    }
+
     /// Sorts the statements, and drops copies and those that are withdrawn already.
     fn without_withdrawn(&self, Choice { mut statements, mut warnings }: Choice) -> Choice {
         statements.sort_by_key(|found| found.index);
@@ -177,7 +196,14 @@ fn common_to_receipts(file: &AttestedFile) -> Option<(&Vkey, Digest)> {
     let mut common: Option<(&Vkey, Digest)> = None;
     for (_, held) in &file.receipts {
         let held = held.as_ref().ok()?;
-        let [digest] = held.plain.as_ref()?.digests[..] else { return None };
+        let digest = match held.plain.as_ref()?.digests[..] {
+            [only] => only,
+            // Any size stands for the whole photo.
+            _ => PhotoStatement::parse(held.attestation.payload())?
+                .digests()
+                .into_iter()
+                .find(|size| file.digest == Some(*size) || held.has_name_of(size, &file.path))?,
+        };
         let signer = held.attestation.attestor();
         let (first_signer, first_digest) = *common.get_or_insert((signer, digest));
         if first_signer.key() != signer.key() || first_digest != digest {

@@ -7,7 +7,11 @@ use std::{
 };
 
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
-use jurat_verify::internal::{Evidence, evidence::privacy::Private, statement::Nature};
+use jurat_verify::internal::{
+    Evidence,
+    evidence::privacy::Private,
+    statement::{Nature, is_renamed, signed_name},
+};
 
 use crate::{
     Digest, Failure, files,
@@ -128,6 +132,12 @@ impl Held {
         let endorsed =
             digest.and_then(|digest| manifests.iter().find(|manifest| manifest.has_digest(&digest)));
         Self { plain: endorsed.and_then(|manifest| plain_in(manifest)), ..self }
+    }
+
+    /// Returns true if the statement has a digest under the name of a file.
+    pub(super) fn has_name_of(&self, digest: &Digest, file: &Path) -> bool {
+        let Ok(statement) = validate_attestation(&self.attestation) else { return false };
+        signed_name(&statement, digest, file).is_some_and(|name| !is_renamed(name, file))
     }
 
     pub(super) fn to_found(&self) -> Found {

@@ -173,6 +173,11 @@ impl Servers {
         self.urls.len()
     }
 
+    /// The URLs that were named, for a command that asks each of them.
+    pub fn named(&self) -> &[String] {
+        &self.urls[..self.named]
+    }
+
     /// Returns the URLs with their passwords, in the order in which they are asked and as [`parse`](Self::parse) reads them.
     pub(crate) fn list(&self) -> String {
         let urls: Vec<&str> = self.in_order().into_iter().map(|server| self.urls[server].as_str()).collect();

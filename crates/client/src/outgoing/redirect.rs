@@ -22,7 +22,7 @@ use super::{
 };
 
 /// Maximum number of redirects that one request follows.
-const MAX_REDIRECTS: usize = 5;
+pub(super) const MAX_REDIRECTS: usize = 5;
 
 /// The reason why a request has no answer.
 #[derive(Debug, thiserror::Error)]
@@ -75,7 +75,7 @@ impl Outgoing {
 }
 
 /// Returns the URL to which an answer redirects.
-fn target<B>(from: &Uri, answer: &Response<B>) -> Option<Uri> {
+pub(super) fn target<B>(from: &Uri, answer: &Response<B>) -> Option<Uri> {
     let is_redirect = matches!(answer.status().as_u16(), 301..=303 | 307 | 308);
     let location = answer.headers().get(header::LOCATION).filter(|_| is_redirect)?.to_str().ok()?;
     let mut to = Url::parse(&from.to_string()).ok()?.join(location).ok()?;

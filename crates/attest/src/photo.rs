@@ -1,0 +1,243 @@
+//! Photos: one statement for all sizes of a picture, with the hash by which readers find its copies.
+
+pub(crate) mod earlier;
+
+use std::path::{Path, PathBuf};
+
+use jurat_client::internal::{escape, origin_of};
+use jurat_photo::{Error, Format, MAX_FILE_BYTES, Picture};
+use jurat_verify::internal::MAX_RENDITIONS;
+use serde::Serialize;
+
+use crate::{Claim, Digest, Failure, Warning, files, names::shown};
+
+/// Number of bytes that tell the format of a picture.
+const START_BYTES: usize = 64;
+
+/// The other sizes of a photo, and the address at which you serve them. Give it to [`Claim::photo`].
+#[derive(Debug, Clone, Default)]
+#[must_use]
+pub struct Photo {
+    pub(crate) renditions: Vec<PathBuf>,
+    pub(crate) prefix: Option<String>,
+}
+
+/// The subjects of a new photo statement.
+pub(crate) struct Described {
+    /// The subjects, as JSON.
+    pub(crate) subjects: String,
+    /// The file that was named, with the digest of the content that is signed.
+    pub(crate) first: (PathBuf, Digest),
+    /// The photo's other files that are at hand.
+    pub(crate) others: Vec<(PathBuf, Digest)>,
+    pub(crate) warnings: Vec<Warning>,
+}
+
+/// A file that is a picture.
+struct Decoded<'a> {
+    path: &'a Path,
+    digest: Digest,
+    /// Its pixels, or its format if there is no decoder for that.
+    picture: Result<Picture, Format>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Subject {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    digest: Digests,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    download_location: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    annotations: Option<Annotations>,
+}
+
+#[derive(Serialize)]
+struct Digests {
+    sha256: String,
+}
+
+#[derive(Serialize)]
+struct Annotations {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pdq: Option<String>,
+    width: u32,
+    height: u32,
+}
+
+impl Photo {
+    /// Describes a photo that has no other size and no address.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Adds another size, crop or format of the photo, up to 16. It gets a receipt too, and a withdrawal or a finding reaches
+    /// it. One that shows another picture is refused.
+    pub fn rendition(mut self, path: impl Into<PathBuf>) -> Self {
+        self.renditions.push(path.into());
+        self
+    }
+
+    /// Says that each file is served, unchanged, under its name in the folder with this URL. Readers fetch one to compare it
+    /// with their copy. The addresses are public for ever.
+    pub fn published_under(self, url: &str) -> Self {
+        Self { prefix: Some(url.into()), ..self }
+    }
+
+    /// Decodes the photo at a path and its renditions, and refuses them or returns their warnings, as attesting would.
+    ///
+    /// Call it first if a [GPS position](Warning::Position) must stop the work.
+    pub fn check(&self, path: impl AsRef<Path>) -> Result<Vec<Warning>, Failure> {
+        self.check_form()?;
+        Ok(self.describe(path.as_ref(), Path::new(""), &Claim::plain())?.warnings)
+    }
+
+    /// Returns true if it says nothing that an earlier statement could contradict.
+    pub(crate) const fn is_bare(&self) -> bool {
+        self.renditions.is_empty() && self.prefix.is_none()
+    }
+
+    pub(crate) fn check_form(&self) -> Result<(), Failure> {
+        if self.renditions.len() > MAX_RENDITIONS {
+            return Err(Failure::Usage(format!("a photo has at most {MAX_RENDITIONS} renditions")));
+        }
+        let is_folder = |url: &str| {
+            (url.starts_with("https://") || url.starts_with("http://"))
+                && origin_of(url).is_some()
+                && !url.contains(|c: char| c.is_whitespace() || "?#\\".contains(c))
+        };
+        // The text is not repeated, since it may have a password.
+        if self.prefix.as_deref().is_some_and(|url| !is_folder(url)) {
+            return Err(Failure::Usage(
+                "the address of a photo's folder is a URL such as https://images.example/2026/, without a password or a query"
+                    .into(),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Decodes the files. `below` is the photo's folder inside an archive, which becomes a part of its address.
+    pub(crate) fn describe(
+        &self,
+        original: &Path,
+        below: &Path,
+        claim: &Claim,
+    ) -> Result<Described, Failure> {
+        let mut all = vec![Decoded::read(original)?];
+        for path in &self.renditions {
+            // A pattern of the shell may name the original again.
+            if all.iter().all(|known| known.path != path) {
+                all.push(Decoded::read(path)?);
+            }
+        }
+        let (hashed, model) = model_among(&all)?;
+
+        let mut warnings = Vec::new();
+        if model.is_plain() {
+            warnings.push(Warning::PlainPhoto(original.into()));
+        }
+        let mut subjects: Vec<Subject> = Vec::new();
+        for file in &all {
+            let address = self.address(file.path, below);
+            if address.is_some() && subjects.iter().any(|known| known.download_location == address) {
+                let path = shown(file.path);
+                return Err(Failure::Usage(format!(
+                    "{path} would get the address of another file with its name"
+                )));
+            }
+            match &file.picture {
+                Ok(picture) if file.path != hashed && !model.has_rendition(picture) => {
+                    return Err(Failure::False(format!(
+                        "{} shows another picture than {}, so it is not a rendition; nothing was sent",
+                        shown(file.path),
+                        shown(hashed)
+                    )));
+                }
+                Ok(picture) if picture.has_position() && address.is_some() => {
+                    warnings.push(Warning::Position(file.path.into()));
+                }
+                Ok(_) => {}
+                Err(format) => {
+                    warnings.push(Warning::NotDecoded { file: file.path.into(), format: format.to_string() });
+                }
+            }
+
+            let is_original = subjects.is_empty();
+            let measured = if is_original { Some(model) } else { file.picture.as_ref().ok() };
+            subjects.push(Subject {
+                name: claim.name_of(file.path, &file.digest),
+                digest: Digests { sha256: file.digest.to_string() },
+                download_location: address,
+                annotations: measured.map(|picture| Annotations {
+                    pdq: is_original.then(|| picture.hash().to_string()),
+                    width: picture.width(),
+                    height: picture.height(),
+                }),
+            });
+        }
+
+        let subjects = serde_json::to_string(&subjects).map_err(Failure::unreachable)?;
+        let others = all[1..].iter().map(|file| (file.path.into(), file.digest)).collect();
+        Ok(Described { subjects, first: (original.into(), all[0].digest), others, warnings })
+    }
+
+    fn address(&self, file: &Path, below: &Path) -> Option<String> {
+        let parts =
+            below.iter().chain(file.file_name()).map(|part| format!("/{}", escape(&part.to_string_lossy())));
+        Some(self.prefix.as_ref()?.trim_end_matches('/').to_owned() + &parts.collect::<String>())
+    }
+}
+
+/// Returns the picture that is hashed: the original, or else its largest rendition that can be decoded.
+fn model_among<'a>(all: &'a [Decoded<'_>]) -> Result<(&'a Path, &'a Picture), Failure> {
+    let original = &all[0];
+    let format = match &original.picture {
+        Ok(picture) => return Ok((original.path, picture)),
+        Err(format) => format,
+    };
+    let decoded = all.iter().filter_map(|file| Some((file.path, file.picture.as_ref().ok()?)));
+    decoded.max_by_key(|(_, picture)| u64::from(picture.width()) * u64::from(picture.height())).ok_or_else(|| {
+        Failure::False(format!(
+            "{}: {format} can't be decoded; attest it alone, with a JPEG, PNG or WebP of it as a rendition (--rendition), \
+             which is hashed in its place",
+            shown(original.path)
+        ))
+    })
+}
+
+impl<'a> Decoded<'a> {
+    fn read(path: &'a Path) -> Result<Self, Failure> {
+        let refused = |error: Error| Failure::False(format!("{}: {error}", shown(path)));
+        let start = files::read_start(path, START_BYTES, "picture")?;
+        match Format::of(&start) {
+            None => Err(refused(Error::NotAPicture)),
+            // An original in such a format may be far larger than any file that is decoded.
+            Some(format) if !format.is_supported() => {
+                Ok(Self { path, digest: files::digest(path)?, picture: Err(format) })
+            }
+            Some(_) => {
+                let content = read_picture(path)?;
+                Ok(Self {
+                    path,
+                    digest: Digest::of(&content),
+                    picture: Ok(Picture::decode(&content).map_err(refused)?),
+                })
+            }
+        }
+    }
+}
+
+/// Reads a file that is small enough to be decoded.
+pub fn read_picture(path: &Path) -> Result<Vec<u8>, Failure> {
+    if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
+        return Err(Failure::False(format!("{}: {}", shown(path), Error::FileTooLarge)));
+    }
+    files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")
+}
+
+/// Returns the format of a file, if it is a picture. One that can't be read has none.
+pub fn format_of(path: &Path) -> Option<Format> {
+    // Opening a pipe would wait for its writer.
+    Format::of(&path.is_file().then(|| files::read_start(path, START_BYTES, "picture"))?.ok()?)
+}
