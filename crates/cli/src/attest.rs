@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(super) use jurat_attest::internal::add_signatures;
-use jurat_attest::{Anchor, Batch, Claim, Council, Event, Files, Signer};
+use jurat_attest::{Anchor, Batch, Claim, Council, Event, Files, Photo, Signer};
 
 use super::{
     Failure, client::warn_of_other_log, files, output::Output, passphrase::PassphraseArguments,
@@ -35,6 +35,8 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
     deleted.\n\n\
     Example, after 'jurat use URL --key ana.key': jurat attest --manifest photos\n\
     attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
+    Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
+    logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
     PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names out.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct Arguments {
@@ -50,6 +52,15 @@ pub(super) struct Arguments {
     /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
+    /// Attest pictures so that readers can find them from a copy; the public hash reveals their outlines
+    #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
+    photo: bool,
+    /// Another size of the photo, which shares its statement; repeat it for up to 16
+    #[arg(long, value_name = "FILE", requires = "photo")]
+    rendition: Vec<PathBuf>,
+    /// The folder in which you serve the photo's files under their names, so that readers can compare their copies
+    #[arg(long, value_name = "PREFIX", requires = "photo")]
+    url: Option<String>,
     /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
     exclude: Vec<String>,
@@ -161,6 +172,10 @@ impl Arguments {
         }
         if self.private {
             claim = claim.private();
+        }
+        if self.photo {
+            let photo = self.rendition.iter().fold(Photo::new(), Photo::rendition);
+            claim = claim.photo(self.url.iter().fold(photo, |photo, url| photo.published_under(url)));
         }
         Ok(claim.of_type(&self.predicate_type))
     }

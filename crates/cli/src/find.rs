@@ -1,6 +1,7 @@
 //! `jurat find`
 
 mod follow;
+mod similar;
 
 use std::{
     ffi::{OsStr, OsString},
@@ -13,10 +14,13 @@ use jurat_client::time::parse_rfc3339;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::SubjectProof;
 use jurat_server::ProvenSubject;
+use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Extent, Found, Query};
 
+pub(crate) use self::similar::advice as advice_on_copy;
 use super::{
-    Failure, advice::with_flags, files, log_source, manifest::NOT_DISCOVERED, names, output::Output, signers,
+    Failure, advice::with_flags, defaults::Defaults, files, log_source, manifest::NOT_DISCOVERED, names,
+    operation_arguments::federation_id, output::Output, signers, verify,
 };
 
 /// Find who attested a file, or what someone attested, and when
@@ -28,6 +32,9 @@ use super::{
     'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
     reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.\n\n\
+    Example: jurat find --similar screenshot.png --files-from https://images.example\n\
+    lists the signed photos that a copy resembles, with what became of each. The copy and its hash stay on this\n\
+    machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
     Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
     shows everything that this key signs, under any name. A search for a key reads the whole log.")]
 pub(super) struct Arguments {
@@ -71,6 +78,21 @@ pub(super) struct Arguments {
     /// the latest one
     #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     size: Option<u64>,
+    /// List the photos of trusted signers that the picture in FILE resembles, earliest first
+    #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = ["follow", "position", "since", "until"])]
+    similar: bool,
+    /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory
+    #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow")]
+    files_from: Vec<OsString>,
+    /// With --similar: search this vkey, or the one in a file [default: your settings, or else the council's federations]
+    #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow")]
+    attestor: Vec<OsString>,
+    /// With --similar: search the attestors of this federation
+    #[arg(long, value_name = "ID", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow", value_parser = federation_id)]
+    federation: Vec<FederationId>,
+    /// The logs and signers that a search for photos relies on, which are those of `jurat verify`.
+    #[arg(skip)]
+    reader: Box<verify::Arguments>,
 }
 
 const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
@@ -89,6 +111,14 @@ enum Term {
 }
 
 impl Arguments {
+    /// Adds the user's logs and signers. `added` has the flags that came from those settings, and were not typed.
+    pub(crate) fn use_settings(&mut self, defaults: Defaults, added: &[&str]) {
+        *self.reader = verify::Arguments::default()
+            .with_log(self.policy.clone(), self.council.clone(), self.node.clone())
+            .with_signers(self.attestor.clone(), self.federation.clone());
+        self.reader.use_settings(defaults, added);
+    }
+
     /// Reads the required signers, if the user named any.
     fn anchor(&self) -> Result<Option<Anchor>, Failure> {
         signers::read(self.policy.as_deref(), self.council.as_deref(), None)
@@ -117,6 +147,9 @@ fn print(found: &Found, output: Output) {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if arguments.similar {
+        return similar::run(arguments, output);
+    }
     let node = arguments.node.as_deref();
     let place = node.map(OsStr::new).or(arguments.log.as_deref()).unwrap_or_default();
     if let Some((node, out)) = node.zip(arguments.out.as_deref()) {
@@ -154,6 +187,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let file = names::shown(Path::new(&arguments.what));
         output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
     }
+    output.complain_of(advice_on_copy(Path::new(&arguments.what)));
     Err(Failure::False(match what {
         Term::Attestor(_) => "nothing found for this key".into(),
         // The source may have left something out.

@@ -5,7 +5,7 @@ mod answer;
 mod checkpoints;
 mod indirect;
 mod leaf;
-mod lines;
+pub(crate) mod lines;
 mod manifest_report;
 mod pack;
 mod paths;

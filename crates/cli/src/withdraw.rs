@@ -18,6 +18,7 @@ use crate::{
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
     withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
     folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
+    A photo is withdrawn in all its sizes, with your earlier statements about each.\n\
     To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
     Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
 )]

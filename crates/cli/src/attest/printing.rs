@@ -111,8 +111,11 @@ impl Printer {
             bar.inc(receipts.len() as u64);
         }
         self.above_bar(|| {
-            for attested in receipts.into_iter().map(Attested::from) {
-                self.output.result(&attested, || attested.describe());
+            for mut saved in receipts {
+                let sizes = std::mem::take(&mut saved.other_sizes);
+                for attested in std::iter::once(saved).chain(sizes).map(Attested::from) {
+                    self.output.result(&attested, || attested.describe());
+                }
             }
         });
     }

@@ -7,7 +7,7 @@ pub(super) use jurat_verify::internal::{as_of, cosigner_name as name, no_later_t
 use crate::names;
 
 /// Formats a labelled line of a verdict. No value can start another line.
-pub(super) fn line(label: &str, value: &str) -> String {
+pub(crate) fn line(label: &str, value: &str) -> String {
     format!("  {label:<13}{}\n", names::printable(value))
 }
 

@@ -28,13 +28,24 @@ pub(super) struct Printer<'a> {
     printed: usize,
     /// True if the last answer has said why its file fails.
     is_explained: bool,
+    /// Advice about the first picture that is changed or unknown.
+    advice_on_copy: Option<String>,
 }
 
 impl<'a> Printer<'a> {
     pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
         let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
         let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
-        Self { arguments, output, is_brief, log: None, tally, printed: 0, is_explained: false }
+        Self {
+            arguments,
+            output,
+            is_brief,
+            log: None,
+            tally,
+            printed: 0,
+            is_explained: false,
+            advice_on_copy: None,
+        }
     }
 
     pub(super) const fn confirm_with(&mut self, log: Option<&'a Log>) {
@@ -57,6 +68,10 @@ impl<'a> Printer<'a> {
         let explanation = verdict.explain_mismatches(indirect::explain);
         self.tally.count(&verdict);
         self.printed += 1;
+        let is_unsigned = verdict.statement().is_none() && verdict.statements_at_hand().is_empty();
+        if is_unsigned && !verdict.is_of_unknown_log() && self.advice_on_copy.is_none() {
+            self.advice_on_copy = crate::find::advice_on_copy(verdict.path());
+        }
 
         let (is_strict, advice) = (self.arguments.strict, self.arguments.advice_on_signer());
         let mut lines = verdict.counted_lines();
@@ -103,6 +118,7 @@ impl<'a> Printer<'a> {
     }
 
     pub(super) fn finish(&self) -> Result<(), Failure> {
+        self.output.complain_of(self.advice_on_copy.clone());
         let reword = |message| match self.tally.refused() {
             // One answer needs no summary.
             _ if self.printed == 1 && self.is_explained => String::new(),

@@ -1,5 +1,7 @@
 //! The logs and signers that `jurat verify` relies on: those of its flags, or else those of the user's settings.
 
+mod search;
+
 use std::{ffi::OsStr, time::SystemTime};
 
 use jurat_client::internal::is_url;

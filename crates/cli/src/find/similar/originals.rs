@@ -1,0 +1,144 @@
+//! The signed files with which a copy is compared. Their addresses are the signer's choice, so the user names their sources.
+
+use std::{
+    cell::OnceCell,
+    ffi::OsString,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use jurat_api::internal::{PhotoFile, PhotoStatement};
+use jurat_attest::internal::read_picture;
+use jurat_client::{
+    internal::{NotFetched, origin_of},
+    outgoing::{Outgoing, OutgoingConfig},
+};
+use jurat_crypto::Digest;
+use jurat_photo::{Comparison, Picture, Search, Shape};
+use jurat_verify::internal::manifest::{exclusions::Exclusions, folder::Folder};
+
+use crate::{Failure, names};
+
+/// Maximum size of a file that is fetched, in bytes.
+const MAX_FETCHED_BYTES: usize = 32 << 20;
+/// Time limit for fetching one file.
+const PATIENCE: Duration = Duration::from_mins(1);
+/// Maximum number of a photo's addresses that are tried.
+const MAX_REQUESTS: usize = 4;
+/// A file with this many pixels on its longer side has all the detail that a comparison uses.
+const AMPLE_PIXELS: u32 = 640;
+
+/// The places that `--files-from` names.
+pub(super) struct Originals {
+    origins: Vec<String>,
+    dirs: Vec<PathBuf>,
+    /// The files in those directories, once a hit has needed them.
+    local: OnceCell<Vec<PathBuf>>,
+}
+
+/// The result of comparing a copy with a signed photo.
+pub(super) enum Compared {
+    /// It resembles the file at this address or path.
+    Resembles(String, Box<Comparison>),
+    /// It is another picture, although its hash is near.
+    Differs,
+    /// No file could be compared.
+    Unavailable {
+        reason: String,
+        /// The origin that the user would have to allow.
+        origin: Option<String>,
+    },
+}
+
+impl Originals {
+    pub(super) fn new(places: &[OsString]) -> Result<Self, Failure> {
+        let mut originals = Self { origins: Vec::new(), dirs: Vec::new(), local: OnceCell::new() };
+        for place in places {
+            let url = place.to_str().map(|url| url.trim_end_matches('/'));
+            // A path would suggest that files come only from that folder.
+            match url.filter(|url| url.matches('/').count() == 2).and_then(origin_of) {
+                Some(origin) => originals.origins.push(origin),
+                None if Path::new(place).is_dir() => originals.dirs.push(place.into()),
+                None => {
+                    return Err(Failure::Usage(
+                        "--files-from takes a directory, or an origin such as https://images.example, without a path".into(),
+                    ));
+                }
+            }
+        }
+        Ok(originals)
+    }
+
+    pub(super) fn compare(&self, photo: &PhotoStatement, search: &mut Search) -> Compared {
+        let mut files: Vec<&PhotoFile> = photo.files().collect();
+        files.sort_by_key(|file| rank(photo, file));
+
+        let mut reason = None;
+        let mut origin = None;
+        // Files on this machine come first, since fetching one tells its server.
+        let local = files.iter().filter_map(|file| Some((*file, self.find(file)?)));
+        let remote = files.iter().filter_map(|file| Some((*file, file.url.as_ref()?))).take(MAX_REQUESTS);
+        let remote = remote.map(|(file, url)| (file, (url.clone(), self.fetch(url))));
+        for (file, (place, content)) in local.chain(remote) {
+            let problem = match content {
+                Ok(content) if Digest::of(&content) != file.digest => "it is not the signed file".into(),
+                Ok(content) => match Picture::decode(&content).map(|signed| search.compare(&signed)) {
+                    Ok(comparison) if comparison.confirmed => {
+                        return Compared::Resembles(place, comparison.into());
+                    }
+                    Ok(_) if is_whole(photo, file) => return Compared::Differs,
+                    Ok(_) => "it is a crop, and doesn't show what the copy shows".into(),
+                    Err(error) => error.to_string(),
+                },
+                Err(NotFetched::Origin(refused)) => {
+                    let problem = format!("--files-from doesn't allow {refused}");
+                    origin.get_or_insert(refused);
+                    problem
+                }
+                Err(NotFetched::Failed(problem)) => problem,
+            };
+            reason.get_or_insert(format!("{place}: {problem}"));
+        }
+
+        let reason = reason
+            .unwrap_or_else(|| "the photo has no address; --files-from DIR finds it by its name".into());
+        Compared::Unavailable { reason, origin }
+    }
+
+    /// Looks for a signed file in the directories, by its name and content.
+    fn find(&self, file: &PhotoFile) -> Option<(String, Result<Vec<u8>, NotFetched>)> {
+        let list = || {
+            let folders = self.dirs.iter().filter_map(|dir| Folder::list(dir, &Exclusions::default()).ok());
+            folders.flat_map(|folder| folder.entries).map(|entry| entry.path).collect()
+        };
+        let name = Path::new(file.name.as_ref()?).file_name()?;
+        let mut named = self
+            .local
+            .get_or_init(list)
+            .iter()
+            .filter(|path| path.file_name() == Some(name) && path.is_file());
+        named.find_map(|path| {
+            let content = read_picture(path).ok().filter(|content| Digest::of(content) == file.digest)?;
+            Some((names::shown(path), Ok(content)))
+        })
+    }
+
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, NotFetched> {
+        let failed = |error: &dyn std::fmt::Display| NotFetched::Failed(error.to_string());
+        let outgoing = Outgoing::new(&OutgoingConfig::default(), PATIENCE).map_err(|error| failed(&error))?;
+        let fetching = outgoing.fetch_within(&self.origins, url, MAX_FETCHED_BYTES, PATIENCE);
+        Ok(crate::runtime().map_err(|failure| failed(&failure))?.block_on(fetching)?.into())
+    }
+}
+
+/// Returns true if a file has the shape of the photo, and so is not a crop.
+fn is_whole(photo: &PhotoStatement, file: &PhotoFile) -> bool {
+    let shape = |(width, height)| Shape::new(width, height);
+    shape(photo.size).zip(file.size.and_then(shape)).is_some_and(|(whole, own)| whole.is_like(own))
+}
+
+/// Orders a photo's files: the smallest with ample detail is first, and crops are last.
+fn rank(photo: &PhotoStatement, file: &PhotoFile) -> (bool, bool, u32) {
+    let side = file.size.map_or(0, |(width, height)| width.max(height));
+    (!is_whole(photo, file), side < AMPLE_PIXELS, side.abs_diff(AMPLE_PIXELS))
+}
