@@ -108,6 +108,12 @@ pub const TARGETS: &[Target] = &[
     },
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
+    Target {
+        name: "photo_statement",
+        body: files::photo_statement,
+        seeds: files::photo_statement_seeds,
+        memory: DECODER,
+    },
     Target { name: "pack", body: files::pack, seeds: files::pack_seeds, memory: ARCHIVE },
     Target { name: "bag_info", body: files::bag_info, seeds: files::bag_info_seeds, memory: DECODER },
     Target { name: "data_tile", body: data_tiles::tile, seeds: data_tiles::seeds, memory: DECODER },

@@ -22,6 +22,7 @@ mod membership;
 mod mirror;
 mod moving;
 mod output;
+mod photos;
 mod proxy;
 mod publish;
 mod recovery;

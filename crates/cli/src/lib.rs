@@ -268,8 +268,10 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
     confirmation::use_flag(&matches);
 
     let mut arguments = Arguments::from_arg_matches(&matches)?;
-    if let Command::Verify(verify) = &mut arguments.command {
-        verify.use_settings(defaults, &added);
+    match &mut arguments.command {
+        Command::Verify(verify) => verify.use_settings(defaults, &added),
+        Command::Find(find) => find.use_settings(defaults, &added),
+        _ => {}
     }
     Ok((arguments, matches, refresh))
 }

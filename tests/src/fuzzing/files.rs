@@ -3,6 +3,7 @@
 use std::path::{Component, Path};
 
 use jurat::cli::internal;
+use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement};
 
 use super::{Seed, seed};
 
@@ -48,7 +49,24 @@ pub(super) fn pack_seeds() -> Vec<Seed> {
     vec![seed("zipped_again", include_bytes!("../../fuzz/corpus/pack/zipped_again"))]
 }
 
+pub(super) fn photo_statement(input: &[u8]) -> Option<()> {
+    PhotoStatement::of_entry(input);
+    let photo = PhotoStatement::parse(input)?;
+    assert!(photo.renditions.len() <= MAX_RENDITIONS && photo.size.0 > 0 && photo.size.1 > 0);
+    Some(())
+}
+
+pub(super) fn photo_statement_seeds() -> Vec<Seed> {
+    let file = format!(r#""digest":{{"sha256":"{:064}"}},"downloadLocation":"https://images.example/a""#, 0);
+    let annotations = format!(r#""annotations":{{"pdq":"{:064}","width":3,"height":2}}"#, 0);
+    vec![seed(
+        "two_sizes",
+        format!(r#"{{"subject":[{{{file},{annotations}}},{{{file}}}],"predicate":{{}}}}"#),
+    )]
+}
+
 pub(super) fn bag_info(input: &[u8]) -> Option<()> {
+    jurat_verify::internal::pack::linked::parse_linked(input);
     for (subject, proof) in jurat_verify::internal::pack::records::parse_records(input)? {
         assert_eq!(proof.answer.proven.sha256.parse().ok(), Some(subject));
     }

@@ -49,6 +49,8 @@ const ROUTES: &str = "\
     get /api/v1/attestations?subject={sha256}&attestor={ana} 200 0
     get /api/v1/receipts/{leaf_hash} 200 2
     get /api/v1/redactions 200 0
+    get /api/v1/photos?key={key} 200 0
+    get /photos/signers 200 0
     get /api/v1/council 200 0
     get /api/v1/registry 200 0
     get /api/v1/registry/sequences/{federation} 200 0
@@ -186,6 +188,10 @@ impl Log {
         fs::rename(format!("{copies}/mirrors"), mirrors).unwrap();
         self.council.run_with(0, |node| _ = node.args(["--mirror-interval", "3600"]));
         self.council.until_answers(0);
+        // The node reads its newest entries once, whether or not anybody asks.
+        jurat_tests::until_true("the lists of photos", || {
+            self.council.metric(0, "jurat_photo_list_lag") == 0
+        });
     }
 
     fn get(&self, path: &str) -> Answer {

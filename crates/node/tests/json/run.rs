@@ -157,6 +157,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let source = source(dir, &node);
     let withdrawn =
         jurat(dir, &format!("withdraw report.txt --reason wrong --key ana.key --node {node} --json"));
+    let similar = similar(dir, &node);
     let notes = gate_notes(dir);
     let metrics = jurat(dir, "dm metrics council/node-1 --json");
     drop(running);
@@ -172,11 +173,26 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
             ("jurat witness ask", vec![witnessed]),
             ("jurat gate read", notes),
             ("jurat dm metrics", vec![metrics]),
+            ("jurat find --similar", vec![similar]),
             ("jurat withdraw", vec![withdrawn]),
             ("jurat log fsck", vec![fsck]),
             ("jurat log withhold", vec![jurat(dir, "log withhold council/node-1 0 --reason order --json")]),
         ])
         .collect()
+}
+
+fn similar(dir: &Path, node: &str) -> Printed {
+    let photo = || jurat_photo::internal::Drawing::new(1, 480, 320);
+    let patch = jurat_photo::Area::new(0.6, 0.2, 0.7, 0.35).unwrap();
+    fs::create_dir(dir.join("photos")).unwrap();
+    fs::write(dir.join("photos/harbour.png"), photo().png()).unwrap();
+    fs::write(dir.join("copy.png"), photo().paint(patch, [255, 0, 255]).png()).unwrap();
+    jurat(
+        dir,
+        &format!("attest --photo photos/harbour.png --caption Monday --key ana.key --node {node} --json"),
+    );
+    let signer = "--attestor ana.key --policy council/policy";
+    jurat(dir, &format!("find --similar copy.png --files-from photos {signer} --node {node} --json"))
 }
 
 /// Output of the commands with which four organisations found a council.

@@ -65,6 +65,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("MessageTerms", "api::SourceTermsJson"),
     ("Received", "api::WrittenJson"),
     ("Following", "api::FollowingStatus"),
+    ("PhotoSigners", "api::PhotoSigners"),
     ("RedactedEntry", "api::RedactedEntry"),
     ("Redactions", "api::RedactionList"),
 ];
