@@ -152,7 +152,10 @@ export class Finder {
   /** @param {URL} url @param {AbortSignal} signal @returns {Promise<List>} */
   async load(url, signal) {
     try {
-      const rows = this.rows.get(url) ?? (await fetchRows(new Source(url, signal), demands()));
+      const source = new Source(url, signal);
+      const rows = this.rows.get(url) ?? (await fetchRows(source, demands()));
+      // A source without lists must not pass for one without photos.
+      if (rows.length === 0 && !(await source.file("photos/signers"))) throw unusable("the log has no lists of photos");
       this.rows.set(url, rows);
       return { url, rows };
     } catch (error) {
