@@ -2,6 +2,7 @@
 
 import { inSlices } from "./background.js";
 import { element } from "./dom.js";
+import { hasPackedProfile, withoutExif } from "./exif.js";
 import { MIB } from "./files.js";
 import { ReaderError } from "./language.js";
 import { inspect, MAX_FILE_BYTES, MAX_PIXELS, PictureError } from "./photo/file.js";
@@ -9,7 +10,14 @@ import { readPicture } from "./photo/picture.js";
 
 /** @import { Picture } from "./photo/picture.js" */
 
-/** @typedef {{ width: number, height: number, format?: string, orientation?: number, hasPosition?: boolean }} Header */
+/**
+ * @typedef {object} Header
+ * @property {number} width
+ * @property {number} height
+ * @property {boolean} [hasPosition]
+ * @property {boolean} [mayHavePosition] Whether it has metadata that the page can't read.
+ * @property {{ file: Blob, orientation: number }} [unturned] Set if the page has to apply the EXIF turn itself.
+ */
 /** @typedef {Awaited<ReturnType<typeof decode>>} Decoded */
 
 /** Some browsers have no wider canvas, and give black pixels for one. */
@@ -33,9 +41,6 @@ const TURNS = [
   [0, -1, -1, 0],
   [0, -1, 1, 0],
 ];
-/** The byte of a WebP file, and the bit in it, that announce EXIF data. */
-const WEBP_FLAGS_AT = 20;
-const WEBP_EXIF_FLAG = 0x08;
 
 export class Unsupported extends ReaderError {}
 
@@ -44,43 +49,51 @@ export class Unsupported extends ReaderError {}
  * @param {AbortSignal} signal
  * @param {object} options
  * @param {boolean} [options.isExact] A hash that gets logged needs the formats and pixels that the program has.
+ * @param {number} [options.maxPixels]
  * @param {(share: number) => void} [options.progress]
  */
-export async function decode(file, signal, { isExact = false, progress } = {}) {
-  const { width, height, format, orientation = 1, hasPosition = false } = await readHeader(file, isExact);
-  if (width * height > MAX_PIXELS || Math.max(width, height) > MAX_WIDTH) throw tooLarge({ width, height });
+export async function decode(file, signal, { isExact = false, maxPixels = MAX_PIXELS, progress } = {}) {
+  const { width, height, hasPosition, mayHavePosition, unturned } = await readHeader(file, isExact);
+  if (width * height > maxPixels || Math.max(width, height) > MAX_WIDTH) throw tooLarge({ width, height }, maxPixels);
   if ((await canvasNoise()) > (isExact ? 0 : MAX_NOISE)) throw new ReaderError("picture.falsified");
 
-  // Most browsers ignore the EXIF turn of a WebP file, so the page hides it from all of them, and applies it itself.
-  const ownTurn = format === "WebP" ? orientation : 1;
-  const bitmap = await createImageBitmap(ownTurn === 1 ? file : await withoutExif(file), AS_STORED).catch(() => {
+  const bitmap = await createImageBitmap(unturned?.file ?? file, AS_STORED).catch(() => {
     throw new ReaderError("picture.damaged");
   });
   try {
-    const upright = stripsOf(bitmap, ownTurn);
+    const upright = stripsOf(bitmap, unturned?.orientation ?? 1);
     const steps = readPicture(upright.width, upright.height, (top, count) => {
       progress?.(top / upright.height);
       return upright.read(top, count);
     });
     const picture = await inSlices(steps, signal);
-    return { picture, hasPosition, preview: await inSlices(previewOf(picture), signal) };
+    return { picture, hasPosition, mayHavePosition, preview: await inSlices(previewOf(picture), signal) };
   } finally {
     bitmap.close();
   }
 }
 
 /** @param {Partial<Header>} header */
-const tooLarge = ({ width, height }) => new ReaderError("picture.tooLarge", { width, height, limit: MAX_PIXELS / 1e6 });
+const tooLarge = ({ width, height }, maxPixels = MAX_PIXELS) =>
+  new ReaderError("picture.tooLarge", { width, height, limit: maxPixels / 1e6 });
 
 /** @param {Blob} file @param {boolean} isExact @returns {Promise<Header>} */
 async function readHeader(file, isExact) {
   if (file.size > MAX_FILE_BYTES) throw new ReaderError("picture.tooLong", { limit: MAX_FILE_BYTES / MIB });
-  const bytes = await file.arrayBuffer().catch(() => {
+  const buffer = await file.arrayBuffer().catch(() => {
     throw new ReaderError("file.unreadable.advice");
   });
 
   try {
-    return inspect(new Uint8Array(bytes));
+    const bytes = new Uint8Array(buffer);
+    const { format, orientation, ...header } = inspect(bytes);
+    // All browsers turn a JPEG file, but they differ for the other formats.
+    const needsTurn = orientation !== 1 && (format === "PNG" || format === "WebP");
+    return {
+      ...header,
+      mayHavePosition: format === "PNG" && hasPackedProfile(bytes),
+      unturned: needsTurn ? { file: withoutExif(bytes, format), orientation } : undefined,
+    };
   } catch (error) {
     if (!(error instanceof PictureError)) throw error;
     if (error.code === "too-large") throw tooLarge(error);
@@ -99,13 +112,6 @@ function headerByBrowser(file) {
     image.onload = () => resolve({ width: image.naturalWidth, height: image.naturalHeight });
     image.onerror = () => resolve(null);
   }).finally(() => URL.revokeObjectURL(image.src));
-}
-
-/** @param {Blob} webp */
-async function withoutExif(webp) {
-  const start = new Uint8Array(await webp.slice(0, WEBP_FLAGS_AT + 1).arrayBuffer());
-  start[WEBP_FLAGS_AT] &= ~WEBP_EXIF_FLAG;
-  return new Blob([start, webp.slice(start.length)]);
 }
 
 /** @param {number} width @param {number} height */

@@ -6,14 +6,17 @@ import { appendFileSync, existsSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { crc32 } from "node:zlib";
+import { crc32, deflateSync } from "node:zlib";
 import { digest } from "jurat";
+import { hex } from "../../js/src/bytes.js";
 import { photoIn } from "../../js/src/photo.js";
 import { readReceipt } from "../../js/src/receipt.js";
+import { subjectOf, topics } from "../../js/src/records.js";
 import { parseAttestation } from "../../js/src/statement.js";
+import { parseVkey } from "../../js/src/vkey.js";
 import { expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 import { Council } from "./council.js";
-import { crop, draw, paint, paste, png } from "./drawing.js";
+import { crop, draw, paint, paste, png, turn } from "./drawing.js";
 
 const PINNED = "--attestor 'The Paper=desk.pub' --attestor 'The Agency=agency.pub'";
 const PHONE = { width: 360, height: 640 };
@@ -21,7 +24,7 @@ const CROP = { left: 0.1, top: 0.05, right: 0.95, bottom: 0.95 };
 const EDIT = { left: 0.1, top: 0.1, right: 0.25, bottom: 0.25 };
 const LISTS = /api\/v1\/photos/;
 /** The seeds of the drawn photos. */
-const [HARBOUR, PARADE, ABROAD, UNSIGNED, NEW] = [1, 2, 3, 4, 5];
+const [HARBOUR, PARADE, ABROAD, UNSIGNED, NEW, REDONE] = [1, 2, 3, 4, 5, 6];
 
 const council = new Council();
 const servers = [];
@@ -201,6 +204,26 @@ test("a file that isn't the signed one, is too large or lies behind a redirect i
   assert.equal(served.filter((url) => url.startsWith(elsewhere)).length, 0);
 });
 
+test("a withdrawn statement doesn't borrow the standing of one with other files", async () => {
+  const edit = (width) => png(paint(photoOf(REDONE, width), EDIT, [255, 0, 0]));
+  council.write("redone.png", png(photoOf(REDONE)));
+  council.write("redone-edited.png", edit(600));
+  council.write("redone-copy.png", edit(300));
+  const attest = `attest --photo redone.png --url ${images}/ --key desk.key`;
+  council.submit(`${attest} --rendition redone-edited.png -o first.jurat`);
+  council.submit("withdraw first.jurat --reason Manipulated --key desk.key");
+  // This close-up has the photo's shape and is tried first, but shows too little to confirm the copy.
+  const closeUp = crop(photoOf(REDONE, 1800), { left: 0.64, top: 0.64, right: 1, bottom: 1 });
+  council.write("redone-close.png", png(closeUp));
+  council.submit(`${attest} --rendition redone-close.png -o second.jurat`);
+
+  await searchFor("redone-copy.png");
+  const [first, second] = await matches().allInnerTexts();
+  assert.match(first, /was withdrawn.*Manipulated/s);
+  assert.match(second, /differ \(top left\)/);
+  assert.doesNotMatch(second, /withdrawn|Not compared/);
+});
+
 test("a list can't pin a hash on another entry", async () => {
   await page.route(LISTS, async (route) => {
     const response = await route.fetch();
@@ -210,6 +233,16 @@ test("a list can't pin a hash on another entry", async () => {
     await route.fulfill({ response, body: rows.subarray(0, 40) });
   });
   assert.match(await searchFor("edited.png"), /No similar photo.*proves nothing.*didn't prove them: 1/s);
+});
+
+test("a source can't slip a stranger's photo in by proving nothing about the key", async () => {
+  const key = parseVkey(String(council.read("stranger.pub"))).key;
+  const url = `${council.url}/api/v1/photos?key=${hex(key)}`;
+  await page.route(LISTS, async (route) => route.fulfill({ response: await route.fetch({ url }) }));
+  await page.route(RegExp(subjectOf(topics.key(key))), (route) => route.fulfill({ status: 404 }));
+  await page.goto(`${council.url}/`);
+  await page.locator("#file").setInputFiles(council.path("parade-copy.png"));
+  assert.match(await search(), /No similar photo.*didn't prove them: 1/s);
 });
 
 test("a search can be stopped, and started again", async () => {
@@ -295,8 +328,14 @@ test("a node's page attests a photo with its sizes, and then finds it", async ()
   // EXIF data with a GPS directory, which has a latitude.
   const exif = "4d4d002a00000008 0001 8825000400000001 0000001a 00000000 0001 0002000500000003 0000002c 00000000";
   const position = Buffer.from(exif.replaceAll(" ", "") + "0000000500000001".repeat(3), "hex");
-  council.write("new.png", png(photoOf(NEW), { eXIf: position }));
-  council.write("new small.png", png(photoOf(NEW, 360)));
+  council.write("new.png", png(photoOf(NEW, 780), { eXIf: position }));
+  // This size is stored on its side. Browsers ignore the turn that undoes this, since it comes after the pixels.
+  const orientation = Buffer.from("4d4d002a00000008000101120003000000010008000000000000", "hex");
+  const profile = Buffer.concat([Buffer.from("Raw profile type exif\0\0"), deflateSync("\nexif\n0\n")]);
+  const small = png(turn(photoOf(NEW, 360)), { eXIf: orientation, zTXt: profile });
+  const [exifEnd, lastChunk] = [33 + 12 + orientation.length, small.length - 12];
+  const parts = [[0, 33], [exifEnd, lastChunk], [33, exifEnd], [lastChunk]];
+  council.write("new small.png", Buffer.concat(parts.map((range) => small.subarray(...range))));
   council.write("new-copy.png", png(photoOf(NEW, 300)));
 
   await page.goto(`${council.url}/#attest`);
@@ -313,7 +352,10 @@ test("a node's page attests a photo with its sizes, and then finds it", async ()
   assert.ok(await page.locator("#submit").isHidden());
   await page.locator("#renditions").setInputFiles(council.path("new small.png"));
   await page.locator("#preview").waitFor();
-  assert.doesNotMatch(await page.locator("#preview").innerText(), /GPS/);
+  assert.match(
+    await page.locator("#photo-warnings").innerText(),
+    /^new small.png gets a public address, and has metadata/,
+  );
   await page.getByRole("button", { name: "Attest 1 photo" }).click();
   await save(page.getByRole("link", { name: "Save 2 files" }), council.path("attested.zip"));
   const [receipt] = council
@@ -326,7 +368,7 @@ test("a node's page attests a photo with its sizes, and then finds it", async ()
   assert.deepEqual(
     files.map(({ name, url, width }) => [name, url, width]),
     [
-      [null, null, 480],
+      [null, null, 780],
       [null, `${images}/new%20small.png`, 360],
     ],
   );
@@ -354,6 +396,12 @@ test("a finding about one size disputes another, also in a pack", async () => {
   const files = ["abroad-small.png", "abroad-small.png.jurat", "generated.jurat"];
   await page.locator("#document").setInputFiles(files.map(council.path));
   await expectVerdict(page, "disputed", /Disputed by The Agency/, /another size of the same photo/);
+
+  // A pack keeps what concerns only its other sizes in this file.
+  const linked = `Jurat-Linked: receipts/9.jurat:${council.read("generated.jurat").toString("base64")}\n`;
+  council.write("bag-info.txt", linked);
+  await page.locator("#document").setInputFiles([files[0], files[1], "bag-info.txt"].map(council.path));
+  assert.equal(await page.locator('[data-path="abroad-small.png"]').getAttribute("data-outcome"), "disputed");
 });
 
 test("a published log is searched, and sources that are down or have no lists are named", async () => {

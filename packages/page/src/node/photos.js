@@ -11,7 +11,7 @@ import { parseAddress } from "../verify/link.js";
 /** @import { Picked, Task } from "../files.js" */
 
 /** @typedef {Picked & { sha256: string }} Hashed */
-/** @typedef {Hashed & { width?: number, height?: number, hasPosition?: boolean }} Size Unknown for some formats. */
+/** @typedef {Hashed & { width?: number, height?: number, hasPosition?: boolean, mayHavePosition?: boolean }} Size Unknown for some formats. */
 /** @typedef {{ pdq: string, width: number, height: number, isPlain: boolean, original: Size, renditions: Size[] }} Photo */
 /** @typedef {{ nameOf: (path: string) => string | null, prefix: string, servesOriginal: boolean }} Publicity */
 
@@ -84,6 +84,7 @@ const sizeOf = (hashed, decoded) => ({
   width: decoded?.picture.width,
   height: decoded?.picture.height,
   hasPosition: decoded?.hasPosition,
+  mayHavePosition: decoded?.mayHavePosition,
 });
 
 /** Says why a text can't begin public addresses, or nothing if it can. @param {string} prefix */
@@ -133,9 +134,11 @@ export function describePhotos(photos, publicity) {
 
 /** @param {Photo} photo @param {Publicity} publicity */
 export function warningsAbout(photo, publicity) {
-  const warnings = published(photo, publicity).flatMap(({ path, url, width, hasPosition }) => {
+  const warnings = published(photo, publicity).flatMap(({ path, url, width, hasPosition, mayHavePosition }) => {
     if (url && hasPosition)
       return `${path} has a GPS position, and gets a public address. Anyone who loads it learns where it was taken.`;
+    if (url && mayHavePosition)
+      return `${path} gets a public address, and has metadata that this page can't read. Make sure that it has no GPS position.`;
     return width ? [] : `This page can't read ${path}. Make sure that it shows this photo, and has no GPS position.`;
   });
   if (photo.isPlain) warnings.push(`${photo.original.path} has too little detail for readers to find it from a copy.`);

@@ -11,7 +11,7 @@ import { decode } from "../decoding.js";
 import { messageOf } from "../dom.js";
 import { MIB } from "../files.js";
 import { ReaderError, say } from "../language.js";
-import { isLike, shapeOf } from "../photo/rows.js";
+import { distance, shapeOf } from "../photo/rows.js";
 import { CLOSE_DISTANCE } from "../photo/search.js";
 import { logAddresses, settings } from "../settings.js";
 import { pins } from "../signer.js";
@@ -48,14 +48,35 @@ import { Sources } from "../verify/sources.js";
 
 /** A signer chooses the address, and a reader may pay for each byte. */
 const MAX_RENDITION_BYTES = 32 * MIB;
+const MAX_FETCHED_PIXELS = 30_000_000;
 const MAX_TRIED_FILES = 3;
-/** Time that the other sources get for their lists, once one has been searched. */
+/** Time that silent sources get, once another list has been searched. */
 const GRACE_MS = 8000;
 
 /** A page that pins nobody searches the same signers as a node's page. */
 function demands() {
   const pinsNobody = settings.attestors.length + settings.federations.length === 0;
   return { ...pins(true), admitted: settings.admitted || pinsNobody };
+}
+
+/** A source that can be given up while the others go on. */
+class ListSource extends Source {
+  /** @param {URL} address @param {AbortSignal} signal */
+  constructor(address, signal) {
+    const control = new AbortController();
+    super(address, control.signal);
+    this.address = address;
+    this.hasAnswered = false;
+    this.close = () => control.abort();
+    signal.addEventListener("abort", this.close);
+  }
+
+  /** @param {string} path */
+  async request(path) {
+    const answer = await super.request(path);
+    this.hasAnswered = true;
+    return answer;
+  }
 }
 
 /** Keeps what it has loaded, so that a search with another frame needn't load it again. */
@@ -70,14 +91,18 @@ export class Finder {
     this.rows = new Map();
     /** Files by their digests. The reader's own may be a signed one. @type {Map<string | undefined, Blob>} */
     this.files = new Map([[copy.sha256, copy.content]]);
+    /** The digests of the files that came from the reader. */
+    this.supplied = new Set([copy.sha256]);
   }
 
   /** Takes a file from the reader, and returns false unless it is one of these. @param {Blob} file @param {PhotoFile[]} signed */
   async supply(file, signed) {
     const sha256 = await digest(file).catch(() => undefined);
     const isSigned = signed.some((one) => one.sha256 === sha256);
-    if (isSigned) this.files.set(sha256, file);
-    return isSigned;
+    if (!isSigned) return false;
+    this.files.set(sha256, file);
+    this.supplied.add(sha256);
+    return true;
   }
 
   /**
@@ -132,14 +157,17 @@ export class Finder {
 
   /** Asks all sources at once, and yields their lists as they arrive. @param {AbortSignal} signal */
   async *lists(signal) {
-    const control = new AbortController();
-    signal.addEventListener("abort", () => control.abort());
-    const pending = new Map(logAddresses.map((url) => [url, this.load(url, control.signal)]));
+    const sources = logAddresses.map((url) => new ListSource(url, signal));
+    const pending = new Map(sources.map((source) => [source.address, this.load(source)]));
     let hasRows = false;
     while (pending.size > 0) {
       const [{ host }] = pending.keys();
       this.task.report(signal, say("progress.loading", { host }), hasRows ? 0.9 : 0.25);
-      const timer = hasRows ? setTimeout(() => control.abort(), GRACE_MS) : undefined;
+      // A source that has begun to answer may be sending a long list over a slow line.
+      const giveUp = () => {
+        for (const source of sources) if (!source.hasAnswered) source.close();
+      };
+      const timer = hasRows ? setTimeout(giveUp, GRACE_MS) : undefined;
       const list = await Promise.race(pending.values());
       clearTimeout(timer);
 
@@ -149,17 +177,17 @@ export class Finder {
     }
   }
 
-  /** @param {URL} url @param {AbortSignal} signal @returns {Promise<List>} */
-  async load(url, signal) {
+  /** @param {ListSource} source @returns {Promise<List>} */
+  async load(source) {
+    const url = source.address;
     try {
-      const source = new Source(url, signal);
       const rows = this.rows.get(url) ?? (await fetchRows(source, demands()));
       // A source without lists must not pass for one without photos.
       if (rows.length === 0 && !(await source.file("photos/signers"))) throw unusable("the log has no lists of photos");
       this.rows.set(url, rows);
       return { url, rows };
     } catch (error) {
-      return { url, reason: signal.aborted ? "the log can't be reached in time" : messageOf(error) };
+      return { url, reason: source.signal?.aborted ? "the log can't be reached in time" : messageOf(error) };
     }
   }
 
@@ -167,8 +195,8 @@ export class Finder {
   async examine(proven, worker, signal) {
     const { pdq, width, height } = proven.photo;
     // Only the statement's own shape counts, whatever the list says.
-    const distance = await worker.run("distance", pdq, shapeOf(width, height));
-    const isClose = distance !== null && distance <= CLOSE_DISTANCE;
+    const bits = await worker.run("distance", pdq, shapeOf(width, height));
+    const isClose = bits !== null && bits <= CLOSE_DISTANCE;
     return { ...proven, isClose, ...(await this.compare(proven.photo, worker, signal)) };
   }
 
@@ -178,20 +206,25 @@ export class Finder {
     const fetchable = filesToCompare(photo).filter(({ url }) => isAllowed(parseAddress(url)));
     /** @type {Node | undefined} */
     let obstacle;
-    for (const file of [...new Set([...atHand, ...fetchable.slice(0, MAX_TRIED_FILES)])]) {
+    /** @type {Look["confirmed"]} */
+    let withCrop;
+    for (const file of new Set([...atHand, ...fetchable.slice(0, MAX_TRIED_FILES)])) {
       try {
-        const { picture, preview } = await decode(await this.content(file, signal), signal);
+        const maxPixels = this.supplied.has(file.sha256) ? undefined : MAX_FETCHED_PIXELS;
+        const { picture, preview } = await decode(await this.content(file, signal), signal, { maxPixels });
         const comparison = await worker.run("compare", picture);
-        if (comparison.confirmed) return { confirmed: { comparison, preview } };
-        // A site's crop may lack the part that the copy shows.
-        if (isLike(picture.shape, shapeOf(photo.width, photo.height))) return { isRefuted: true };
+        const confirmed = comparison.confirmed ? { comparison, preview } : undefined;
+        // A site's crop may lack the part that the copy shows. It can have the photo's shape, but not its hash.
+        const isWhole = file === photo.files[0] || distance(picture.hash, photo.pdq) <= CLOSE_DISTANCE;
+        if (isWhole) return { confirmed: confirmed ?? withCrop, isRefuted: !confirmed };
+        withCrop ??= confirmed;
         obstacle ??= say("compare.onlyCrop");
       } catch (error) {
         if (signal.aborted || !(error instanceof ReaderError)) throw error;
         obstacle ??= error.said;
       }
     }
-    return { obstacle };
+    return { confirmed: withCrop, obstacle };
   }
 
   /** Returns the bytes that were signed, or throws. @param {PhotoFile} file @param {AbortSignal} signal */
@@ -219,6 +252,8 @@ async function prove({ index, hash }, sources, signal) {
     const proven = await sources.ask(async (lookup) => {
       const hit = await checkHit(lookup, { index, pdq: hash }, options);
       if (!hit) throw unusable(`entry ${index} is not the photo that the list names`);
+      const { pinned, attestor_key: standing } = hit.claim.verdict;
+      if (!pinned && !standing?.proven) throw unusable(`nothing proves whose key signed entry ${index}`);
       const evidence = { sha256: hit.photo.files[0].sha256, claims: [hit.claim] };
       return { path: "", ...hit, ...(await withObjections(hit.ruling, evidence, lookup, options)) };
     });

@@ -1,6 +1,7 @@
 // One signed photo that the reader's picture resembles. A resemblance is never a verdict, and so never green.
 
 import { mayBeStolen } from "../../../js/src/identity.js";
+import { photoIn } from "../../../js/src/photo.js";
 import { correctionOf, showCorrection } from "../captions.js";
 import { code, element, hint, isolated, localTime, paragraph, saveLink, sentences, technical } from "../dom.js";
 import { card, facts, notice, outsideTerm, revocation, stranger, withdrawal } from "../explain.js";
@@ -19,7 +20,7 @@ import { showPair } from "./pair.js";
 /** @import { Key } from "../language.js" */
 /** @import { Candidate, PhotoFile } from "./finder.js" */
 
-/** @typedef {Candidate & { files: PhotoFile[] }} Match A signer's earliest statement about a photo, with the files of all. */
+/** @typedef {Candidate & { leading: Claim, files: PhotoFile[] }} Match The earliest statement about a photo; `leading` has its fate. */
 /**
  * @typedef {object} Context
  * @property {HTMLCanvasElement} preview Of the reader's picture.
@@ -35,17 +36,26 @@ function fateOf({ withdrawal, attestor_key: standing, no_later_than: time }) {
   return mayBeStolen(standing, time) ? { tone: "revoked", warning: "match.stolen" } : null;
 }
 
-/** Joins each signer's statements about one photo, and puts the earliest photo first. @param {Candidate[]} candidates */
+/**
+ * Joins each signer's statements about one photo, and puts the earliest photo first. A statement that doesn't stand
+ * keeps a match of its own, unless one that stands has its hash and all its files.
+ * @param {Candidate[]} candidates
+ */
 export function matchesOf(candidates) {
   /** @type {Map<string, Match>} */
   const matches = new Map();
   for (const candidate of [...candidates].sort((one, other) => one.index - other.index)) {
     const { claim, photo, confirmed, isRefuted, obstacle } = candidate;
-    const name = `${claim.verdict.fingerprint} ${photo.files[0].sha256}`;
-    const match = matches.get(name) ?? { ...candidate, files: [] };
-    match.files.push(
-      ...photo.files.filter(({ sha256, url }) => url || !match.files.some((one) => one.sha256 === sha256)),
-    );
+    const leading = fateOf(claim.verdict) ? (replacementOf(candidate) ?? claim) : claim;
+    const fate = fateOf(leading.verdict);
+    const digests = photo.files.map(({ sha256 }) => sha256);
+    const name = [claim.verdict.fingerprint, photo.pdq, fate?.tone, fate ? digests : digests[0]].join();
+
+    const match = matches.get(name) ?? { ...candidate, leading, files: [] };
+    const files = (leading.signed && photoIn(leading.signed.attestation))?.files ?? [];
+    match.files.push(...files);
+    // The last words of a withdrawn photo say most about it.
+    if (fate) match.leading = leading;
     match.confirmed ??= confirmed;
     match.isRefuted ||= isRefuted;
     match.obstacle ??= obstacle;
@@ -54,21 +64,18 @@ export function matchesOf(candidates) {
   return [...matches.values()];
 }
 
-/**
- * Returns the signer's earliest statement that stands, or else their last. Another signer's doesn't hide a withdrawal.
- * @param {Match} match
- */
-function leadingClaim({ claim, ruling: { claims } }) {
-  const own = claims
-    .filter(({ verdict }) => verdict.fingerprint === claim.verdict.fingerprint && !verdict.finding)
-    .sort((one, other) => (one.signed?.index ?? 0) - (other.signed?.index ?? 0));
-  return own.find(({ verdict }) => !fateOf(verdict)) ?? own.pop() ?? claim;
+/** Returns a standing statement by the same key that has the hash and all the files. @param {Candidate} candidate */
+function replacementOf({ claim, photo, ruling }) {
+  return ruling.claims.find(({ signed, verdict }) => {
+    const other = signed && photoIn(signed.attestation);
+    if (verdict.fingerprint !== claim.verdict.fingerprint || fateOf(verdict) || other?.pdq !== photo.pdq) return false;
+    return photo.files.every(({ sha256 }) => other.files.some((file) => file.sha256 === sha256));
+  });
 }
 
 /** @param {Match} match @param {Context} context */
 export function showMatch(match, context) {
-  const { ruling, confirmed, files, index } = match;
-  const leading = leadingClaim(match);
+  const { ruling, leading, confirmed, files, index } = match;
   const verdict = /** @type {Valid} */ (signed(leading.verdict));
   const signer = signerOf(verdict);
   const fate = fateOf(verdict);
@@ -78,7 +85,8 @@ export function showMatch(match, context) {
   ];
   const isVoided = ruling.doubt === "voided-finding";
   const voided = isVoided ? ruling.claims.filter(({ verdict }) => verdict.pinned && verdict.finding) : [];
-  const correction = correctionOf({ ...ruling, decisive: leading });
+  const decisive = ruling.claims.find((claim) => claim.signed?.id === leading.signed?.id);
+  const correction = correctionOf({ ...ruling, decisive });
   const time = match.claim.verdict.no_later_than;
 
   const receiptName = `${baseName(files[0].name ?? `entry-${index}`)}.jurat`;

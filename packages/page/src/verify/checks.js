@@ -12,6 +12,7 @@ import { underAnchor } from "../trust.js";
 import { match } from "./matching.js";
 import { inquireWithObjections } from "./objections.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
+import { linkedReceipts } from "./selection.js";
 
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
@@ -21,7 +22,7 @@ import { identifySigners, sortRevisions } from "./revisions.js";
 /** @import { Result } from "../headline.js" */
 /** @import { Evidence, Match } from "./matching.js" */
 /** @import { Checked } from "./revisions.js" */
-/** @import { Chosen } from "./selection.js" */
+/** @import { Chosen, Receipt } from "./selection.js" */
 /** @import { Sources } from "./sources.js" */
 
 const NO_FILE = unchecked("absent.file", "absent.file.advice");
@@ -40,12 +41,13 @@ export async function checkAll(chosen, task, { signal, sources }) {
   for (const [at, { sha256 }] of (await task.hash(unread, signal)).entries()) unread[at].sha256 = sha256;
 
   const { matches, orphans, skipped, manifests } = await match(chosen);
-  const standIns = chosen.flatMap(({ receipt }) => receipt?.standIn ?? []);
+  const receipts = [...chosen.flatMap(({ receipt }) => receipt ?? []), ...(await linkedReceipts(chosen))];
+  const standIns = receipts.flatMap(({ standIn }) => standIn ?? []);
   // A single file and a single receipt are meant for each other, whatever their names.
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
-  const pack = { standIns, withdrawals: await withdrawalsIn(chosen), findings: await findingsIn(chosen) };
+  const pack = { standIns, withdrawals: await withdrawalsIn(receipts), findings: await findingsIn(receipts) };
   const isPrivate = await privacyOf(sources ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
   const pictures = new Map(
@@ -72,11 +74,11 @@ export async function checkAll(chosen, task, { signal, sources }) {
   return { results: matches.length > 0 ? results : [], skipped };
 }
 
-/** Returns the genuine withdrawals whose receipts the reader has. @param {Chosen[]} chosen */
-async function withdrawalsIn(chosen) {
+/** Returns the genuine withdrawals whose receipts the reader has. @param {Receipt[]} receipts */
+async function withdrawalsIn(receipts) {
   const withdrawals = [];
-  for (const { receipt } of chosen) {
-    if (receipt?.type !== WITHDRAWAL_TYPE) continue;
+  for (const receipt of receipts) {
+    if (receipt.type !== WITHDRAWAL_TYPE) continue;
     const { bytes, digests } = receipt;
     const subject = { sha256: digests[0] ?? "" };
     const { verdict } = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, {}));
@@ -85,11 +87,11 @@ async function withdrawalsIn(chosen) {
   return withdrawals;
 }
 
-/** Returns the genuine findings whose receipts the reader has. They may be about another size of a photo. @param {Chosen[]} chosen */
-async function findingsIn(chosen) {
+/** Returns the genuine findings whose receipts the reader has. They may be about another size of a photo. @param {Receipt[]} receipts */
+async function findingsIn(receipts) {
   const findings = [];
-  for (const { receipt } of chosen) {
-    if (!receipt?.isFinding) continue;
+  for (const receipt of receipts) {
+    if (!receipt.isFinding) continue;
     const { bytes, digests } = receipt;
     const subject = { sha256: digests[0] ?? "" };
     const claim = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, pins(false)));

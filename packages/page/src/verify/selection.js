@@ -1,10 +1,12 @@
 // What a reader has chosen so far, sorted by what the files contain.
 
+import { fromBase64 } from "../../../js/src/bytes.js";
 import { natureOf } from "../../../js/src/nature.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
+import { baseName } from "../files.js";
 import { pictureOf } from "../picture.js";
 
 /** @import { StandIn } from "../../../js/src/packed.js" */
@@ -36,6 +38,7 @@ export const RECEIPT_SUFFIX = /(\.[0-9a-f]{8})?\.jurat$/i;
 const SNIFFED_BYTES = 16 * 1024;
 /** One more than a receipt can have. */
 const RECEIPT_BYTES = 1024 * 1024 + 1;
+const BAG_INFO_BYTES = 256 * 1024 * 1024;
 
 /** @param {Blob} file @param {number} length */
 export const beginning = async (file, length) => new Uint8Array(await file.slice(0, length).arrayBuffer());
@@ -79,6 +82,18 @@ function describe(bytes) {
     // The verdict says what is wrong with it.
     return { bytes, type: null, digests: [] };
   }
+}
+
+/** Returns the receipts about other sizes of photos that a pack keeps in its `bag-info.txt`. @param {Chosen[]} chosen */
+export async function linkedReceipts(chosen) {
+  const receipts = [];
+  for (const { file } of chosen.filter(({ path }) => baseName(path) === "bag-info.txt")) {
+    const text = new TextDecoder().decode(await beginning(file, BAG_INFO_BYTES).catch(() => undefined));
+    for (const [, base64] of text.matchAll(/^Jurat-Linked: .*:([\w+/=]+)\r?$/gm)) {
+      receipts.push(describe(fromBase64(base64) ?? new Uint8Array()));
+    }
+  }
+  return receipts;
 }
 
 /** @param {Chosen} chosen */
