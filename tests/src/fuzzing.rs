@@ -112,6 +112,12 @@ pub const TARGETS: &[Target] = &[
     },
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
+    Target {
+        name: "photo_statement",
+        body: files::photo_statement,
+        seeds: files::photo_statement_seeds,
+        memory: DECODER,
+    },
     Target { name: "pack", body: files::pack, seeds: files::pack_seeds, memory: ARCHIVE },
     Target { name: "picture", body: pictures::picture, seeds: pictures::picture_seeds, memory: PICTURES },
     Target { name: "photo_rows", body: pictures::list, seeds: pictures::list_seeds, memory: PICTURES },

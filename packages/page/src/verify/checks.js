@@ -2,6 +2,7 @@
 
 import { checkFile, checkFolder } from "../../../js/src/claim.js";
 import { children } from "../../../js/src/json.js";
+import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { unchecked } from "../headline.js";
 import { say } from "../language.js";
@@ -11,6 +12,7 @@ import { underAnchor } from "../trust.js";
 import { match } from "./matching.js";
 import { inquireWithObjections } from "./objections.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
+import { linkedReceipts } from "./selection.js";
 
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
@@ -20,7 +22,7 @@ import { identifySigners, sortRevisions } from "./revisions.js";
 /** @import { Result } from "../headline.js" */
 /** @import { Evidence, Match } from "./matching.js" */
 /** @import { Checked } from "./revisions.js" */
-/** @import { Chosen } from "./selection.js" */
+/** @import { Chosen, Receipt } from "./selection.js" */
 /** @import { Sources } from "./sources.js" */
 
 const NO_FILE = unchecked("absent.file", "absent.file.advice");
@@ -39,15 +41,18 @@ export async function checkAll(chosen, task, { signal, sources }) {
   for (const [at, { sha256 }] of (await task.hash(unread, signal)).entries()) unread[at].sha256 = sha256;
 
   const { matches, orphans, skipped, manifests } = await match(chosen);
-  const standIns = chosen.flatMap(({ receipt }) => receipt?.standIn ?? []);
+  const receipts = [...chosen.flatMap(({ receipt }) => receipt ?? []), ...(await linkedReceipts(chosen))];
+  const standIns = receipts.flatMap(({ standIn }) => standIn ?? []);
   // A single file and a single receipt are meant for each other, whatever their names.
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
-  const pack = { standIns, withdrawals: await withdrawalsIn(chosen) };
+  const pack = { standIns, withdrawals: await withdrawalsIn(receipts), findings: await findingsIn(receipts) };
   const isPrivate = await privacyOf(sources ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
-  const pictures = new Map(chosen.map(({ sha256, picture }) => [sha256, picture]));
+  const pictures = new Map(
+    chosen.map(({ sha256, picture }) => [sha256, picture && sha256 ? { ...picture, sha256 } : undefined]),
+  );
 
   /** @type {Result[]} */
   const results = [];
@@ -59,23 +64,40 @@ export async function checkAll(chosen, task, { signal, sources }) {
     const result = await (sources ? sources.ask(question) : question(null));
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
+  const claims = orphans.length > 0 ? results.flatMap(({ ruling }) => ruling?.claims ?? []) : [];
+  const sizes = new Set(claims.flatMap(({ signed }) => (signed ? digestsOfPhoto(signed.attestation) : [])));
   for (const { source } of orphans) {
+    // A pack has the findings about all sizes of a photo, but only the files that were packed.
+    if (source.receipt?.isFinding && source.receipt.digests.some((digest) => sizes.has(digest))) continue;
     results.push({ path: source.path, instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });
   }
   return { results: matches.length > 0 ? results : [], skipped };
 }
 
-/** Returns the genuine withdrawals whose receipts the reader has. @param {Chosen[]} chosen */
-async function withdrawalsIn(chosen) {
+/** Returns the genuine withdrawals whose receipts the reader has. @param {Receipt[]} receipts */
+async function withdrawalsIn(receipts) {
   const withdrawals = [];
-  for (const { receipt } of chosen) {
-    if (receipt?.type !== WITHDRAWAL_TYPE) continue;
+  for (const receipt of receipts) {
+    if (receipt.type !== WITHDRAWAL_TYPE) continue;
     const { bytes, digests } = receipt;
     const subject = { sha256: digests[0] ?? "" };
     const { verdict } = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, {}));
     if (verdict.valid) withdrawals.push(...digests.map((sha256) => ({ sha256, verdict })));
   }
   return withdrawals;
+}
+
+/** Returns the genuine findings whose receipts the reader has. They may be about another size of a photo. @param {Receipt[]} receipts */
+async function findingsIn(receipts) {
+  const findings = [];
+  for (const receipt of receipts) {
+    if (!receipt.isFinding) continue;
+    const { bytes, digests } = receipt;
+    const subject = { sha256: digests[0] ?? "" };
+    const claim = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, pins(false)));
+    if (claim.signed) findings.push({ ...claim, signed: claim.signed });
+  }
+  return findings;
 }
 
 /**
