@@ -17,6 +17,7 @@ mod proven;
 mod recovery;
 mod rejoin;
 mod term;
+mod timeout;
 mod transferring;
 mod view_changing;
 

@@ -7,7 +7,7 @@
 //! An extra checkpoint is an ordinary one at another sequence, and safety never depended on the interval. A council that
 //! orders its requests well within a term signs none.
 
-use super::{Mode, Replica};
+use super::{Mode, Replica, progress::has_passed};
 use crate::{Checkpoint, Sequence, StateDigest};
 
 /// The state that a replica needs for extra checkpoints.
@@ -55,7 +55,7 @@ impl Replica {
             // Half a timeout leaves room for a sync and a message before the first call.
             Mode::Active => {
                 let soon = self.now.elapsed.saturating_add(self.timeout() / 2);
-                self.idle_deadline().into_iter().chain(self.term_deadline()).any(|deadline| deadline <= soon)
+                has_passed(self.primary_deadline(), soon)
             }
         };
         // f + 1 members can end the view, but they need the others for a certificate.

@@ -167,7 +167,7 @@ impl Replica {
     /// Number of this replica's calls for a new view since it started, and the reason for the last one.
     #[must_use]
     pub const fn view_changes(&self) -> (u64, Option<ViewChangeReason>) {
-        self.progress.calls
+        (self.progress.calls, self.progress.last_call)
     }
 
     /// Number of refused messages, by reason.

@@ -88,7 +88,8 @@ impl Replica {
             self.make_stable(certificate.clone());
         }
         self.next_proposal = self.next_proposal.max(sequence.next());
-        self.progress.reset();
+        self.progress.stop();
+        self.progress.timeout.reset();
         self.lag.stalled = 0;
         self.lag.fetching = None;
         self.next_status = self.now.elapsed;

@@ -49,13 +49,9 @@ impl Call {
 impl Replica {
     /// Leaves the current view and calls for `view`.
     pub(super) fn call_for(&mut self, view: View, reason: ViewChangeReason) {
-        if self.ends_without_progress(reason) {
-            self.lengthen_timeout();
-        }
+        self.note_call(reason);
         self.move_to(view);
         self.mode = Mode::Changing { deadline: None };
-        self.progress.calls = (self.progress.calls.0 + 1, Some(reason));
-        self.progress.stop();
         // Lost calls are sent again in answer to a status.
         self.next_status = self.next_status.min(self.now.elapsed + self.config.status_interval);
         self.drop_early();
