@@ -109,6 +109,30 @@ fn with_complaints_agreement_holds() {
     assert_eq!(counterexample(&walk(start(), 5_000)), None);
 }
 
+/// Members 1 and 2 execute A and prepare C, while member 3 has accepted B. They then sign an extra checkpoint, which the
+/// traitor can complete for one of them, or show only in its call.
+#[test]
+fn with_extra_checkpoints_agreement_holds() {
+    let case = Case { size: 4, traitors: vec![0], change: None, asleep: None, view_changes: 2 };
+    let start = World::with_complaints(case).with_extra_checkpoints();
+    let said = ["Commit A at 1 in view 0", "PrePrepare C at 2 in view 0", "Prepare C at 2 in view 0"];
+    let script: Vec<String> = said.iter().flat_map(|what| told(&[1, 2], what)).collect();
+    let signed = start.play(&PREPARED).play_all(&script).play(&["1 loses patience", "2 loses patience"]);
+    assert_eq!(counterexample(&explore(signed.clone(), 2)), None);
+    assert_eq!(counterexample(&walk(signed.clone(), 2_000)), None);
+
+    let called = signed
+        .play_all(&told(&[2], "Checkpoint 1"))
+        .play_all(&told(&[1, 2, 3], "Complaint about 0"))
+        .play(&["2 -> 1: ViewChange to 1, prepared [\"C\"], stable 1"]);
+    assert_eq!(counterexample(&explore(called.clone(), 2)), None);
+
+    let said = ["ViewChange to 1", "NewView 1", "Prepare C at 2 in view 1", "Commit C at 2 in view 1"];
+    let decided = explore(called.play_all(&said.map(String::from)), 1);
+    assert_eq!(counterexample(&decided), None);
+    assert!(decided.discovery(DECIDED_IN[1]).is_some());
+}
+
 /// The same search must find a counterexample with one more traitor.
 #[test]
 fn with_two_traitors_a_counterexample_is_found() {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::Signature;
 use jurat_pbft::{
-    Batch, BatchDigest, CheckpointCertificate, Council, Message, NewView, Phase, PreparedCertificate,
-    Recipient, ReplicaId, Sequence, Signed, View, ViewChange, Vote,
+    Batch, BatchDigest, Checkpoint, CheckpointCertificate, Council, Message, NewView, Phase,
+    PreparedCertificate, Recipient, ReplicaId, Sequence, Signed, View, ViewChange, Vote,
 };
 
 use super::world::{World, fingerprint};
@@ -21,12 +21,13 @@ impl World {
         self.armed = self.heard.len();
         let (councils, traitors) = (self.councils.clone(), self.case.clone());
         for council in councils.iter() {
-            let (prepared, end) = (self.prepared(council), self.end(council));
+            let prepared = self.prepared(council);
+            let certified = self.certified(council);
             for traitor in traitors.traitors.iter().copied().filter(|traitor| council.contains(id(*traitor)))
             {
-                self.arm_for(traitor, council, &prepared, end.as_ref());
+                self.arm_for(traitor, council, &prepared, &certified);
             }
-            if end.is_none() {
+            if certified.iter().all(|stable| stable.checkpoint.next.is_none()) {
                 break;
             }
         }
@@ -40,15 +41,15 @@ impl World {
         traitor: usize,
         council: &Council,
         prepared: &[PreparedCertificate],
-        end: Option<&CheckpointCertificate>,
+        certified: &[CheckpointCertificate],
     ) {
         let epoch = council.epoch();
         if self.is_first(&(traitor, epoch)) {
             self.vote_for_all(traitor, council);
         }
-        let ends: Vec<_> = [None].into_iter().chain(end.cloned().map(Some)).collect();
+        let starts: Vec<_> = [None].into_iter().chain(certified.iter().cloned().map(Some)).collect();
         for view in 1..=self.case.view_changes {
-            for stable in &ends {
+            for stable in &starts {
                 let low = stable.as_ref().map_or(council.base(), CheckpointCertificate::sequence);
                 let shown = prepared.iter().filter(|shown| shown.sequence > low && shown.view < View(view));
                 for prepared in [Vec::new(), shown.cloned().collect()] {
@@ -61,9 +62,13 @@ impl World {
                 self.begin_view(traitor, council, View(view), stable.as_ref());
             }
         }
-        if let Some(end) = end.filter(|end| self.is_first(&(traitor, end))) {
-            let checkpoint = Message::Checkpoint(sign(council, traitor, end.checkpoint));
-            self.post(traitor, epoch, Recipient::All, &checkpoint);
+        // A traitor's signature on an extra checkpoint counts even without a quorum: f + 1 make the others sign too.
+        let extra = self.checkpoints(epoch).into_keys().filter(|checkpoint| checkpoint.next.is_none());
+        for checkpoint in extra.chain(certified.iter().map(|stable| stable.checkpoint)) {
+            if self.is_first(&(traitor, epoch, checkpoint)) {
+                let checkpoint = Message::Checkpoint(sign(council, traitor, checkpoint));
+                self.post(traitor, epoch, Recipient::All, &checkpoint);
+            }
         }
     }
 
@@ -92,27 +97,33 @@ impl World {
         self.used.insert(fingerprint(occasion))
     }
 
-    /// Returns proof of the end of an epoch, if only the traitors' signatures are missing.
-    fn end(&self, council: &Council) -> Option<CheckpointCertificate> {
-        let epoch = council.epoch();
+    /// Returns the certificates of all checkpoints that lack only the traitors' signatures.
+    fn certified(&self, council: &Council) -> Vec<CheckpointCertificate> {
         let traitors: Vec<usize> =
             self.case.traitors.iter().copied().filter(|traitor| council.contains(id(*traitor))).collect();
-        let checkpoints = self.checkpoints(epoch);
-        let (checkpoint, _) = checkpoints.iter().find(|(checkpoint, signers)| {
-            checkpoint.next.is_some() && signers.len() + traitors.len() >= council.quorum()
-        })?;
+        let mut checkpoints = self.checkpoints(council.epoch());
+        checkpoints.retain(|_, signers| signers.len() + traitors.len() >= council.quorum());
+        checkpoints.into_keys().map(|checkpoint| self.certify(council, &traitors, checkpoint)).collect()
+    }
+
+    fn certify(
+        &self,
+        council: &Council,
+        traitors: &[usize],
+        checkpoint: Checkpoint,
+    ) -> CheckpointCertificate {
         let mut signatures: BTreeMap<ReplicaId, Signature> = traitors
             .iter()
-            .map(|traitor| (id(*traitor), sign(council, *traitor, *checkpoint).signature))
+            .map(|traitor| (id(*traitor), sign(council, *traitor, checkpoint).signature))
             .collect();
-        for envelope in self.heard.values().filter(|envelope| envelope.epoch == epoch) {
+        for envelope in self.heard.values().filter(|envelope| envelope.epoch == council.epoch()) {
             if let Message::Checkpoint(said) = &envelope.message
-                && said.statement == *checkpoint
+                && said.statement == checkpoint
             {
                 signatures.insert(said.signer, said.signature);
             }
         }
-        Some(CheckpointCertificate { checkpoint: *checkpoint, signatures: signatures.into_iter().collect() })
+        CheckpointCertificate { checkpoint, signatures: signatures.into_iter().collect() }
     }
 
     /// Returns, for each sequence, the certificate of the highest view that can be created.

@@ -263,6 +263,15 @@ impl World {
         world
     }
 
+    /// Lets the members sign a checkpoint of their present state when they lose patience.
+    pub(crate) fn with_extra_checkpoints(mut self) -> Self {
+        for member in self.members.values_mut() {
+            Arc::make_mut(&mut member.replica).allow_extra_checkpoints(None);
+            member.fingerprint = fingerprint(&member.replica);
+        }
+        self
+    }
+
     fn linked(case: Case, connected: fn(ReplicaId) -> Input) -> Self {
         let honest = (0..case.processes().len()).filter(|i| !case.traitors.contains(i));
         let members = honest.map(|i| {
