@@ -11,7 +11,7 @@ use super::{
     Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,
     new_entries::{Bundle, NewEntries},
     snapshot::SnapshotChange,
-    subjects::term_rows,
+    subjects::{attestor_rows, subject_rows_of},
     tables::{Row, Table},
 };
 
@@ -126,11 +126,13 @@ impl Memory {
         if let (Ok(leaf), false) = (LeafIndex::new(first.value()), entries.is_empty()) {
             growing.batches.insert(leaf, (sequence, time));
         }
-        growing.terms.extend(term_rows(first.value(), &entries, keys));
+        growing.terms.extend(attestor_rows(first.value(), &entries));
         let full = self.edge.extend(entries.iter().map(LogEntry::leaf_hash));
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
         growing.sequences.insert(sequence, SequenceRecord { first, count: entries.len() as u64, record });
-        growing.entries.extend(&entries);
+        // The entries are released before their subjects take further memory, since a batch may have gigabytes.
+        growing.entries.extend(entries);
+        growing.terms.extend(subject_rows_of(keys));
         let size = self.edge.size();
         if subjects != growing.end.subjects {
             growing.subject_roots.insert(size, subjects);

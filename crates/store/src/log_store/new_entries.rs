@@ -116,9 +116,9 @@ impl NewEntries {
         Self::after(self.first + self.names.len() as u64, self.open.clone(), self.names.len())
     }
 
-    pub(super) fn extend(&mut self, entries: &[LogEntry]) {
+    pub(super) fn extend(&mut self, entries: Vec<LogEntry>) {
         // A loop of its own lets the processor wait for many rows of the table at once.
-        for entry in entries {
+        for entry in &entries {
             // The position always fits: 2^32 entries would take hundreds of GiB of memory.
             let row = (self.hash(&entry.name), u32::try_from(self.names.len()).unwrap_or(u32::MAX));
             self.positions.insert_unique(widened(row.0), row, |(hash, _)| widened(*hash));

@@ -44,11 +44,20 @@ pub(super) fn subject(term: SearchTerm) -> Option<Digest> {
 
 /// Returns the rows for the search terms of entries, whose subjects have these [keys](keys_of).
 pub(super) fn term_rows(first: u64, entries: &[LogEntry], keys: &SubjectBatch) -> impl Iterator<Item = Row> {
-    let attestors = indices(first).zip(entries).flat_map(|(index, entry)| {
+    subject_rows_of(keys).chain(attestor_rows(first, entries))
+}
+
+/// Returns the rows for all search terms of entries but their subjects. `first` is the index of the first entry.
+pub(super) fn attestor_rows(first: u64, entries: &[LogEntry]) -> impl Iterator<Item = Row> {
+    indices(first).zip(entries).flat_map(|(index, entry)| {
         let terms = entry.terms().iter().copied().filter(|term| subject(*term).is_none());
         terms.chain(mark_of(entry.bytes()).map(SearchTerm::Attestor)).map(move |term| row_of(term, index))
-    });
-    keys.keys().iter().map(|(key, index)| Table::Subjects.row(key, *index)).chain(attestors)
+    })
+}
+
+/// Returns the rows for subjects with these [keys](keys_of).
+pub(super) fn subject_rows_of(keys: &SubjectBatch) -> impl Iterator<Item = Row> {
+    keys.keys().iter().map(|(key, index)| Table::Subjects.row(key, *index))
 }
 
 /// Returns the row by which a search term finds an entry.
