@@ -22,12 +22,12 @@ pub fn standing_in(entry: &[u8]) -> Option<Standing> {
     Standing::decode(StandingEntry::decode(entry)?.record).ok()
 }
 
-/// Derives entries of standing, and remembers the last record that it made about each topic.
+/// Derives entries of standing, and remembers the last record that it made or read about each topic.
 #[derive(Default, Debug)]
 pub struct Recorder(BTreeMap<Topic, Standing>);
 
 impl Recorder {
-    /// Returns the last record that was made here about a topic.
+    /// Returns the last record that was made or read here about a topic.
     pub fn last(&self, topic: &Topic) -> Option<&Standing> {
         self.0.get(topic)
     }
@@ -77,7 +77,11 @@ impl Recorder {
         for topic in topics {
             let last = self.last(&topic).cloned().or_else(|| earlier(&topic));
             let present = registry.standing_on(&topic, last.as_ref(), occasion);
-            let Some(record) = present.filter(|present| Some(present) != last.as_ref()) else { continue };
+            let Some(record) = present.filter(|present| Some(present) != last.as_ref()) else {
+                // Each change of a federation compares the records of all seats, so they are read only once.
+                self.0.extend(last.map(|last| (topic, last)));
+                continue;
+            };
 
             let index = occasion.index + 1 + entries.len() as u64;
             entries.push(

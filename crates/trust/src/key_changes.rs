@@ -223,6 +223,7 @@ impl Registry {
         let mut revoked = alloc::vec![index];
         if self.rules.are_third() {
             // The person could otherwise go on signing with an earlier key that is still in its grace period.
+            let earlier = self.keys.working_before(index, self.time);
             let outlasts = |key: &Index<Key>| {
                 self.keys
                     .table
@@ -230,7 +231,7 @@ impl Registry {
                     .revocation
                     .is_some_and(|known| known.grace_until > revocation.grace_until)
             };
-            revoked.extend(self.keys.chain(index).take_while(|key| *key != index).filter(outlasts));
+            revoked.extend(earlier.into_iter().filter(outlasts));
         }
         for index in revoked {
             let revocation = self.retire_key(index, revocation);

@@ -155,6 +155,8 @@ pub(crate) struct Keys {
     by_key: BTreeMap<KeyBytes, Index<Key>>,
     /// The keys that followed a person's first key, oldest first.
     successors: BTreeMap<Index<Key>, Vec<Index<Key>>>,
+    /// For a person's first key, a later one before which all have stopped working. This only saves time.
+    first_working: BTreeMap<Index<Key>, Index<Key>>,
     /// Revocations under the fourth rules, also of keys that were never registered.
     pub(crate) notices: Table<Notice>,
     notices_by_key: BTreeMap<(KeyBytes, Revoker), Index<Notice>>,
@@ -228,10 +230,29 @@ impl Keys {
         core::iter::once(first).chain(self.successors.get(&first).into_iter().flatten().copied())
     }
 
-    /// Returns the key that replaced this one by one rotation.
-    pub(crate) fn successor(&self, key: Index<Key>) -> Option<Index<Key>> {
-        let successors = self.successors.get(&self.table.at(key).person)?;
-        successors.get(successors.partition_point(|other| *other <= key)).copied()
+    /// Returns this key and those that replaced it, oldest first.
+    pub(crate) fn chain_from(&self, key: Index<Key>) -> impl Iterator<Item = Index<Key>> {
+        let successors = self.successors.get(&self.table.at(key).person).map_or(&[][..], Vec::as_slice);
+        let later = &successors[successors.partition_point(|other| *other <= key)..];
+        core::iter::once(key).chain(later.iter().copied())
+    }
+
+    /// Returns the keys before this one in its chain that still work, oldest first. `now` must never decrease.
+    ///
+    /// No key ever works again, so the next search skips those that have stopped. Otherwise each of a batch's short
+    /// revocations could walk a long chain.
+    pub(crate) fn working_before(&mut self, key: Index<Key>, now: OrderedTime) -> Vec<Index<Key>> {
+        let person = self.table.at(key).person;
+        let start = self.first_working.get(&person).copied().unwrap_or(person);
+        let works =
+            |key: &Index<Key>| self.table.at(*key).revocation.is_none_or(|known| now <= known.grace_until);
+        let working: Vec<_> = self.chain_from(start).take_while(|other| *other < key).filter(works).collect();
+
+        let next_start = working.first().copied().unwrap_or(key);
+        if next_start > start {
+            self.first_working.insert(person, next_start);
+        }
+        working
     }
 
     pub(crate) fn standing(&self, key: &KeyBytes, at: OrderedTime) -> KeyStanding {

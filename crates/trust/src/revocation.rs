@@ -235,13 +235,22 @@ impl Registry {
         stolen_since: Option<OrderedTime>,
         events: &mut Vec<Event>,
     ) {
-        let chain: Vec<_> = self.keys.chain(first).take_while(|index| *index <= last).collect();
-        for index in chain {
+        for index in self.keys.working_before(first, self.time) {
             self.stop_key(index, self.time, events);
-            if index >= first {
-                self.note_revocation(index, stolen_since);
-            }
         }
+        let named: Vec<_> = self.keys.chain_from(first).take_while(|index| *index <= last).collect();
+        for index in named {
+            self.stop_key(index, self.time, events);
+            self.note_revocation(index, stolen_since);
+        }
+    }
+
+    /// Returns the number of keys in the chain that a revocation names, or 0 for any other act.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keys_in_chain(&self, act: &Act) -> usize {
+        let Act::RevokeKey { key, .. } = act else { return 0 };
+        self.keys.find(&key.into()).map_or(0, |key| self.keys.chain(key).count())
     }
 
     /// Records that a key's federation revoked it.

@@ -219,7 +219,7 @@ impl Registry {
             retired: last.retired.or(report.revoked_by.map(|_| occasion.index)),
         };
 
-        let next = place.and_then(|place| self.keys.successor(place));
+        let next = place.and_then(|place| self.keys.chain_from(place).nth(1));
         KeyRecord {
             key: *key,
             holder: report.federation.map(|federation| federation.id).zip(report.role),
