@@ -125,7 +125,7 @@ impl Handle {
             _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
         };
         let outcomes = self.submit_stamped(entries, wait, None, |_| ()).await?;
-        if outcomes.iter().any(|outcome| matches!(outcome, Err(Denial::Behind | Denial::RevocationWaits))) {
+        if outcomes.iter().any(|outcome| matches!(outcome, Err(Denial::Behind | Denial::PlaceTaken))) {
             return Err(SubmitError::Overloaded);
         }
         Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(futile)).collect())

@@ -26,7 +26,7 @@ pub fn of_denial(denial: &Denial) -> Problem {
             .retry_after(u32::try_from(wait.as_secs() + 1).unwrap_or(u32::MAX)),
         Denial::Unpaid(price) => problem(StatusCode::PAYMENT_REQUIRED, "stamp needed").price(*price),
         Denial::Growth(rejection) => of_order(&(**rejection).clone().into()),
-        Denial::RevocationWaits => problem(StatusCode::SERVICE_UNAVAILABLE, "overloaded").retry_after(1),
+        Denial::PlaceTaken => problem(StatusCode::SERVICE_UNAVAILABLE, "overloaded").retry_after(1),
         Denial::Behind => problem(StatusCode::SERVICE_UNAVAILABLE, "not ready").retry_after(1),
         Denial::DiskLow => {
             problem(StatusCode::SERVICE_UNAVAILABLE, "no room for strangers").retry_after(DISK_RETRY)
