@@ -3,9 +3,9 @@
 mod admitting;
 mod arrival;
 mod certifying;
-mod chain_revocations;
 mod changing;
 mod copying;
+mod costly_operations;
 pub(crate) mod dates;
 pub(crate) mod disaster;
 mod entries;
@@ -145,7 +145,7 @@ pub struct Core<L> {
     window: Window,
     meter: metering::Meter,
     admitting: admitting::Admitting,
-    places: chain_revocations::Places,
+    places: costly_operations::Places,
     /// The record with which those of standing start, once the log was seen to have it.
     start_record: Option<StandingRecord>,
     /// Keys of the attestors of entries that are copied or recovered.
@@ -168,6 +168,8 @@ pub struct Core<L> {
     pooled_from: Option<Sequence>,
     pauses: pausing::Pauses,
     pace: Pace,
+    /// Size of the largest checkpoint that lacked its quorum at the last housekeeping.
+    was_pending: TreeSize,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -214,7 +216,7 @@ impl<L: Ledger> Core<L> {
         Self {
             meter: metering::Meter::new(&registry, &history, &limits, Usage::default()),
             admitting: admitting::Admitting::default(),
-            places: chain_revocations::Places::default(),
+            places: costly_operations::Places::default(),
             start_record: None,
             dates: dates::Dates::new(ledger.certified()),
             history,
@@ -239,6 +241,7 @@ impl<L: Ledger> Core<L> {
             pooled_from: None,
             pauses: pausing::Pauses::default(),
             pace: Pace::default(),
+            was_pending: TreeSize::EMPTY,
             slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
@@ -423,7 +426,7 @@ impl<L: Ledger> Core<L> {
         self.pace.forget(member);
         self.pauses.forget(member);
         self.repeat_pause(Recipient::One(member));
-        self.send_waiting(member);
+        self.resume_entries(member);
         self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
             Input::ConnectedWithComplaints(member)
         } else {

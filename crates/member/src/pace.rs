@@ -12,16 +12,28 @@ use jurat_pbft::ReplicaId;
 const MAX_BATCHES: u64 = 16;
 /// Time by which an answer may be slower than the member's fastest one before the requests shrink, in milliseconds.
 const MAX_QUEUEING: u64 = 500;
+/// Time for which measurements outlast the last request, in milliseconds. The queues take a while to drain.
+const MEMORY: u64 = 10_000;
+/// Maximum time for which requests for single entries wait without a break, in delays of the line.
+const MAX_HOLD: u64 = 4;
 
 /// The measurements of each member that was asked for batches. Times are in milliseconds.
 #[derive(Debug, Default)]
-pub(crate) struct Pace(BTreeMap<ReplicaId, Source>);
+pub(crate) struct Pace {
+    sources: BTreeMap<ReplicaId, Source>,
+    /// Time at which an entry last arrived that a decided batch lacked.
+    supplied_at: u64,
+    /// End of the last period in which requests for single entries may wait.
+    held_until: u64,
+}
 
 #[derive(Debug)]
 struct Source {
     /// Number of batches in the next request.
     batches: u64,
     awaited: Awaited,
+    /// Time of the last request.
+    asked_at: u64,
     /// The shortest time from a request to its answer.
     fastest: u64,
     /// The longest such time. It fades with each answer.
@@ -40,16 +52,18 @@ enum Awaited {
 impl Pace {
     /// Records a request, and returns the number of batches for it.
     pub(crate) fn ask(&mut self, member: ReplicaId, now: u64) -> u64 {
-        let new = Source { batches: 1, awaited: Awaited::Nothing, fastest: u64::MAX, slowest: 0 };
-        let source = self.0.entry(member).or_insert(new);
+        let new =
+            Source { batches: 1, awaited: Awaited::Nothing, asked_at: now, fastest: u64::MAX, slowest: 0 };
+        let source = self.sources.entry(member).or_insert(new);
         source.awaited =
             if matches!(source.awaited, Awaited::Nothing) { Awaited::Since(now) } else { Awaited::Several };
+        source.asked_at = now;
         source.batches
     }
 
     /// Records an answer that has batches.
     pub(crate) fn note_answer(&mut self, member: ReplicaId, now: u64) {
-        let Some(source) = self.0.get_mut(&member) else { return };
+        let Some(source) = self.sources.get_mut(&member) else { return };
         let mut has_queued = true;
         if let Awaited::Since(asked_at) = std::mem::replace(&mut source.awaited, Awaited::Nothing) {
             let took = now.saturating_sub(asked_at);
@@ -63,14 +77,45 @@ impl Pace {
 
     /// Returns the time that the answers of more than `faulty` members have recently taken.
     pub(crate) fn slow_answer(&self, faulty: usize) -> u64 {
-        let mut times: Vec<_> = self.0.values().map(|source| source.slowest).collect();
+        let mut times: Vec<_> = self.sources.values().map(|source| source.slowest).collect();
         times.sort_unstable_by(|a, b| b.cmp(a));
         times.get(faulty).copied().unwrap_or(0)
     }
 
+    /// Records the arrival of entries that a decided batch lacked.
+    pub(crate) const fn note_supply(&mut self, now: u64) {
+        self.supplied_at = now;
+    }
+
+    /// Returns true if requests for single entries should wait, on a line that delays entries so long. They do while
+    /// missing ones are still arriving, or a copy is under way.
+    pub(crate) fn holds_back(&mut self, delay: u64, now: u64) -> bool {
+        let is_awaited = |source: &Source| {
+            !matches!(source.awaited, Awaited::Nothing) && now < source.asked_at + 2 * delay
+        };
+        if now >= self.supplied_at + delay && !self.sources.values().any(is_awaited) {
+            return false;
+        }
+        // A liar could supply one entry at a time, so requests pass for one delay after each hold.
+        if now >= self.held_until + delay {
+            self.held_until = now + MAX_HOLD * delay;
+        }
+        now < self.held_until
+    }
+
+    /// Forgets all measurements if no member was asked for a while. Returns true if it did.
+    pub(crate) fn expire(&mut self, now: u64) -> bool {
+        let is_old =
+            !self.sources.is_empty() && self.sources.values().all(|source| source.asked_at + MEMORY <= now);
+        if is_old {
+            self.sources.clear();
+        }
+        is_old
+    }
+
     /// Forgets the measurements of a member.
     pub(crate) fn forget(&mut self, member: ReplicaId) {
-        self.0.remove(&member);
+        self.sources.remove(&member);
     }
 }
 
@@ -89,6 +134,20 @@ mod tests {
         let mut pace = Pace::default();
         let batches = [900, 900, 900, 900, 900, 1_500, 1_500, 900].map(|took| answer(&mut pace, 0, took));
         assert_eq!(batches, [1, 2, 4, 8, 16, 16, 8, 4]);
+    }
+
+    #[test]
+    fn requests_wait_for_copies_and_for_entries_but_not_for_ever() {
+        let mut pace = Pace::default();
+        pace.ask(ReplicaId(0), 1_000);
+        assert_eq!([2_999, 3_000].map(|now| pace.holds_back(1_000, now)), [true, false]);
+
+        let trickled = [10_000, 13_999, 14_000, 14_999, 15_000].map(|now| {
+            pace.note_supply(now);
+            pace.holds_back(1_000, now)
+        });
+        assert_eq!(trickled, [true, true, false, false, true]);
+        assert_eq!([MEMORY, 1_000 + MEMORY].map(|now| pace.expire(now)), [false, true]);
     }
 
     #[test]

@@ -55,7 +55,7 @@ pub(super) enum Extra {
 struct Accounts {
     shares: BTreeMap<Account, Load>,
     lent: Load,
-    chain_revocations: BTreeMap<Account, usize>,
+    costly_operations: BTreeMap<Account, usize>,
 }
 
 impl Accounts {
@@ -70,8 +70,8 @@ impl Accounts {
         let usage = self.of(account);
         usage.entries += 1;
         usage.bytes += entry.bytes().0.len();
-        if entry.is_chain_revocation() {
-            *self.chain_revocations.entry(account).or_default() += 1;
+        if entry.is_costly() {
+            *self.costly_operations.entry(account).or_default() += 1;
         }
     }
 
@@ -79,8 +79,8 @@ impl Accounts {
         let usage = self.of(account);
         usage.entries -= 1;
         usage.bytes -= entry.bytes().0.len();
-        if entry.is_chain_revocation() {
-            self.chain_revocations.entry(account).and_modify(|count| *count -= 1);
+        if entry.is_costly() {
+            self.costly_operations.entry(account).and_modify(|count| *count -= 1);
         }
     }
 }
@@ -168,8 +168,8 @@ impl Pool {
         self.accounts.shares.get(&account).copied().unwrap_or_default()
     }
 
-    pub(super) fn chain_revocations_of(&self, account: Account) -> usize {
-        self.accounts.chain_revocations.get(&account).copied().unwrap_or(0)
+    pub(super) fn costly_operations_of(&self, account: Account) -> usize {
+        self.accounts.costly_operations.get(&account).copied().unwrap_or(0)
     }
 
     pub(super) fn account_of(&self, leaf: &Digest) -> Option<Account> {

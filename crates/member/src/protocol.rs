@@ -62,6 +62,8 @@ impl ProtocolVersion {
     pub const FIFTH: Self = Self(5);
     /// The first version in which a node that copies the log can ask for no new entries.
     pub(super) const PAUSES: Self = Self(6);
+    /// The first version whose members charge records of standing to their payers.
+    pub(super) const RECORDS: Self = Self(6);
 
     /// Number of the version.
     #[must_use]
@@ -337,7 +339,7 @@ mod tests {
         assert_eq!(messages.map(|message| Frame::Bulletins(message).since().number()), [4; 3]);
         let later = [Number::<1>(7).wrap(), Number::<2>(7).wrap(), Number::<65>(7).wrap()];
         assert_eq!(later.map(|message| Frame::Bulletins(message).since().number()), [5; 3]);
-        assert_eq!(Frame::Bulletins(Pause(true).wrap()).since().number(), 6);
+        assert_eq!(Frame::Bulletins(Pause::Begin.wrap()).since().number(), 6);
     }
 
     #[test]

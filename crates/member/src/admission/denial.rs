@@ -62,12 +62,12 @@ pub enum Denial {
     /// The registry has no room for the operation's records.
     #[error(transparent)]
     Growth(Box<Rejection>),
-    /// The place of a revocation that may change a chain of keys is taken.
+    /// The place of a costly operation is taken.
     #[error(
-        "another revocation with successors or with a grace period waits at this node, or has just been executed: submit \
-         again in a moment, or revoke only the key in use, at once"
+        "this node takes few erasures, and few revocations with successors or with a grace period, at a time: submit \
+         again in a moment. Revoking only the key in use, at once, never has to wait"
     )]
-    RevocationWaits,
+    PlaceTaken,
     /// The node would refuse the entry, but may lack batches that the council has.
     #[error(
         "this node may lack the council's latest decisions, so it can't judge the entry: submit again in a moment, or \
@@ -88,7 +88,7 @@ impl Denial {
     pub fn while_behind(self) -> Self {
         match self {
             // These ask for another try anyway.
-            Self::Unpaid(_) | Self::RevocationWaits | Self::DiskLow | Self::DiskFull => self,
+            Self::Unpaid(_) | Self::PlaceTaken | Self::DiskLow | Self::DiskFull => self,
             _ => Self::Behind,
         }
     }

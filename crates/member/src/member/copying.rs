@@ -13,9 +13,7 @@ use jurat_log::internal::StandingEntry;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{
-    DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pace::Pace, pool::Account,
-};
+use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pool::Account};
 
 /// Number of sequences behind a member above which a node requests the entries too.
 pub(super) const FAR: u64 = 32;
@@ -54,16 +52,15 @@ impl<L: Ledger> Core<L> {
     /// its links change.
     pub(super) fn review_currency(&mut self) {
         if self.is_current {
+            // The line may be another by the time that this node is behind again.
+            if !self.replica.is_following() && self.pace.expire(self.now.elapsed) {
+                self.replica.expect_answers_within(0);
+            }
             self.is_current = !self.is_catching_up();
             return;
         }
         let has = |reported: Sequence| reported.max(self.replica.reached()) <= self.replica.executed();
         self.is_current = self.reported_by_quorum().is_some_and(has) && !self.is_catching_up();
-        if self.is_current && !self.replica.is_following() {
-            // The line may be another by the time that this node is behind again.
-            self.pace = Pace::default();
-            self.replica.expect_answers_within(0);
-        }
     }
 
     /// Returns true while this node lacks so much of the log that it can't tell what the log contains.
@@ -97,14 +94,42 @@ impl<L: Ledger> Core<L> {
         else {
             return (to, frame);
         };
-        let last = match &self.pauses.skipped {
-            _ if self.version_of(member) < ProtocolVersion::COPIES => return (to, frame),
-            Some(skipped) if first <= *skipped.end() && last >= *skipped.start() => last.min(*skipped.end()),
-            _ if self.is_far_behind(member) && self.pooled_from.is_none_or(|pooled| first < pooled) => last,
-            _ => return (to, frame),
-        };
+        if self.version_of(member) < ProtocolVersion::COPIES {
+            return (to, frame);
+        }
+        let Some(last) = self.last_to_copy(member, first, last) else { return (to, frame) };
         let batches = self.pace.ask(member, self.now.elapsed);
         (to, Frame::FetchBatches(first, last.min(first.plus(batches - 1))))
+    }
+
+    /// Returns the end of the part of a range whose entries this node probably lacks, or `None` if it needs only decisions.
+    fn last_to_copy(&mut self, member: ReplicaId, first: Sequence, last: Sequence) -> Option<Sequence> {
+        let gap_end = self.end_of_gap();
+        // Members' gaps end at slightly different batches, so a missing entry near there says nothing about later ones.
+        if let Some(end) = gap_end.filter(|end| self.replica.executed() < end.plus(FAR)) {
+            self.pooled_from = Some(self.pooled_from.map_or(end.next(), |pooled| pooled.min(end.next())));
+        }
+
+        let is_in_gap = gap_end.is_none_or(|end| first <= end);
+        let is_skipped = is_in_gap && self.pauses.skipped_from.is_some_and(|skipped| skipped <= last);
+        let is_pooled = self.pooled_from.is_some_and(|pooled| pooled <= first);
+        if !is_skipped && (is_pooled || !self.is_far_behind(member)) {
+            return None;
+        }
+        Some(gap_end.filter(|_| is_in_gap).map_or(last, |end| last.min(end)))
+    }
+
+    /// Returns true while a slow line is busy with entries that this node needs. The missing ones are then probably in
+    /// its queues, and a request would bring them twice.
+    pub(super) fn is_line_busy(&mut self) -> bool {
+        let delay = self.line_delay();
+        delay > self.limits.fetch_delay && self.pace.holds_back(delay, self.now.elapsed)
+    }
+
+    /// Returns the time that copies have recently taken on this node's line, in milliseconds.
+    pub(super) fn line_delay(&self) -> u64 {
+        let measured = self.pace.slow_answer(self.replica.council().max_faulty());
+        measured.min(self.limits.overdue.saturating_mul(2))
     }
 
     fn is_far_behind(&self, member: ReplicaId) -> bool {
@@ -204,6 +229,7 @@ impl<L: Ledger> Core<L> {
             };
             let needed =
                 jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed).collect();
+            self.pace.note_supply(self.now.elapsed);
             let held = self.hold_decided(needed).requests;
             let requests = held.into_iter().map(|(_, request, size)| (request, size)).collect();
             self.consensus(Input::Proven(proven, requests));

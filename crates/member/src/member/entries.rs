@@ -104,6 +104,9 @@ impl<L: Ledger> Core<L> {
         if !unknown.is_empty() {
             self.effects.check.push((from, unknown));
         }
+        if !decided.is_empty() {
+            self.pace.note_supply(now);
+        }
         let held = self.hold_decided(decided);
         self.offer(held);
     }
@@ -188,10 +191,20 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(super) fn send_fetches(&mut self) {
-        let (now, primary) = (self.now.elapsed, self.replica.primary());
-        // A new view has one timeout in all, which a silent member must not use up.
-        let patience = self.limits.overdue / if self.begins_view() { 4 } else { 1 };
+        let now = self.now.elapsed;
         let due: Vec<_> = self.fetches.extract_if(.., |(due, ..)| *due <= now).collect();
+        // The replica repeats its wishes with each status.
+        if due.is_empty() || (self.is_line_busy() && !self.begins_view()) {
+            return;
+        }
+
+        let primary = self.replica.primary();
+        // A new view has one timeout in all, which a silent member must not use up.
+        let patience = if self.begins_view() {
+            self.limits.overdue / 4
+        } else {
+            self.limits.overdue.max(self.line_delay())
+        };
         for (_, ask, mut missing) in due {
             missing.retain(|leaf| {
                 // A primary that makes its copy wait only delays its own proposal, which it can do anyway.

@@ -121,25 +121,23 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Derives entries of standing from the registry and the log's last records. Halts if the log can't be read.
-    /// Also returns the bytes of the records that it has read.
     fn standings(
         &mut self,
         derive: impl FnOnce(&mut Registry, Earlier<'_>) -> Vec<Vec<u8>>,
-    ) -> (Vec<CheckedEntry>, usize) {
-        let (failure, read) = (Cell::new(None), Cell::new(0));
+    ) -> Vec<CheckedEntry> {
+        let failure = Cell::new(None);
         let entries = derive(&mut self.registry, &|topic| {
             if *topic == Topic::Start && self.start_record.is_some() {
                 return self.start_record.clone();
             }
             let last = self.ledger.last_about(&standing_subject(topic));
             let last = last.map_err(|error| failure.set(Some(error))).ok()??;
-            read.set(read.get() + last.0.len());
             standing_in(&last.0)
         });
         if let Some(error) = failure.take() {
             self.halt(error);
         }
-        (entries.into_iter().map(CheckedEntry::derived).collect(), read.get())
+        entries.into_iter().map(CheckedEntry::derived).collect()
     }
 
     /// Checks that the ledger finds the records of standing once they have started. Otherwise they would start again.
@@ -175,7 +173,7 @@ impl<L: Ledger> Core<L> {
         let epoch = self.history.council().epoch();
         if self.stamp.is_some_and(|last| last.epoch != epoch.0) {
             let roster = self.history.roster(epoch);
-            let (records, _) = self
+            let records = self
                 .standings(|registry, earlier| recorder.after_change(registry, roster, time_index, earlier));
             folded.logged.extend(records);
         }
@@ -192,16 +190,11 @@ impl<L: Ledger> Core<L> {
                     let occasion = self.registry.occasion(time_index + 1 + folded.logged.len() as u64);
                     self.apply_operation(&operation, at).map_err(OrderRefusal::Operation).map(|made| {
                         decisions.extend(made);
-                        let read;
-                        (standings, read) = self.standings(|registry, earlier| {
+                        standings = self.standings(|registry, earlier| {
                             recorder.after_operation(registry, operation.operation(), occasion, earlier)
                         });
-                        let mut bytes: usize = standings.iter().map(|record| record.bytes().0.len()).sum();
-                        // With the same date again, it writes nothing but reads the whole chain.
-                        if entry.is_chain_revocation() {
-                            bytes = bytes.max(read);
-                            self.places.rest_after(bytes, self.now.elapsed);
-                        }
+                        let written = standings.iter().map(|record| record.bytes().0.len()).sum();
+                        let bytes = self.settle_cost(&operation.operation().act, written);
                         folded.operations.push(operation);
                         folded.records.push((*entry.leaf(), bytes));
                     })

@@ -80,15 +80,17 @@ impl<L: Ledger> Core<L> {
                 .frames
                 .extend(last.map(|signatures| (Recipient::All, Frame::Signatures(signatures))));
             self.effects.frames.push((self.source_of_checkpoints(), Frame::FetchCheckpoint(size.value())));
+            self.was_pending = size;
         }
     }
 
-    /// Returns the members to ask for a certified checkpoint. All of them would answer a node that catches up, and take a
-    /// large part of its line, so it asks them in turn.
+    /// Returns the members to ask for a certified checkpoint. A node that is busy or catches up always lacks one, and the
+    /// answers of all would take a large part of its line. So it asks them in turn, unless a checkpoint is overdue.
     fn source_of_checkpoints(&self) -> Recipient {
         let members = self.history.council().members().filter(|id| self.replica.is_connected(*id));
         let members: Vec<_> = members.collect();
-        if members.is_empty() || !self.is_catching_up() {
+        let is_overdue = self.cosigning.certified() < self.was_pending && !self.is_catching_up();
+        if members.is_empty() || is_overdue {
             return Recipient::All;
         }
         let turn = usize::try_from(self.now.elapsed / self.limits.housekeeping.max(1)).unwrap_or(0);

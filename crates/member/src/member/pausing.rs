@@ -3,8 +3,11 @@
 //! It would drop most of them and copy them again later, so it would never catch up on a line that is half full. Only
 //! the node itself can ask, and nobody waits for its vote meanwhile: if the council needs it, the log stands still until
 //! it has caught up.
+//!
+//! A pause or a broken link leaves a *gap*: batches whose entries the node has not been sent. Each member reports where
+//! that gap ends, so that the node copies the entries of those batches and of no later ones.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::collections::BTreeMap;
 
 use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
@@ -18,9 +21,16 @@ const VERY_FAR: u64 = 4 * FAR;
 /// Number of intervals of housekeeping after which a request expires. Its end may have been lost.
 const LEASE: u64 = 6;
 
-/// True while the sender wants no new entries. It repeats that with each housekeeping.
+/// A frame about the entries that members send without a request.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Pause(pub bool);
+pub enum Pause {
+    /// The sender wants new entries again.
+    End,
+    /// The sender wants no new entries. It repeats that with each housekeeping.
+    Begin,
+    /// The sender has sent, or will send, all entries of its clients that are ordered after this sequence.
+    SentAfter(Sequence),
+}
 
 impl Extension for Pause {
     const KIND: u8 = 3;
@@ -33,16 +43,23 @@ pub(super) struct Pauses {
     is_asking: bool,
     /// Number of entries that had found no room in the pool at the last review.
     overflowed: u64,
-    /// The batches whose entries this node's last pause has probably kept from it.
-    pub(super) skipped: Option<RangeInclusive<Sequence>>,
+    /// The first batch whose entries this node's last pause has probably kept from it, until it has crossed that gap.
+    pub(super) skipped_from: Option<Sequence>,
+    /// Each member's report since this node's last pause, on their present link.
+    sent_after: BTreeMap<ReplicaId, Sequence>,
     /// The other nodes that have asked, each with the time at which its request expires.
     granted: BTreeMap<ReplicaId, u64>,
 }
 
 impl Pauses {
-    /// Forgets the request of a node whose link has ended, or was replaced.
+    pub(super) fn is_granted_to(&self, member: ReplicaId) -> bool {
+        self.granted.contains_key(&member)
+    }
+
+    /// Forgets the request and the report of a node whose link has ended, or was replaced.
     pub(super) fn forget(&mut self, member: ReplicaId) {
         self.granted.remove(&member);
+        self.sent_after.remove(&member);
     }
 }
 
@@ -53,22 +70,60 @@ impl<L: Ledger> Core<L> {
         if !self.pauses.granted.keys().any(|member| council.contains(*member)) {
             return self.spread(Recipient::All, entries);
         }
-        let wants = |id: &ReplicaId| *id != self.replica.id() && !self.pauses.granted.contains_key(id);
+        let wants = |id: &ReplicaId| *id != self.replica.id() && !self.pauses.is_granted_to(*id);
         for member in council.members().filter(wants).collect::<Vec<_>>() {
             self.spread(Recipient::One(member), entries.clone());
         }
     }
 
-    pub(super) fn on_pause(&mut self, from: ReplicaId, Pause(is_wanted): Pause) {
-        if is_wanted {
-            self.pauses.granted.insert(from, self.now.elapsed + LEASE * self.limits.housekeeping);
-        } else if self.pauses.granted.remove(&from).is_some() {
-            self.send_waiting(from);
+    pub(super) fn on_pause(&mut self, from: ReplicaId, pause: Pause) {
+        match pause {
+            Pause::Begin => {
+                self.pauses.granted.insert(from, self.now.elapsed + LEASE * self.limits.housekeeping);
+            }
+            Pause::End if self.pauses.granted.remove(&from).is_some() => self.resume_entries(from),
+            // The pause has expired, and the node has ignored the report of that.
+            Pause::End => self.report_gap(from),
+            Pause::SentAfter(sequence) => {
+                self.pauses.sent_after.insert(from, sequence);
+            }
         }
+    }
+
+    /// Sends this node's waiting entries to a member that has got none for a while.
+    pub(super) fn resume_entries(&mut self, to: ReplicaId) {
+        self.send_waiting(to);
+        self.report_gap(to);
+    }
+
+    fn report_gap(&mut self, to: ReplicaId) {
+        self.tell_pause(Recipient::One(to), Pause::SentAfter(self.replica.executed()));
+    }
+
+    /// Returns the last batch whose entries more than f members have not sent to this node. Returns `None` during a pause,
+    /// and if members don't report it.
+    pub(super) fn end_of_gap(&self) -> Option<Sequence> {
+        if self.pauses.is_asking || !self.all_can_pause() {
+            return None;
+        }
+        // The gap is open until the reports have arrived.
+        let end = |id| self.pauses.sent_after.get(&id).copied().unwrap_or(Sequence(u64::MAX));
+        let council = self.history.council();
+        let mut ends: Vec<_> =
+            council.members().filter(|id| self.replica.is_connected(*id)).map(end).collect();
+        ends.sort_unstable_by(|one, other| other.cmp(one));
+        ends.get(council.max_faulty()).copied()
     }
 
     /// Begins or ends this node's pause.
     pub(super) fn review_pause(&mut self) {
+        if self.pauses.skipped_from.is_some()
+            && !self.pauses.is_asking
+            && self.end_of_gap().is_none_or(|end| end <= self.replica.executed())
+        {
+            self.pauses.skipped_from = None;
+        }
+
         let overflowed = self.counters.overflowed_entries;
         let has_dropped = std::mem::replace(&mut self.pauses.overflowed, overflowed) < overflowed;
         let is_wanted = match self.standing() {
@@ -89,14 +144,12 @@ impl<L: Ledger> Core<L> {
         }
 
         self.pauses.is_asking = is_wanted;
-        self.tell_pause(Recipient::All);
-        // The members have sent or skipped the entries of about this sequence by the time that they hear of it.
-        let heard_at = self.replica.reached().plus(self.limits.consensus.max_in_flight);
+        self.pauses.sent_after.clear();
+        self.tell_pause(Recipient::All, if is_wanted { Pause::Begin } else { Pause::End });
         if is_wanted {
-            self.pauses.skipped = Some(heard_at..=Sequence(u64::MAX));
-        } else {
-            self.pauses.skipped = self.pauses.skipped.take().map(|skipped| *skipped.start()..=heard_at);
-            self.pooled_from = Some(heard_at.next());
+            // The members have sent the entries up to about this sequence by the time that they hear of the pause.
+            let heard_at = self.replica.reached().plus(self.limits.consensus.max_in_flight);
+            self.pauses.skipped_from.get_or_insert(heard_at);
         }
     }
 
@@ -109,19 +162,19 @@ impl<L: Ledger> Core<L> {
     /// Asks for a pause again, if this node has one.
     pub(super) fn repeat_pause(&mut self, to: Recipient) {
         if self.pauses.is_asking {
-            self.tell_pause(to);
+            self.tell_pause(to, Pause::Begin);
         }
     }
 
-    fn tell_pause(&mut self, to: Recipient) {
-        self.effects.frames.push((to, Frame::Bulletins(Pause(self.pauses.is_asking).wrap())));
+    fn tell_pause(&mut self, to: Recipient, pause: Pause) {
+        self.effects.frames.push((to, Frame::Bulletins(pause.wrap())));
     }
 
     /// Ends the pauses that were not asked for again.
     pub(super) fn expire_pauses(&mut self) {
         let now = self.now.elapsed;
         for (member, _) in self.pauses.granted.extract_if(.., |_, until| *until <= now).collect::<Vec<_>>() {
-            self.send_waiting(member);
+            self.resume_entries(member);
         }
     }
 }

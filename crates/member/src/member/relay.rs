@@ -81,8 +81,8 @@ impl<L: Ledger> Core<L> {
         // No copy is under way if the entry's sender has no link, so the primary gets that one even over a slow link.
         let sender = self.pool.account_of(&overdue[0].0).filter(|account| *account != self.own_account());
         let is_orphan = sender.is_some_and(|account| !self.replica.is_connected(account.member()));
-        let is_linked = |id: &ReplicaId| self.replica.is_connected(*id);
-        for member in self.history.council().members().filter(is_linked).collect::<Vec<_>>() {
+        let listens = |id: &ReplicaId| self.replica.is_connected(*id) && !self.pauses.is_granted_to(*id);
+        for member in self.history.council().members().filter(listens).collect::<Vec<_>>() {
             let may_lead = !knows_primary || member == self.replica.primary();
             let count = match (self.slow_links.contains(&member), may_lead) {
                 (false, true) => overdue.len(),
@@ -93,8 +93,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Sends this node's waiting entries to a member that has got none for a while. One that returns often receives them
-    /// from the primary instead.
+    /// Sends this node's waiting entries to a member. One that needs this often receives them from the primary instead.
     pub(super) fn send_waiting(&mut self, to: ReplicaId) {
         let now = self.now.elapsed;
         // Only members order waiting entries.

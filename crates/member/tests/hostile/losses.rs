@@ -255,7 +255,7 @@ fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_after
         let mut net = council(NOBODY, 0);
         net.stop(0);
         net.stop(2);
-        tell(&mut net, 3, 1, &Pause(true));
+        tell(&mut net, 3, 1, &Pause::Begin);
         net.submit(1, &commitment(0));
         net.run(1_000);
         assert_eq!(net.cores[&3].view().waiting_entries, 0);
@@ -263,7 +263,7 @@ fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_after
         if is_end_lost {
             net.run(2_600);
         } else {
-            tell(&mut net, 3, 1, &Pause(false));
+            tell(&mut net, 3, 1, &Pause::End);
         }
         net.run(5);
         assert_eq!(net.cores[&3].view().waiting_entries, 1);

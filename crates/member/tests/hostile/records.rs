@@ -3,12 +3,14 @@
 use jurat_council::internal::standing_subject;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, Sealed, internal::Denial};
-use jurat_pbft::{BatchTime, Config, Now};
+use jurat_member::{
+    CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, ProtocolVersion, Sealed, internal::Denial,
+};
+use jurat_pbft::{BatchTime, Config, Now, ReplicaId};
 use jurat_trust::{
-    Act, Action, Description, Draft, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY, Name, NewTeam,
-    Operation, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
-    internal::{Payer, Topic, WriterMode, WriterPolicy},
+    Act, Action, ActionType, Description, Draft, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY, Name,
+    NewTeam, Operation, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
+    internal::{ERASE, Payer, Topic, WriterMode, WriterPolicy},
 };
 use proptest::{
     collection::vec,
@@ -108,7 +110,7 @@ impl Log {
         assert_eq!(charged, logged);
     }
 
-    /// Submits revocations a second after the last. They are also charged for records that they only read.
+    /// Submits revocations a second after the last. They are also charged for the keys whose records stay the same.
     fn revoke(&mut self, entries: Vec<CheckedEntry>) -> Cost {
         self.now += 1_000;
         let cost = self.execute(entries);
@@ -309,7 +311,7 @@ fn a_strangers_revocation_with_the_same_date_pays_for_the_chain_and_waits_for_it
     let [first, repeat] = [(); 2].map(|()| log.revocation(&stolen, Kind::SameDate));
     log.revoke(vec![first]);
     assert_eq!(log.execute(vec![repeat.clone()]).logged, 0);
-    assert_eq!(log.core.take_denied(), [(*repeat.leaf(), Denial::RevocationWaits)]);
+    assert_eq!(log.core.take_denied(), [(*repeat.leaf(), Denial::PlaceTaken)]);
 
     log.now += MILLIS_PER_DAY;
     let Cost { logged, charged } = log.revoke(vec![repeat.clone()]);
@@ -338,30 +340,73 @@ fn a_stolen_key_is_stopped_after_its_successor_has_revoked_itself_and_the_allowa
     }
 }
 
-/// A member of an earlier release counts no records, and would wait for its clients' entries until midnight.
-#[test]
-fn records_close_the_door_to_clients_but_not_to_other_members() {
-    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
+/// Lets a hostile member hand in revocations whose records exceed the allowance, while their own bytes don't. Returns
+/// true if the last one is logged.
+fn logs_beyond_the_records(net: &mut Net) -> bool {
     let admin = KeySet::new([key(0).verifying_key()], 1).unwrap();
     let settings = Settings::new(Name::new("x").unwrap());
     let register = Act::Register(Registration { admin, teams: Vec::new(), settings });
     let enrol = Act::AddAttestors { keys: vec![key(1).verifying_key()] };
     let mut entries = vec![
-        operation(&net, STRANGER, 1, register, &[key(0)]),
-        operation(&net, STRANGER, 1, enrol, &[key(0), key(1)]),
+        operation(net, STRANGER, 1, register, &[key(0)]),
+        operation(net, STRANGER, 1, enrol, &[key(0), key(1)]),
     ];
-    entries.extend(chain_revocations(&net, 45).into_iter().skip(1));
-    for part in entries.chunks(2) {
-        net.hand_in(&[0, 1, 2], part);
-        net.run(30);
+    entries.extend(chain_revocations(net, 56).into_iter().skip(1));
+    for entry in entries.chunks(1) {
+        net.hand_in(&[0, 1, 2], entry);
+        net.run(15);
     }
-    assert!(net.cores[&1].door().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
+    net.is_logged(entries.last().unwrap())
+}
+
+#[test]
+fn records_close_the_door_to_clients_and_to_the_repeated_revocations_of_members() {
+    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
+    // The hostile member claims to run an earlier release.
+    for id in 0..3 {
+        net.step(id, Event::Speaks(ReplicaId(3), ProtocolVersion::FIFTH));
+    }
+    assert!(!logs_beyond_the_records(&mut net));
 
     let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
     net.submit(1, &of_client);
     net.hand_in(&[0, 1, 2], std::slice::from_ref(&of_member));
-    net.run(100);
+    net.run(6_000);
     assert_eq!((net.is_logged(&of_client), net.is_logged(&of_member), net.view()), (false, true, 0));
+}
+
+/// Members of an earlier release count no records, and would wait for their clients' entries until midnight.
+#[test]
+fn members_are_not_held_to_records_on_a_day_that_began_with_several_older_ones() {
+    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
+    let upgrade = |net: &mut Net, version| {
+        for id in 0..3 {
+            net.step(id, Event::Speaks(ReplicaId(2), version));
+            net.step(id, Event::Speaks(ReplicaId(3), version));
+        }
+    };
+    upgrade(&mut net, ProtocolVersion::FIFTH);
+    net.submit(1, &attestation(0, 0));
+    net.run(100);
+    upgrade(&mut net, ProtocolVersion::NEWEST);
+    assert!(logs_beyond_the_records(&mut net));
+}
+
+#[test]
+fn a_primary_orders_one_erasure_in_a_batch() {
+    for (count, executed) in [(1, 1), (2, 0)] {
+        let mut net = Net::new(0, 1);
+        let erasure = |number| {
+            let (action, text) = (ActionType::new(ERASE).unwrap(), Description::new("x").unwrap());
+            let draft =
+                Draft::new(TeamId::none(), vec![], action, text, vec![], OrderedTime(START).plus_days(1));
+            operation(&net, STRANGER, number, Act::Propose(draft.unwrap()), &[key(0)])
+        };
+        let batch: Vec<_> = (1..=count).map(erasure).collect();
+        net.propose(&[1, 2, 3], 1, &batch);
+        net.run(10);
+        assert_eq!(net.cores[&1].replica().executed().0, executed);
+    }
 }
 
 #[test]
@@ -394,7 +439,7 @@ fn strangers_leave_a_place_for_a_known_federation() {
     }
     burst.push(log.revocation(&stolen, Kind::NewDate));
     log.execute(burst.clone());
-    assert_eq!(log.core.take_denied(), [(*burst[16].leaf(), Denial::RevocationWaits)]);
+    assert_eq!(log.core.take_denied(), [(*burst[16].leaf(), Denial::PlaceTaken)]);
     assert!(!log.works(&stolen));
 }
 
@@ -430,7 +475,7 @@ fn repeated_revocations_leave_a_place_for_a_first_one() {
 
     let burst = [&revoked, &revoked, &in_use].map(|key| log.revocation(key, Kind::NewDate));
     log.revoke(burst.to_vec());
-    assert_eq!(log.core.take_denied(), [(*burst[1].leaf(), Denial::RevocationWaits)]);
+    assert_eq!(log.core.take_denied(), [(*burst[1].leaf(), Denial::PlaceTaken)]);
     assert!(!log.is_in_use(&in_use));
 }
 

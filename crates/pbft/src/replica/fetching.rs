@@ -147,10 +147,11 @@ impl Fetching {
         self.failed.remove(&member);
     }
 
-    /// Returns the member that delays everything else, if others have been faster.
-    fn straggler(&self, now: u64) -> Option<ReplicaId> {
+    /// Returns the member that delays everything else, if others have been faster and it has had `min_patience`.
+    fn straggler(&self, now: u64, min_patience: u64) -> Option<ReplicaId> {
         let (member, first) = self.asked.iter().min_by_key(|(_, asked)| asked.from)?;
-        (first.overtaken >= OVERTAKEN && self.is_slow(first, now)).then_some(*member)
+        let has_had_time = self.is_slow(first, now) && now.saturating_sub(first.since) >= min_patience;
+        (first.overtaken >= OVERTAKEN && has_had_time).then_some(*member)
     }
 
     fn fail(&mut self, member: ReplicaId, now: u64, interval: u64) {
@@ -214,7 +215,7 @@ impl Replica {
         };
         if questions.is_empty()
             && ahead.keys().any(is_idle)
-            && let Some(straggler) = fetching.straggler(now)
+            && let Some(straggler) = fetching.straggler(now, self.lag.min_patience)
         {
             fetching.fail(straggler, now, interval);
             questions = self.divide(&mut fetching, &ahead);
@@ -242,7 +243,11 @@ impl Replica {
         // Requests that merely wait to be ordered don't count: a busy council's would fill the space for good.
         let later = self.slots.range(self.delivered.next()..);
         let is_full = later.map(|(_, slot)| slot.fetched_bytes).sum::<usize>() > MAX_BYTES_AHEAD;
-        let high = self.delivered.plus(if is_full { RANGE } else { self.config.window });
+        let mut high = self.delivered.plus(if is_full { RANGE } else { self.config.window });
+        // Decisions of the next epoch would be dropped, or requested again when that begins.
+        if let Some((link, _)) = self.lag.links.first() {
+            high = high.min(link.sequence());
+        }
         let mut free: Vec<(u64, ReplicaId, Sequence)> = ahead
             .iter()
             .filter(|(member, _)| !fetching.asked.contains_key(member))

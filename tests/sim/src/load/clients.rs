@@ -91,9 +91,9 @@ pub struct Report {
     pub(super) end: u64,
     /// Time from the end of the disturbance until the last member votes, and lacks only the batches in flight.
     pub back_after: Option<u64>,
-    /// Number of distinct entries that have reached the last member since the disturbance began.
+    /// Bytes of the distinct entries that have reached the last member since the disturbance began.
     pub received: u64,
-    /// Number of further copies of these entries.
+    /// Bytes of further copies of these entries.
     pub received_again: u64,
     /// The highest view of a member.
     pub views: u64,
@@ -147,7 +147,7 @@ impl fmt::Display for Report {
             self.back_after.map_or_else(|| "is not back".into(), |after| format!("is back after {after} ms"));
         writeln!(
             f,
-            "the last member {back}; it got {received} entries, and {received_again} further copies"
+            "the last member {back}; it got {received} bytes of entries, and {received_again} of further copies"
         )?;
         write!(f, "{views} view changes, {refused} refusals, {used} % of the lines' limit; kB:")?;
         self.bytes.iter().try_for_each(|(kind, bytes)| write!(f, " {kind} {}", bytes / 1_000))

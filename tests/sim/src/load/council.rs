@@ -236,10 +236,10 @@ impl<'a> Council<'a> {
             Frame::Batches(batches) => batches.iter().flat_map(|batch| batch.entries.clone()).collect(),
             _ => entries_in(frame).unwrap_or_default(),
         };
-        for leaf in jurat_log::leaf_hashes(&entries) {
+        for (leaf, entry) in jurat_log::leaf_hashes(&entries).into_iter().zip(&entries) {
             let is_new = self.received.insert(leaf);
-            self.report.received += u64::from(is_new);
-            self.report.received_again += u64::from(!is_new);
+            let count = if is_new { &mut self.report.received } else { &mut self.report.received_again };
+            *count += entry.0.len() as u64;
         }
     }
 
