@@ -223,6 +223,7 @@ fn all_sizes_share_one_fate() {
     assert_eq!(desk.outcome("a-t.png --online"), "trusted");
     assert_eq!(desk.similar("a-s.png")[0]["outcome"], "disputed");
     desk.run("withdraw a.png.jurat --reason wrong").success();
+    desk.refuses("withdraw a.png --reason wrong", 0, "a former size");
     assert_eq!(desk.outcome("a-s.png --online"), "trusted");
 
     // A caption keeps the sizes even without receipts, until the photo is withdrawn.
@@ -240,6 +241,42 @@ fn all_sizes_share_one_fate() {
     assert_eq!(desk.similar("b-s.png")[0]["outcome"], "withdrawn");
     desk.run("attest b.png --caption again").success();
     assert_eq!([desk.outcome("b.png --online"), desk.outcome("b-s.png --online")], ["trusted", "withdrawn"]);
+}
+
+#[test]
+fn a_hit_has_the_fate_and_the_files_of_its_own_statements() {
+    let desk = Desk::with_key();
+    desk.draw("a", 1);
+    desk.write(
+        "retouched.png",
+        Drawing::new(1, 420, 280).paint(area(0.6, 0.2, 0.7, 0.35), [255, 0, 255]).png(),
+    );
+    desk.write("site/retouched.png", fs::read(desk.at("retouched.png")).unwrap());
+    let site = Site::serve(&desk.at("site"));
+    desk.run("keygen --name paper -o paper.key").success();
+    desk.run(&format!("attest --photo a.png --rendition retouched.png --url {}", site.url)).success();
+    desk.run("attest a.png --key paper.key").success();
+    desk.run("attest retouched.png --key paper.key -o other.jurat").success();
+    desk.run("withdraw a.png.jurat --reason retouched").success();
+    let flags = format!("retouched.png --attestor desk.key --attestor paper.key --files-from {}", site.url);
+    assert_eq!(desk.similar(&flags)[0]["outcome"], "withdrawn");
+
+    desk.write("site/new/a.png", fs::read(desk.at("a.png")).unwrap());
+    desk.run(&format!("attest --photo a.png --url {}/new", site.url)).success();
+    let found = &desk.similar(&flags)[0];
+    assert!(
+        found["outcome"] == "trusted" && found["index"] == 0 && found["comparison"]["marks"][0].is_object(),
+        "{found}"
+    );
+
+    // A stranger's photo and finding don't go where released readers would refuse the pack.
+    desk.run("attest a-s.png").success();
+    desk.run("attest --photo a-s.png --rendition retouched.png --key paper.key -o elsewhere/").success();
+    desk.run("attest retouched.png --finding staged --key paper.key -o elsewhere/").success();
+    desk.run("pack a-s.png -o a.zip").success();
+    let pack = String::from_utf8_lossy(&fs::read(desk.at("a.zip")).unwrap()).into_owned();
+    assert!(pack.contains("Jurat-Linked: receipts/"));
+    assert_eq!(desk.outcome("--pack a.zip --attestor paper.key"), "disputed");
 }
 
 #[test]
@@ -335,7 +372,7 @@ fn every_source_lists_the_searched_signers_until_an_entry_is_hidden() {
     let attest =
         |key: &str| desk.run(&format!("attest --photo a.png --key {key}.key --json")).json()["index"].clone();
     let [_, old, own] = ["stranger", "old", "desk"].map(attest);
-    desk.run(&format!("federation rotate-key old.pub new.pub {admin} --key new.key")).success();
+    desk.run("federation rotate-key old.pub new.pub --as fed:lab --key old.key --key new.key").success();
 
     let indexes = |desk: &Desk, flags: &str| {
         desk.similar(&format!("a-s.png {flags}"))

@@ -11,8 +11,9 @@ use jurat_verify::internal::checkpoint;
 use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
     manifests,
+    photo::earlier::{standing_photo, subjects_of},
     place::{Kept, Place},
-    standing::{Repetition, Repetitions},
+    standing::{LogView, Repetition, Repetitions},
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -91,12 +92,22 @@ impl Attester {
         let mut warnings = claim.check()?;
         let manifest =
             claim.has_manifest().then(|| manifests::of_content(file, digest, claim)).transpose()?;
-        let attestation = match &manifest {
+        let mut attestation = match &manifest {
             Some(manifest) => Claim::about_manifest().sign(&self.signer, file, &Digest::of(manifest))?,
             None => claim.sign(&self.signer, file, digest)?,
         };
 
         let log = self.council.check(Some(&self.signer))?;
+        // An empty log can't be opened, and has no earlier statement.
+        if manifest.is_none()
+            && claim.keeps_photo()
+            && let Ok(view) = LogView::open(&self.council, log.anchor.as_ref())
+            && let Some(earlier) = standing_photo(&view, self.signer.vkey()?, digest, None)
+            && let Some(subjects) = subjects_of(&earlier)
+        {
+            attestation =
+                self.signer.sign_subjects(&subjects, &claim.predicate_type, claim.predicate.as_deref())?;
+        }
         let logged = self.council.submit(&attestation, &log)?;
 
         let mut repetitions = Repetitions::default();

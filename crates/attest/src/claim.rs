@@ -45,7 +45,7 @@ impl Claim {
     }
 
     /// Vouches for a file, with words that readers see beside the verdict. If your standing statement about the file is
-    /// that of a [photo](Self::photo), [`attest_file`](crate::Attester::attest_file) keeps its hash and renditions.
+    /// that of a [photo](Self::photo), the new one keeps its hash and renditions.
     pub fn caption(text: &str) -> Self {
         Self::saying("the caption", json!({ "caption": text }).to_string())
     }

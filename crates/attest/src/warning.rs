@@ -176,6 +176,9 @@ pub enum Warning {
     /// The statement at this place in the log names several files, and is withdrawn for all of them.
     #[error("entry {0} names other files too, and its withdrawal covers them all")]
     SeveralFiles(u64),
+    /// The file with this digest was a size of the photo in a withdrawn statement, and has another one that stands.
+    #[error("a former size of the photo has a statement that stays: to withdraw that too, name sha256:{0}")]
+    FormerSize(Digest),
     /// The statement in this receipt is not withdrawn with its file: it is not plain, or of other content or another log.
     #[error("the statement in {} stays: name that receipt to withdraw it", shown(.0))]
     OtherStatement(PathBuf),

@@ -25,7 +25,7 @@ use crate::{
 #[non_exhaustive]
 #[must_use = "nothing is withdrawn until this is submitted"]
 pub struct Withdrawal<'a> {
-    /// The statements to withdraw, oldest first. There is at least one.
+    /// The statements to withdraw, oldest first, after those about a photo's other sizes. There is at least one.
     pub targets: Vec<Target>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,

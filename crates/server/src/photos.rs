@@ -35,6 +35,8 @@ const STEP_BYTES: usize = 2 << 20;
 const READERS_STEPS: usize = 8;
 /// Maximum number of rotations that are followed to name a key's successors.
 const MAX_ROTATIONS: usize = 16;
+/// Maximum number of signers that are named. With the most successors, they still fit a reader's limit of 16 MiB.
+const MAX_SIGNERS: usize = 10_000;
 
 /// The lists of one log.
 #[derive(Debug)]
@@ -53,9 +55,17 @@ struct Lists {
     size: u64,
     runs: BTreeMap<u64, Run>,
     erased: BTreeSet<u64>,
-    /// The federation of each enrolled attestor, and the key that replaced it.
-    attestors: BTreeMap<KeyBytes, (FederationId, Option<KeyBytes>)>,
+    attestors: BTreeMap<KeyBytes, Attestor>,
     admitted: BTreeSet<FederationId>,
+}
+
+/// A key that a federation has enrolled.
+#[derive(Debug)]
+struct Attestor {
+    federation: FederationId,
+    /// The index of its enrolment.
+    enrolled: Option<u64>,
+    replaced_by: Option<KeyBytes>,
 }
 
 impl PhotoLists {
@@ -211,14 +221,18 @@ impl PhotoLists {
     pub(crate) fn signers(&self) -> PhotoSigners {
         let lists = self.read();
         let has_rows = |key: &KeyBytes| lists.runs.values().any(|run| !run.rows_of(key).is_empty());
-        let next = |key: &KeyBytes| lists.attestors.get(key)?.1;
+        let next = |key: &KeyBytes| lists.attestors.get(key)?.replaced_by;
 
-        let signers = lists.attestors.iter().filter(|(key, _)| has_rows(key));
-        let signers = signers.map(|(key, (federation, replaced_by))| PhotoSigner {
+        // Strangers can enrol any number of keys, but can't push out those of the council or of earlier federations.
+        let mut attestors: Vec<_> = lists.attestors.iter().collect();
+        attestors
+            .sort_by_key(|(_, attestor)| (!lists.admitted.contains(&attestor.federation), attestor.enrolled));
+        let signers = attestors.into_iter().filter(|(key, _)| has_rows(key)).take(MAX_SIGNERS);
+        let signers = signers.map(|(key, attestor)| PhotoSigner {
             key: key.to_string(),
-            federation: federation.clone(),
-            admitted: lists.admitted.contains(federation),
-            successors: successors(*replaced_by, next)
+            federation: attestor.federation.clone(),
+            admitted: lists.admitted.contains(&attestor.federation),
+            successors: successors(attestor.replaced_by, next)
                 .take(MAX_ROTATIONS)
                 .map(|key| key.to_string())
                 .collect(),
@@ -248,7 +262,12 @@ impl Lists {
                 }
                 Standing::Key(record) => {
                     if let Some((federation, KeyRole::Attestor)) = record.holder {
-                        self.attestors.insert(record.key, (federation, record.replaced_by));
+                        let attestor = Attestor {
+                            federation,
+                            enrolled: record.term.enrolled,
+                            replaced_by: record.replaced_by,
+                        };
+                        self.attestors.insert(record.key, attestor);
                     }
                 }
                 Standing::Start { .. } => {}

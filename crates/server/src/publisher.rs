@@ -207,7 +207,16 @@ impl Publisher {
         let there = self.source.there(&mut *writer, checkpoint.origin())?;
         self.source.redact(&mut *writer, &there)?;
         let There { shown, stored } = there;
-        self.source.add_photos(&mut *writer, shown, size)?;
+        match self.source.add_photos(&mut *writer, shown, size) {
+            Ok(()) => {}
+            Err(error @ (PublishError::Stopped | PublishError::Overtaken(_))) => return Err(error),
+            // The checkpoint must not wait for the lists.
+            Err(error) => {
+                warn!(%error, "the lists of photos can't be published");
+                self.progress.retried();
+                self.source.photos.is_behind = true;
+            }
+        }
         if shown < size || (shown == size && !is_known) {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };

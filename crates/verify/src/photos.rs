@@ -4,7 +4,7 @@ mod lists;
 
 use std::{collections::BTreeSet, path::Path, time::SystemTime};
 
-use jurat_api::internal::{PhotoSigners, PhotoStatement};
+use jurat_api::internal::{PhotoFile, PhotoSigners, PhotoStatement};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Attestation, Entry, InclusionProof, LeafIndex, Receipt};
 use jurat_photo::{Hash, Row, Rows, Shape};
@@ -14,6 +14,7 @@ use serde::Serialize;
 use crate::{
     Failure, Log, Outcome, Statement, Verifier,
     lookup::{Answers as _, Lookup},
+    outcome::Fate,
     source::SharedSource,
     tiles::{prove_failure, scan::each_entry},
 };
@@ -51,12 +52,14 @@ pub struct SignedPhoto {
     pub origin: String,
     /// The size of the log from which the outcome is known.
     pub log_size: u64,
-    /// The outcome of the original. It says nothing about a copy.
+    /// The outcome of the signer's statements of this photo. It says nothing about a copy.
     pub outcome: Outcome,
     /// The finding, the withdrawal or the doubt, for people.
     pub detail: Option<String>,
-    /// The signer's latest standing statement with a caption, or else their latest one.
+    /// The latest of those statements that has words. Only standing ones count, unless none stands.
     pub latest: Statement,
+    /// The files in the statements that count, the latest first.
+    pub files: Vec<PhotoFile>,
 }
 
 impl SignedPhoto {
@@ -140,8 +143,11 @@ impl PhotoSource {
         let Some(searched) = searched(verifier, lookup, key, index) else { return Ok(None) };
 
         // Bad news counts for any signer who is searched. Good news counts only for a trusted one.
-        let judge =
-            if searched == Searched::Trusted { verifier.clone() } else { verifier.clone().trust(key) };
+        let judge = match searched {
+            Searched::Trusted => verifier.clone(),
+            Searched::Predecessor => verifier.clone().trust(key),
+            Searched::Admitted => with_admitted(verifier, lookup, &photo).trust(key),
+        };
         let digest = photo.original.digest;
         let name = photo.original.name.as_deref().unwrap_or_default();
         let Some((receipt, statement)) = receipt_of(&judge, lookup, index, &attestation, &digest)? else {
@@ -149,18 +155,47 @@ impl PhotoSource {
         };
         let verdict = judge.confirm(judge.verify_digest(name, &digest, receipt.as_bytes()), log, now);
 
+        // The original may be trusted for somebody else's statement, or for one with another hash or other files.
+        let mut own: Vec<_> = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key).collect();
+        let photo_in = |it: &Statement| PhotoStatement::parse(it.attestation.payload());
+        own.retain(|(it, _)| {
+            photo_in(it).is_some_and(|it| it.pdq == photo.pdq && it.original.digest == digest)
+        });
+        let has = |wanted: Fate| own.iter().any(|(_, fate)| *fate == wanted);
+        let stands = has(Fate::Stands);
+
         let (outcome, detail) = match (verdict.outcome(), verdict.statement()) {
+            (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
+            _ if !stands && has(Fate::Stolen) => (Outcome::Stolen, None),
+            _ if !stands && has(Fate::Withdrawn) => {
+                (Outcome::Withdrawn, Some(lookup.withdrawal(&attestation).describe()))
+            }
+            (Outcome::Trusted, _) if !stands => {
+                (Outcome::Unchecked, Some("the statement is not one that counts".into()))
+            }
             (Outcome::Trusted, _) if searched == Searched::Trusted => (Outcome::Trusted, None),
             (Outcome::Trusted, _) => (Outcome::UnknownSigner, None),
-            (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
-            (Outcome::Withdrawn, _) => (Outcome::Withdrawn, Some(lookup.withdrawal(&attestation).describe())),
             (outcome, _) => (outcome, Some(verdict.reason().into())),
         };
+
+        own.retain(|(_, fate)| !stands || *fate == Fate::Stands);
+        let mut current: Vec<&Statement> = own.into_iter().rev().map(|(it, _)| it).collect();
+        if current.is_empty() {
+            current.push(&statement);
+        }
+        let mut files: Vec<PhotoFile> = Vec::new();
+        for described in current.iter().filter_map(|it| photo_in(it)) {
+            let new: Vec<_> = described.files().filter(|file| !files.contains(file)).cloned().collect();
+            files.extend(new);
+        }
+        let latest = current.iter().find(|it| it.words().is_some()).map_or(current[0], |it| *it).clone();
+
         Ok(Some(SignedPhoto {
             federation: lookup.key(key).and_then(|record| Some(record.answer.federation?.id.to_string())),
             origin: lookup.log.checkpoint.origin().to_string(),
             log_size: lookup.size(),
-            latest: verdict.last_words_of(key).unwrap_or(&statement).clone(),
+            latest,
+            files,
             photo,
             statement,
             searched,
@@ -190,6 +225,22 @@ fn searched(verifier: &Verifier, lookup: &Lookup, key: &VerifyingKey, index: u64
     let was_attestor =
         shown.role == Some(KeyRole::Attestor) && !standing.enrolled_later && !standing.federation_ended;
     (is_admitted && was_attestor && !verifier.trusts_anybody()).then_some(Searched::Admitted)
+}
+
+/// Adds the attestors of seated and admitted federations who said something about a photo, so that their findings count.
+fn with_admitted(verifier: &Verifier, lookup: &Lookup, photo: &PhotoStatement) -> Verifier {
+    // The verdict asks again, and reports any gap.
+    let indexes: BTreeSet<u64> =
+        photo.files().flat_map(|file| lookup.entries_about(&file.digest, None).0).collect();
+    let mut wider = verifier.clone();
+    for index in indexes {
+        if let Ok(attestation) = lookup.attestation(index)
+            && searched(verifier, lookup, attestation.attestor().key(), index).is_some()
+        {
+            wider = wider.trust(attestation.attestor().key());
+        }
+    }
+    wider
 }
 
 /// Returns a receipt of an entry that holds, with its statement. A node's own proves the earliest time, but a node that

@@ -213,8 +213,10 @@ class Writer {
   async latestPhoto(sha256) {
     // Another log must not learn the digest.
     await this.checkLog();
-    const { standing } = await this.plainStatements(sha256);
+    const { standing, list } = await this.plainStatements(sha256);
     const latest = standing.filter(({ attestation }) => photoIn(attestation)).pop();
+    if (!latest && list?.proof && !list.complete)
+      warn("the node's list has gaps, so the caption may miss a photo's other sizes");
     return latest && subjectsIn(latest.attestation);
   }
 

@@ -101,8 +101,8 @@ async function* publishedPages(source, keys) {
 }
 
 /**
- * Proves the entry of a row, and rules on its photo. Returns `null` if the row is false, or its entry is gone or not
- * certified yet. The source learns which photo it is.
+ * Proves the entry of a row, and rules on its photo. Returns `null` if the row is false, its signer is unproven, or its
+ * entry is gone or not certified yet. The source learns which photo it is.
  * @param {Lookup} lookup
  * @param {{ index: number, pdq: string }} row
  * @param {Demands} demands
@@ -131,7 +131,7 @@ export async function checkHit(lookup, row, demands) {
 }
 
 /**
- * Whether a signer is one whom the reader searches. If the source can't prove that, the ruling says so.
+ * Whether a signer is one whom the reader searches. On a source's mere word, any stranger could claim a look-alike.
  * @param {Search} search
  * @param {Uint8Array} key
  * @param {number} index
@@ -143,7 +143,7 @@ async function isSearched(search, key, index, demands) {
   if (pins.forEver.has(signer)) return true;
 
   const standing = await provenStanding(search, key);
-  if (!standing) return pins.trusts(signer, index) || (pins.needsLog && !pins.keys.has(signer));
+  if (!standing) return pins.trusts(signer, index);
   pins.learn(standing);
   return pins.trusts(signer, index) || Boolean(standing.successor && pins.forEver.has(fingerprint(standing.successor)));
 }

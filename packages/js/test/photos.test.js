@@ -117,6 +117,7 @@ describe("photos", { skip }, () => {
     assert.equal(await hit(log.url, { index, pdq: "00".repeat(32) }, {}), null);
 
     assert.deepEqual(rowsIn(await fetchRows(new Source(published), {})), [row]);
+    assert.equal(await hit(published, forged, {}), null);
     const found = await hit(published, row, { attestors: [enrolled.vkey] });
     assert.equal(found.ruling.outcome, "unchecked");
     assert.deepEqual(

@@ -85,8 +85,10 @@ impl Photos {
         (selected, digest): (&Selected, &Digest),
         place: &Place,
     ) -> Result<Option<Described>, Failure> {
+        // The first import of an archive would otherwise ask about each of its photos.
+        let asks_always = self.is_alone || claim.photo.is_none();
         if claim.keeps_photo()
-            && let Some(earlier) = self.earlier.of(signer, (&selected.file, digest), place, self.is_alone)
+            && let Some(earlier) = self.earlier.of(signer, (&selected.file, digest), place, asks_always)?
         {
             return Ok(Some(earlier));
         }

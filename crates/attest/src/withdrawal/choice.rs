@@ -17,7 +17,7 @@ pub(super) struct Chooser<'a> {
     pub(super) own: &'a Vkey,
 }
 
-/// The statements to withdraw, oldest first.
+/// The statements to withdraw, in their order.
 #[derive(Default)]
 pub(super) struct Choice {
     pub(super) statements: Vec<Found>,
@@ -36,8 +36,7 @@ impl Chooser<'_> {
         if choice.statements.is_empty() {
             return Err(self.nothing_about(&format!("sha256:{digest}"), &choice.warnings));
         }
-        self.add_other_sizes(&mut choice, digest, self.own);
-        Ok(self.without_withdrawn(choice))
+        Ok(self.with_other_sizes(choice, digest, self.own))
     }
 
     pub(super) fn by_file(&self, file: &AttestedFile) -> Result<Choice, Failure> {
@@ -48,9 +47,8 @@ impl Chooser<'_> {
             let mut choice = self.plain_statements(file, signer, &digest)?;
             if !choice.statements.is_empty() {
                 self.check_unambiguous(file, &digest)?;
-                self.add_other_sizes(&mut choice, &digest, signer);
                 choice.warnings.extend(warnings);
-                return Ok(self.without_withdrawn(choice));
+                return Ok(self.with_other_sizes(choice, &digest, signer));
             }
             warnings.retain(|warning| !choice.warnings.contains(warning));
             warnings.append(&mut choice.warnings);
@@ -133,21 +131,36 @@ impl Chooser<'_> {
         choice.warnings.extend(gap.map(|gap| Warning::MayHaveMore(gap.to_string())));
     }
 
-    /// Adds the signer's statements about the other files in their standing photo statements, in one step.
-    fn add_other_sizes(&self, choice: &mut Choice, digest: &Digest, signer: &Vkey) {
+    /// Completes a choice with the signer's statements about the other files in their standing photo statements.
+    fn with_other_sizes(&self, mut choice: Choice, digest: &Digest, signer: &Vkey) -> Choice {
         let mut sizes = BTreeSet::new();
+        let mut former_sizes = BTreeSet::new();
         for Found { attestation, .. } in &choice.statements {
-            if let Some(photo) = PhotoStatement::parse(attestation.payload())
-                && !self.log.is_withdrawn(attestation)
+            let Some(photo) = PhotoStatement::parse(attestation.payload()) else { continue };
+            let list = if self.log.is_withdrawn(attestation) { &mut former_sizes } else { &mut sizes };
+            list.extend(photo.digests().into_iter().filter(|size| size != digest));
+        }
+
+        let direct: BTreeSet<u64> = choice.statements.iter().map(|found| found.index).collect();
+        for size in &sizes {
+            self.add_logged(&mut choice, size, signer);
+        }
+        // A statement may have been withdrawn because it named a wrong file, so it only leads to a warning.
+        for size in former_sizes.difference(&sizes) {
+            let (logged, _) = self.log.plain_statements(size, signer);
+            if logged
+                .iter()
+                .any(|found| !direct.contains(&found.index) && !self.log.is_withdrawn(&found.attestation))
             {
-                sizes.extend(photo.digests());
+                choice.warnings.push(Warning::FormerSize(*size));
             }
         }
-        sizes.remove(digest);
-        for size in sizes {
-            self.add_logged(choice, &size, signer);
-        }
         choice.warnings.dedup();
+
+        // The photo's own statements go last. After a failure, they lead the next attempt to its other sizes.
+        let mut choice = self.without_withdrawn(choice);
+        choice.statements.sort_by_key(|found| direct.contains(&found.index));
+        choice
     }
 
     /// Sorts the statements, and drops copies and those that are withdrawn already.

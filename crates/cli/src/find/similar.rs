@@ -46,6 +46,8 @@ struct Hits {
     searched: usize,
     /// Number of further candidates at the source that has the most.
     left_out: u64,
+    /// Number of candidates whose entries or signers were not proven.
+    unproven: usize,
     has_answer: bool,
 }
 
@@ -80,11 +82,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         ));
     }
 
+    if hits.unproven > 0 {
+        output.complain(&format!(
+            "candidates that were left out, because they are not certified yet or their signers are not proven: {}",
+            hits.unproven
+        ));
+    }
+
     let mut found = Vec::new();
     let mut distant = 0;
     let mut origins = BTreeSet::new();
     for Hit { signed, distance } in earliest(hits.all) {
-        let compared = originals.compare(&signed.photo, &mut search);
+        let compared = originals.compare(&signed, &mut search);
         if let Compared::Unavailable { origin, .. } = &compared {
             origins.extend(origin.clone());
         }
@@ -195,6 +204,8 @@ impl Hits {
             // Each source is asked about its own hits, since another may be behind, or leave the outcome open.
             if let Some(signed) = source.check(candidate.row, SystemTime::now())? {
                 self.all.push(Hit { signed, distance: candidate.distance });
+            } else {
+                self.unproven += 1;
             }
         }
         self.has_answer = true;
@@ -213,6 +224,7 @@ fn earliest(mut hits: Vec<Hit>) -> Vec<Hit> {
             signed.origin.clone(),
             *signed.statement.attestor().key().as_bytes(),
             signed.photo.original.digest,
+            signed.photo.pdq,
         ))
     });
 

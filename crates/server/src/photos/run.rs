@@ -10,12 +10,13 @@ use std::{
 
 use jurat_api::internal::PhotoStatement;
 use jurat_codec::MAX_ENCODED;
-use jurat_crypto::Digest;
-use jurat_log::{LOOKUP_RUN, TreeSize};
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Entry, LOOKUP_RUN, TreeSize};
 use jurat_member::internal::standing_in;
 use jurat_photo::{Hash, Row, Rows, Shape};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
+use serde_json::Value;
 
 /// The layout of a run's file after its checksum: the rows of each key, and the entries of standing.
 type Stored = (Vec<([u8; 32], Vec<u8>)>, Vec<Vec<u8>>);
@@ -32,7 +33,19 @@ pub(super) struct Run {
 /// Returns the signer and the row of an entry, if it is a photo statement.
 pub(crate) fn row_of(index: u64, entry: &[u8]) -> Option<(KeyBytes, Row)> {
     let (key, PhotoStatement { pdq, size: (width, height), .. }) = PhotoStatement::of_entry(entry)?;
+    if is_renamed_copy(entry) {
+        return None;
+    }
     Some((key, Row::new(Hash::from_bytes(pdq), Shape::new(width, height)?, index)?))
+}
+
+/// Returns true if a statement has signed another name than its envelope has. Anyone can log such copies, which would crowd
+/// out other hits, and bring a withheld hash back.
+fn is_renamed_copy(entry: &[u8]) -> bool {
+    let Ok(Entry::Attestation(attestation)) = Entry::decode(entry) else { return false };
+    let statement: Value = serde_json::from_slice(attestation.payload()).unwrap_or_default();
+    let named = statement["predicate"]["attestor"].as_str().and_then(|vkey| vkey.parse::<Vkey>().ok());
+    named.is_some_and(|named| named.key() == attestation.attestor().key() && named != *attestation.attestor())
 }
 
 impl Run {

@@ -46,7 +46,8 @@ impl Source {
         size: TreeSize,
     ) -> Result<(), PublishError> {
         let lists = self.photos.lists.clone();
-        lists.catch_up()?;
+        // The lists report a log that can't be read, and what they have so far is still published.
+        let _ = lists.catch_up();
         let current = lists.signers();
         let end = size.value().min(current.log_size);
         self.photos.is_behind = end < size.value();

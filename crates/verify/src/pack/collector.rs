@@ -24,16 +24,18 @@ use crate::{
     source::SharedSource,
     statement::Nature,
     tiles::prove_failure,
+    withdrawal::Status,
 };
 
 /// Maximum number of entries about one subject.
 const MAX_ENTRIES: usize = 50_000;
 /// Number of records of standing from which no further key is added. Strangers can bring any number of keys.
 const MAX_RECORDS: usize = 4000;
-/// Maximum number of other sizes that are followed from one file. Strangers can call anything a size of it.
-const MAX_SIZES: usize = 128;
-/// Maximum number of entries about one such size.
-const MAX_ENTRIES_OF_SIZE: u64 = 1000;
+/// Maximum number of sizes that are followed from one file for signers without a receipt at hand. Strangers can call
+/// anything a size of it.
+const MAX_UNSURE_SIZES: usize = 128;
+/// Maximum number of entries about all such sizes together.
+const MAX_UNSURE_ENTRIES: u64 = 2000;
 
 pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
@@ -44,8 +46,10 @@ pub(super) struct Collector<'a> {
     kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
-    /// The files that the photo statements so far name.
-    sizes: BTreeSet<Digest>,
+    /// The files in the photo statements of those who signed the receipts at hand, with these signers.
+    sizes: BTreeMap<Digest, BTreeSet<KeyBytes>>,
+    /// The files in the photo statements of anybody else, the earliest first.
+    unsure_sizes: Vec<Digest>,
     /// The signer of each entry so far.
     signers: BTreeMap<u64, KeyBytes>,
 }
@@ -63,7 +67,8 @@ impl<'a> Collector<'a> {
             anchor,
             kept,
             seen: HashSet::new(),
-            sizes: BTreeSet::new(),
+            sizes: BTreeMap::new(),
+            unsure_sizes: Vec::new(),
             signers: BTreeMap::new(),
         })
     }
@@ -80,9 +85,24 @@ impl<'a> Collector<'a> {
 
         if self.seen.insert(digest) {
             let attestations = self.add_with_withdrawals(&digest)?;
-            self.sizes.extend(sizes_in(&attestations).into_iter().take(MAX_SIZES));
+            self.note_sizes(&attestations);
         }
         Ok(())
+    }
+
+    fn note_sizes(&mut self, attestations: &[Attestation]) {
+        let mut unsure = Vec::new();
+        for attestation in attestations.iter().filter(|it| !sizes_in([*it]).is_empty()) {
+            let signer = KeyBytes::from(attestation.attestor().key());
+            if self.kept.keys().any(|index| self.signers.get(index) == Some(&signer)) {
+                for size in sizes_in([attestation]) {
+                    self.sizes.entry(size).or_default().insert(signer);
+                }
+            } else {
+                unsure.push(attestation);
+            }
+        }
+        self.unsure_sizes.extend(sizes_in(unsure).into_iter().take(MAX_UNSURE_SIZES));
     }
 
     /// Adds the statements about a digest and their withdrawals, and returns the statements.
@@ -106,11 +126,25 @@ impl<'a> Collector<'a> {
         let own: BTreeSet<String> = self.contents.evidence().map(|(name, _)| name).collect();
 
         let mut has_finding = false;
-        for size in std::mem::take(&mut self.sizes) {
-            if !self.contents.proofs.contains_key(&size)
-                && self.node.proof(&size, &self.lookup.log.checkpoint)?.proven.entries <= MAX_ENTRIES_OF_SIZE
-            {
-                has_finding |= self.add_with_withdrawals(&size)?.iter().any(is_finding);
+        for (size, signers) in std::mem::take(&mut self.sizes) {
+            if self.contents.proofs.contains_key(&size) {
+                continue;
+            }
+            // Nobody else may make released readers refuse the pack.
+            let mut findings = self.add_with_withdrawals(&size)?;
+            findings.retain(|it| is_finding(it) && signers.contains(&KeyBytes::from(it.attestor().key())));
+            has_finding |= findings.iter().any(|it| self.lookup.withdrawal(it).status != Status::Withdrawn);
+        }
+
+        let mut room = MAX_UNSURE_ENTRIES;
+        for size in std::mem::take(&mut self.unsure_sizes) {
+            if self.contents.proofs.contains_key(&size) {
+                continue;
+            }
+            let entries = self.node.proof(&size, &self.lookup.log.checkpoint)?.proven.entries;
+            if let Some(left) = room.checked_sub(entries) {
+                room = left;
+                self.add_with_withdrawals(&size)?;
             }
         }
         if !has_finding {

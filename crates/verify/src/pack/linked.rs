@@ -1,7 +1,7 @@
 //! The evidence in a pack about those sizes of a photo that are not packed.
 //!
 //! Readers that don't link sizes refuse such evidence in the payload. So it goes into lines of `bag-info.txt`, which they
-//! don't read, unless it has a finding: then they must not accept the pack.
+//! don't read, unless it has a standing finding by the photo's own signer: then they must not accept the pack.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use jurat_crypto::VerifyingKey;
 use jurat_log::{Check, internal::fingerprint};
 use serde_json::Value;
 
@@ -10,7 +9,7 @@ use super::Verdict;
 use crate::{
     Outcome, Statement, names,
     outcome::Fate,
-    statement::{Nature, claim, shortened},
+    statement::{claim, shortened},
     withdrawal::Status,
 };
 
@@ -99,14 +98,9 @@ impl Verdict {
         warnings
     }
 
-    /// Returns a key's latest statement that vouches for the file. One that stands goes first, and then one with words.
-    pub(crate) fn last_words_of(&self, key: &VerifyingKey) -> Option<&Statement> {
-        let own = self
-            .facts
-            .theirs
-            .iter()
-            .filter(|(it, _)| it.attestor().key() == key && it.nature != Nature::Finding);
-        own.max_by_key(|(it, fate)| (*fate == Fate::Stands, it.words().is_some(), it.index)).map(|(it, _)| it)
+    /// Returns the statements of trusted keys, oldest first, each with its fate.
+    pub(crate) fn theirs(&self) -> &[(Statement, Fate)] {
+        &self.facts.theirs
     }
 
     /// Makes the receipts that don't fit their file unchecked, if `explain` knows what they are for. It gets the file and

@@ -212,8 +212,10 @@ def _latest_photo(sha256: str, key: Key, node: str, anchor: Anchor) -> list[Subj
     """The subjects of a key's latest standing photo statement about a file, for a new caption."""
     # Another log must not learn the digest.
     _check_log(Source(node), anchor)
-    standing = _OwnStatements(sha256, key, node, anchor).standing
-    photos = [claim.attestation for claim in standing if digests_of_photo(claim.attestation)]
+    own = _OwnStatements(sha256, key, node, anchor)
+    photos = [claim.attestation for claim in own.standing if digests_of_photo(claim.attestation)]
+    if not photos and isinstance(own.answer, Listing) and own.answer.search.proof and not own.answer.is_complete:
+        warnings.warn("the node's list has gaps, so the caption may miss a photo's other sizes", stacklevel=3)
     return subjects_in(photos[-1]) if photos else []
 
 

@@ -14,8 +14,11 @@ use jurat_client::{
     outgoing::{Outgoing, OutgoingConfig},
 };
 use jurat_crypto::Digest;
-use jurat_photo::{Comparison, Picture, Search, Shape};
-use jurat_verify::internal::manifest::{exclusions::Exclusions, folder::Folder};
+use jurat_photo::{CLOSE_DISTANCE, Comparison, Hash, Picture, Search, Shape};
+use jurat_verify::internal::{
+    SignedPhoto,
+    manifest::{exclusions::Exclusions, folder::Folder},
+};
 
 use crate::{Failure, names};
 
@@ -69,25 +72,41 @@ impl Originals {
         Ok(originals)
     }
 
-    pub(super) fn compare(&self, photo: &PhotoStatement, search: &mut Search) -> Compared {
-        let mut files: Vec<&PhotoFile> = photo.files().collect();
-        files.sort_by_key(|file| rank(photo, file));
+    pub(super) fn compare(&self, signed: &SignedPhoto, search: &mut Search) -> Compared {
+        let mut files: Vec<&PhotoFile> = signed.files.iter().collect();
+        files.sort_by_key(|file| rank(&signed.photo, file));
+        let addressed = files.iter().filter_map(|file| Some((*file, file.url.as_ref()?)));
+        let is_allowed = |url: &str| origin_of(url).is_some_and(|origin| self.origins.contains(&origin));
+        let (allowed, barred): (Vec<_>, Vec<_>) = addressed.partition(|(_, url)| is_allowed(url));
+
+        // Files on this machine come first, since fetching one tells its server. A barred address only gives the reason.
+        let local = files.iter().filter_map(|file| Some((*file, self.find(file)?)));
+        let remote = allowed.into_iter().take(MAX_REQUESTS).chain(barred.into_iter().take(1));
+        let remote = remote.map(|(file, url)| (file, (url.clone(), self.fetch(url))));
 
         let mut reason = None;
         let mut origin = None;
-        // Files on this machine come first, since fetching one tells its server.
-        let local = files.iter().filter_map(|file| Some((*file, self.find(file)?)));
-        let remote = files.iter().filter_map(|file| Some((*file, file.url.as_ref()?))).take(MAX_REQUESTS);
-        let remote = remote.map(|(file, url)| (file, (url.clone(), self.fetch(url))));
+        let mut with_crop = None;
         for (file, (place, content)) in local.chain(remote) {
             let problem = match content {
                 Ok(content) if Digest::of(&content) != file.digest => "it is not the signed file".into(),
-                Ok(content) => match Picture::decode(&content).map(|signed| search.compare(&signed)) {
-                    Ok(comparison) if comparison.confirmed => {
-                        return Compared::Resembles(place, comparison.into());
+                Ok(content) => match Picture::decode(&content) {
+                    Ok(picture) => {
+                        // A close-up may have the shape of its photo, but not its hash.
+                        let is_whole =
+                            picture.hash().distance(&Hash::from_bytes(signed.photo.pdq)) <= CLOSE_DISTANCE;
+                        let comparison = search.compare(&picture);
+                        match (is_whole, comparison.confirmed) {
+                            (true, true) => return Compared::Resembles(place, comparison.into()),
+                            (true, false) => return with_crop.unwrap_or(Compared::Differs),
+                            (false, true) => {
+                                with_crop =
+                                    with_crop.or(Some(Compared::Resembles(place.clone(), comparison.into())));
+                            }
+                            (false, false) => {}
+                        }
+                        "it is a crop, and doesn't show what the copy shows".into()
                     }
-                    Ok(_) if is_whole(photo, file) => return Compared::Differs,
-                    Ok(_) => "it is a crop, and doesn't show what the copy shows".into(),
                     Err(error) => error.to_string(),
                 },
                 Err(NotFetched::Origin(refused)) => {
@@ -102,7 +121,7 @@ impl Originals {
 
         let reason = reason
             .unwrap_or_else(|| "the photo has no address; --files-from DIR finds it by its name".into());
-        Compared::Unavailable { reason, origin }
+        with_crop.unwrap_or(Compared::Unavailable { reason, origin })
     }
 
     /// Looks for a signed file in the directories, by its name and content.
@@ -131,8 +150,8 @@ impl Originals {
     }
 }
 
-/// Returns true if a file has the shape of the photo, and so is not a crop.
-fn is_whole(photo: &PhotoStatement, file: &PhotoFile) -> bool {
+/// Returns true if a file has the shape of the photo.
+fn has_its_shape(photo: &PhotoStatement, file: &PhotoFile) -> bool {
     let shape = |(width, height)| Shape::new(width, height);
     shape(photo.size).zip(file.size.and_then(shape)).is_some_and(|(whole, own)| whole.is_like(own))
 }
@@ -140,5 +159,5 @@ fn is_whole(photo: &PhotoStatement, file: &PhotoFile) -> bool {
 /// Orders a photo's files: the smallest with ample detail is first, and crops are last.
 fn rank(photo: &PhotoStatement, file: &PhotoFile) -> (bool, bool, u32) {
     let side = file.size.map_or(0, |(width, height)| width.max(height));
-    (!is_whole(photo, file), side < AMPLE_PIXELS, side.abs_diff(AMPLE_PIXELS))
+    (!has_its_shape(photo, file), side < AMPLE_PIXELS, side.abs_diff(AMPLE_PIXELS))
 }

@@ -40,7 +40,7 @@ pub(super) struct Resemblance {
     caption: Option<String>,
     /// Time by which the photo was logged, in RFC 3339. A published log proves only the time of its latest checkpoint.
     no_later_than: Option<String>,
-    /// The outcome of the signed original. It says nothing about the copy.
+    /// The outcome of the signer's statements of this photo. It says nothing about the copy.
     outcome: Outcome,
     /// The finding, the withdrawal or the doubt behind that outcome, for people.
     outcome_reason: Option<String>,
@@ -113,7 +113,7 @@ impl Resemblance {
             no_later_than: time.map(|time| rfc3339_seconds(time.as_secs())),
             outcome: signed.outcome,
             outcome_reason: signed.detail.clone(),
-            urls: photo.files().filter_map(|file| file.url.clone()).collect(),
+            urls: signed.files.iter().filter_map(|file| file.url.clone()).collect(),
             distance,
             comparison,
             not_compared,
@@ -189,7 +189,7 @@ impl PixelComparison {
             text += &line("the copy is", &changes.join(", "));
         }
         if let Some(share) = self.in_signed.share_outside() {
-            text += &line("cut off", &format!("{share} % of the photo; the copy shows {}", self.in_signed));
+            text += &line("cut off", &format!("{share} % of that file; the copy shows {}", self.in_signed));
         }
         if let Some(share) = self.in_copy.share_outside() {
             text += &line(
