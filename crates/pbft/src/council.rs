@@ -80,9 +80,20 @@ impl Council {
     ///
     /// A new member gets the next id, which no other member has or had.
     pub fn successor(&self, change: &Change, base: Sequence) -> Result<Self, ChangeError> {
+        self.successor_with(change, &[], base)
+    }
+
+    /// Like [`successor`](Self::successor), with the keys of members that join together with that of the change. A
+    /// council of one can only grow by three at once.
+    pub fn successor_with(
+        &self,
+        change: &Change,
+        companions: &[VerifyingKey],
+        base: Sequence,
+    ) -> Result<Self, ChangeError> {
         let mut members = self.members.clone();
         let mut next_id = self.next_id;
-        if let Some(join) = change.joins() {
+        for join in change.joins().into_iter().chain(companions) {
             // The leaving member's key is compared too: a member can't replace itself under another id.
             if let Some(holder) = self.id_of(join) {
                 return Err(CouncilError::SameKey(holder, ReplicaId(next_id)).into());
@@ -191,6 +202,12 @@ impl Council {
     #[must_use]
     pub const fn is_next(&self, id: ReplicaId) -> bool {
         id.0 == self.next_id
+    }
+
+    /// Returns true if the next change may give a new member this id.
+    pub(crate) fn may_seat(&self, id: ReplicaId) -> bool {
+        let seats = if self.size() == 1 { 3 } else { 1 };
+        id.0.checked_sub(self.next_id).is_some_and(|place| place < seats)
     }
 
     /// Returns the member with this voting key.

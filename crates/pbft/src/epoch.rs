@@ -14,7 +14,8 @@ use crate::{
 /// The change between a council and the next one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Change {
-    /// A member with this voting key joins.
+    /// A member with this voting key joins. A council of one gains two *companions* with it: see
+    /// [`EpochLink::verify_with`].
     Add(VerifyingKey),
     /// A member leaves.
     Remove(ReplicaId),
@@ -128,7 +129,13 @@ impl EpochLink {
 
     /// Verifies the link against the council whose epoch it ends, and returns the next council.
     pub fn verify(&self, council: &Council) -> Result<Council, LinkError> {
-        let next = council.successor(&self.change, self.sequence())?;
+        self.verify_with(council, &[])
+    }
+
+    /// Like [`verify`](Self::verify), for a link by which a council of one grows. The link lists only the first new
+    /// member. The application knows the keys of its companions, and the certificate has the digest of all.
+    pub fn verify_with(&self, council: &Council, companions: &[VerifyingKey]) -> Result<Council, LinkError> {
+        let next = council.successor_with(&self.change, companions, self.sequence())?;
         if self.certificate.checkpoint.next != Some(*next.digest()) {
             return Err(LinkError::OtherCouncil(self.sequence()));
         }
@@ -203,7 +210,12 @@ impl EpochChain {
 
     /// Adds the link that ends the last epoch. After an error the chain is unchanged.
     pub fn push(&mut self, link: EpochLink) -> Result<&Council, LinkError> {
-        let council = link.verify(self.last())?;
+        self.push_with(link, &[])
+    }
+
+    /// Like [`push`](Self::push), with the [companions](EpochLink::verify_with) of the member that joins.
+    pub fn push_with(&mut self, link: EpochLink, companions: &[VerifyingKey]) -> Result<&Council, LinkError> {
+        let council = link.verify_with(self.last(), companions)?;
         self.later.push((link, council));
         Ok(self.last())
     }

@@ -7,6 +7,7 @@ mod complaints;
 mod epochs;
 mod extra_checkpoints;
 mod fetching;
+mod growth;
 mod holdings;
 mod lanes;
 mod observing;
@@ -458,7 +459,7 @@ impl Replica {
         // A replica that is not yet a member must accept messages from councils that it does not know yet.
         // Their content proves itself.
         let heard = self.council.contains(from)
-            || (asks && (self.council.knew(from) || self.council.is_next(from)))
+            || (asks && (self.council.knew(from) || self.council.may_seat(from)))
             || self.is_following();
         if from == self.voter.id || !heard {
             return self.refuse(Refusal::BadSignature);

@@ -5,8 +5,14 @@
 //! council proposed or even committed after its last batch are void: nobody executed them, and their requests
 //! wait again.
 
+use alloc::vec::Vec;
+
+use jurat_crypto::VerifyingKey;
+
 use super::{Halt, Mode, NOBODY, Refusal, Replica};
-use crate::{Change, CheckpointCertificate, Council, EpochLink, Message, Recipient, Record, Sequence, View};
+use crate::{
+    Change, CheckpointCertificate, Council, EpochLink, LinkError, Message, Recipient, Record, Sequence, View,
+};
 
 /// Maximum number of links that a replica stores beyond its current epoch. Further links are refused for now
 /// and requested again later.
@@ -27,12 +33,14 @@ pub(super) struct EpochEnds {
     pub(super) began_with: Option<EpochLink>,
     /// End of the epoch as executed here, until it is certified.
     pub(super) ending: Option<Ending>,
+    /// Keys that join together with the one in a link, if that link makes a council of one grow.
+    pub(super) companions: Vec<VerifyingKey>,
 }
 
 impl Replica {
     /// Records that the application made this sequence the last of the epoch.
     pub(super) fn note_ending(&mut self, sequence: Sequence, change: Change) {
-        match self.council.successor(&change, sequence) {
+        match self.council.successor_with(&change, self.companions_in(&self.council, &change), sequence) {
             Ok(next) => self.epoch.ending = Some(Ending { sequence, change, next }),
             Err(error) => self.ready.halt = Some(Halt::Change(error)),
         }
@@ -165,8 +173,13 @@ impl Replica {
         if self.lag.links.len() >= MAX_LINKS_AHEAD {
             return self.refuse(Refusal::Overflow);
         }
-        let Ok(next) = link.verify(furthest) else {
-            return self.refuse_certificate(link.certificate.signatures.len());
+        let next = match self.verify_link(&link, furthest) {
+            Ok(next) => next,
+            // Before the last batch of a council of one has named the companions, honest members' links don't fit.
+            Err(LinkError::Change(_) | LinkError::OtherCouncil(_)) if furthest.size() == 1 => {
+                return self.refuse(Refusal::NotNeeded);
+            }
+            Err(_) => return self.refuse_certificate(link.certificate.signatures.len()),
         };
         let certificate = link.certificate.clone();
         if self.lag.ahead.as_ref().is_some_and(|ahead| ahead.sequence() <= link.sequence()) {

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use jurat_crypto::SigningKey;
+use jurat_crypto::{SigningKey, VerifyingKey};
 
 use super::{Halt, Mode, NOBODY, NotAMember, Ready, Replica, view_changing::Call};
 use crate::{
@@ -58,11 +58,26 @@ impl Replica {
         executed: Executed,
         records: impl IntoIterator<Item = Record>,
     ) -> Self {
+        Self::follow_with(config, council, key, executed, records, Vec::new())
+    }
+
+    /// Like [`follow`](Self::follow), with the [companions](Self::set_companions) that the application has stored.
+    #[doc(hidden)]
+    pub fn follow_with(
+        config: Config,
+        council: Council,
+        key: SigningKey,
+        executed: Executed,
+        records: impl IntoIterator<Item = Record>,
+        companions: Vec<VerifyingKey>,
+    ) -> Self {
         let (id, mode) = match council.id_of(&key.verifying_key()) {
             Some(id) => (id, Mode::Active),
             None => (NOBODY, Mode::Following),
         };
-        Self::with_voter(config, council, Voter::new(id, key), mode).resume(executed, records)
+        let mut replica = Self::with_voter(config, council, Voter::new(id, key), mode);
+        replica.set_companions(companions);
+        replica.resume(executed, records)
     }
 
     fn resume(mut self, executed: Executed, records: impl IntoIterator<Item = Record>) -> Self {
@@ -163,7 +178,7 @@ impl Replica {
                 self.states.insert(sequence, checkpoint.statement);
                 self.checkpoints.entry(sequence).or_default().insert(self.voter.id, checkpoint);
             }
-            Record::Epoch(link) => match link.verify(&self.council) {
+            Record::Epoch(link) => match self.verify_link(&link, &self.council) {
                 Ok(next) => {
                     // Decisions that the application has lost must be executed again.
                     let lost = core::mem::take(&mut self.slots).into_iter();
