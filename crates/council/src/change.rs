@@ -2,6 +2,7 @@
 //! the change, or proposals must have been approved for it.
 
 mod authority;
+mod invitation;
 mod layout;
 pub(crate) mod rejoin;
 mod renewal;
@@ -11,6 +12,7 @@ use jurat_log::{Entry, EntryError, OpaqueChange};
 use jurat_pbft::{ChangeError, Epoch, ReplicaId};
 use jurat_trust::{ActionProof, ProposalId};
 
+use self::invitation::Invitation;
 use super::{MemberName, Newcomer, NewcomerError};
 
 /// Domain label of members' signatures on a change, made with their voting keys.
@@ -84,6 +86,8 @@ pub struct CouncilChange {
     epoch: Epoch,
     change: MembershipChange,
     authority: Authority,
+    /// Present if a solo log grows. `change` then adds the first of its three newcomers.
+    invitation: Option<Box<Invitation>>,
 }
 
 /// Reasons for which a change does not take effect.
@@ -153,7 +157,7 @@ impl CouncilChange {
     /// Creates a change without signatures.
     #[must_use]
     pub const fn new(epoch: Epoch, change: MembershipChange) -> Self {
-        Self { epoch, change, authority: Authority::Members(Vec::new()) }
+        Self { epoch, change, authority: Authority::Members(Vec::new()), invitation: None }
     }
 
     /// Replaces the authority of the change with an approved proposal. It then needs no signatures of
@@ -167,7 +171,12 @@ impl CouncilChange {
     /// to remove the leaving member. It then needs no signatures of members.
     #[must_use]
     pub fn by_proposals(self, add: ProposalId, remove: ProposalId) -> Self {
-        Self { authority: Authority::Proposals(Approved { add, remove, proof: None }), ..self }
+        // No proposal can make a solo log grow.
+        Self {
+            authority: Authority::Proposals(Approved { add, remove, proof: None }),
+            invitation: None,
+            ..self
+        }
     }
 
     /// Returns the proposal that authorises the change, if it is based on proposals. For a replacement, this
@@ -186,7 +195,8 @@ impl CouncilChange {
         self.epoch
     }
 
-    /// The joining and the leaving member.
+    /// The joining and the leaving member. If a solo log grows, this has only the first of its
+    /// [newcomers](Self::newcomers).
     #[must_use]
     pub const fn change(&self) -> &MembershipChange {
         &self.change
@@ -211,9 +221,16 @@ impl CouncilChange {
         self.insert(id, signature);
     }
 
+    /// Returns true if two changes differ at most in their authority.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_copy_of(&self, other: &Self) -> bool {
+        (self.epoch, &self.change, &self.invitation) == (other.epoch, &other.change, &other.invitation)
+    }
+
     /// Adds the signatures of another copy of this change. Returns false if the other change is different.
     pub fn merge(&mut self, other: &Self) -> bool {
-        let same = self.body() == other.body();
+        let same = self.is_copy_of(other);
         if same {
             for (id, signature) in other.signatures() {
                 self.insert(*id, *signature);

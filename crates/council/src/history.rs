@@ -155,18 +155,17 @@ impl CouncilHistory {
         }
         // A member that rejoins keeps its seat.
         let change = step.change.rejoin().is_none().then(|| step.change.change());
-        let joins = change
-            .and_then(MembershipChange::joins)
-            .map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
-        let joins = joins.transpose().map_err(ChangeRefusal::Newcomer)?;
-        let next = self.chain.push(step.link.clone())?;
+        let joins =
+            step.change.newcomers().map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
+        let joins: Vec<_> = joins.collect::<Result<_, _>>().map_err(ChangeRefusal::Newcomer)?;
+        let next = self.chain.push_with(step.link.clone(), &step.change.companions())?;
         let epoch = next.epoch();
         if let Some(seat) =
             change.and_then(MembershipChange::leaves).and_then(|id| self.seats.get_mut(usize::from(id.0)))
         {
             seat.left = Some(epoch);
         }
-        if let Some((member, newcomer)) = joins {
+        for (member, newcomer) in joins {
             self.seats.push(Seat {
                 id: next.id_of(newcomer.vote()).unwrap_or_default(),
                 member,
@@ -322,17 +321,17 @@ impl CouncilHistory {
         policy_of_members(members.iter().map(|(member, url)| (*member, url.as_deref()))).map(Some)
     }
 
-    /// Checks that a valid policy exists for the last council with the joining node and without the leaving
+    /// Checks that a valid policy exists for the last council with the joining nodes and without the leaving
     /// member.
     pub(super) fn check_policy_with(
         &self,
-        newcomer: &Member,
-        http: &HttpUrl,
+        joining: &[(Member, &HttpUrl)],
         leaves: Option<ReplicaId>,
     ) -> Result<(), GenesisError> {
         let stays = self.members_of(self.epoch()).filter(|seat| Some(seat.id) != leaves);
         let stays = stays.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str)));
-        policy_of_members(stays.chain([(newcomer, Some(http.as_str()))])).map(drop)
+        let joins = joining.iter().map(|(member, http)| (member, Some(http.as_str())));
+        policy_of_members(stays.chain(joins)).map(drop)
     }
 }
 

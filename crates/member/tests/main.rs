@@ -3,4 +3,5 @@
 mod council_history;
 mod formats;
 mod hostile;
+mod invitations;
 mod support;

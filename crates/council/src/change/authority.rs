@@ -1,11 +1,11 @@
 //! Authorisation of council changes, by members' signatures or by proposals that the registry has executed.
 
 use jurat_crypto::{Digest, Signature};
-use jurat_pbft::{Change, ChangeError, Council, ReplicaId, Sequence};
+use jurat_pbft::{Change, ChangeError, Council, CouncilError, ReplicaId};
 use jurat_trust::{Action, Registry, RulesVersion};
 
 use super::{Approved, Authority, CHANGE, ChangeRefusal, CouncilChange, MembershipChange, rejoin::Rejoin};
-use crate::{CouncilHistory, MemberName, Newcomer};
+use crate::{CouncilHistory, HttpUrl, Member, MemberName, Newcomer};
 
 impl CouncilChange {
     /// Returns the change to make to the consensus council, if it is authorised for the last epoch of this
@@ -22,6 +22,10 @@ impl CouncilChange {
         }
         if let Some(name) = self.kept_name(history).filter(|_| registry.version() < RulesVersion::FOURTH) {
             return Err(ChangeRefusal::NameTaken(name.clone()));
+        }
+        // Earlier rules would leave the newcomers without a say in the registry.
+        if self.invitation.is_some() && registry.version() < RulesVersion::FIFTH {
+            return Err(ChangeError::from(CouncilError::InsufficientPeers { needed: 4, actual: 1 }).into());
         }
         self.follow(history)
     }
@@ -112,11 +116,16 @@ impl CouncilChange {
         self.check_members(history)
     }
 
-    /// Checks that the joining node can join the last council, and that the leaving member can leave it.
+    /// Checks that the joining nodes can join the last council, and that the leaving member can leave it.
     pub(super) fn check_members(&self, history: &CouncilHistory) -> Result<Change, ChangeRefusal> {
         let council = history.council();
-        if let Some(newcomer) = self.change.joins() {
-            self.check_newcomer(history, newcomer)?;
+        // Only a solo log may invite, so an invitation never has the signatures that a council needs.
+        if self.invitation.is_some() && council.size() > 1 {
+            return Err(ChangeRefusal::TooFew { have: 1, need: council.quorum(), of: council.size() });
+        }
+        let mut joining = Vec::new();
+        for newcomer in self.newcomers() {
+            self.check_newcomer(history, newcomer, &mut joining)?;
         }
         let change = match &self.change {
             MembershipChange::Add(join) => Change::Add(*join.vote()),
@@ -128,9 +137,7 @@ impl CouncilChange {
         if let Some(stranger) = self.change.leaves().filter(|id| !council.contains(*id)) {
             return Err(ChangeError::NoSuchMember(stranger).into());
         }
-        // The sequence that ends the epoch is unknown until the change is executed. Any later one suffices to
-        // check whether the members form a council.
-        council.successor(&change, Sequence(council.base().0.saturating_add(1)))?;
+        self.successor_of(council, &change)?;
         Ok(change)
     }
 
@@ -144,21 +151,29 @@ impl CouncilChange {
     }
 
     /// Checks that the joining node holds its keys, that no other member has or ever had its keys or name,
-    /// and that receipts can be verified with it as a member.
-    fn check_newcomer(&self, history: &CouncilHistory, newcomer: &Newcomer) -> Result<(), ChangeRefusal> {
+    /// and that receipts can be verified with it as a member. Adds it to the nodes that join in the same change.
+    fn check_newcomer<'n>(
+        &self,
+        history: &CouncilHistory,
+        newcomer: &'n Newcomer,
+        joining: &mut Vec<(Member, &'n HttpUrl)>,
+    ) -> Result<(), ChangeRefusal> {
         newcomer.verify(history.genesis().network(), self.epoch)?;
         let member = newcomer.member(history.genesis().origin())?;
-        if self.kept_name(history).is_none() && history.seats().any(|seat| seat.member.name == member.name) {
+        let others =
+            || history.seats().map(|seat| &seat.member).chain(joining.iter().map(|(other, _)| other));
+        if self.kept_name(history).is_none() && others().any(|other| other.name == member.name) {
             return Err(ChangeRefusal::NameTaken(member.name));
         }
         let holds = |other: &[_]| member.keys().into_iter().any(|key| other.contains(&key));
-        if let Some(seat) = history.seats().find(|seat| holds(&seat.member.keys())) {
-            let (newcomer, holder) = (newcomer.name.clone(), seat.member.name.clone());
-            return Err(ChangeRefusal::KeyTaken { newcomer, holder });
+        if let Some(holder) = others().find(|other| holds(&other.keys())) {
+            return Err(ChangeRefusal::KeyTaken { newcomer: member.name, holder: holder.name.clone() });
         }
-        history
-            .check_policy_with(&member, &newcomer.http, self.change.leaves())
-            .map_err(|error| ChangeRefusal::Unnameable { name: member.name, reason: error.to_string() })
+        joining.push((member, &newcomer.http));
+        history.check_policy_with(joining, self.change.leaves()).map_err(|error| ChangeRefusal::Unnameable {
+            name: newcomer.name.clone(),
+            reason: error.to_string(),
+        })
     }
 
     /// Returns the members with valid signatures and those without, ordered by id.

@@ -6,6 +6,7 @@ use jurat_trust::{ActionProof, ProposalId};
 
 use super::{
     Approved, Authority, CouncilChange, MembershipChange,
+    invitation::{INVITES, Invitation},
     rejoin::{REJOINS, Rejoin},
 };
 use crate::{
@@ -24,6 +25,7 @@ impl CouncilChange {
     pub(super) fn body(&self) -> Vec<u8> {
         let mut out = self.epoch.0.to_be_bytes().to_vec();
         out.push(match &self.change {
+            MembershipChange::Add(_) if self.invitation.is_some() => INVITES,
             MembershipChange::Add(_) => JOINS,
             MembershipChange::Remove(_) => LEAVES,
             MembershipChange::Replace { .. } => REPLACES,
@@ -31,7 +33,10 @@ impl CouncilChange {
         if let Some(leaves) = self.change.leaves() {
             out.extend_from_slice(&leaves.0.to_be_bytes());
         }
-        if let Some(newcomer) = self.change.joins() {
+        if let Some(time) = self.invited_at() {
+            out.extend_from_slice(&time.0.to_be_bytes());
+        }
+        for newcomer in self.newcomers() {
             newcomer.layout(&mut out);
         }
         out
@@ -76,6 +81,13 @@ impl CouncilChange {
                 MembershipChange::Replace { leave, join: Newcomer::read(&mut reader)? }
             }
             REJOINS => return Ok(Rejoin::read(reader)?.into_change(epoch)),
+            INVITES => {
+                let invitation = Invitation::read(epoch, &mut reader)?;
+                let count = reader.u8("number of signatures")?;
+                let authority = Authority::Members(read_signatures(&mut reader, count.into())?);
+                reader.end()?;
+                return Ok(Self { authority, ..invitation });
+            }
             unknown => return Err(LayoutError::Unknown(unknown, "kind of a change")),
         };
         let authority = match reader.u8("number of signatures")? {
@@ -90,7 +102,7 @@ impl CouncilChange {
             count => Authority::Members(read_signatures(&mut reader, count.into())?),
         };
         reader.end()?;
-        Ok(Self { epoch, change, authority })
+        Ok(Self { epoch, change, authority, invitation: None })
     }
 
     /// The proof that follows the change in a step of the council's history.

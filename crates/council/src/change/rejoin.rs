@@ -79,7 +79,7 @@ impl Rejoin {
     pub(super) fn into_change(self, epoch: Epoch) -> CouncilChange {
         let join = Newcomer::without_addresses(self.name.clone(), self.keys);
         let change = MembershipChange::Replace { leave: self.id, join };
-        CouncilChange { epoch, change, authority: Authority::Own(Box::new(self)) }
+        CouncilChange { epoch, change, authority: Authority::Own(Box::new(self)), invitation: None }
     }
 
     /// Returns the refusal for a member that may not rejoin by itself: a quorum has to replace it.

@@ -4,7 +4,7 @@
 //! its change can be made again for the next one.
 
 use jurat_crypto::Seed;
-use jurat_pbft::{Council, Sequence};
+use jurat_pbft::Council;
 use jurat_trust::Registry;
 
 use super::{Authority, CouncilChange, MembershipChange};
@@ -25,9 +25,7 @@ impl CouncilChange {
         let Authority::Proposals(approved) = &self.authority else { return None };
         self.check_proposals(history, registry, approved).ok().filter(|()| self.is_renewable(history))?;
 
-        let council = history.council();
-        let end = Sequence(council.base().0.saturating_add(1));
-        council.successor(&self.check_members(history).ok()?, end).ok()
+        self.successor_of(history.council(), &self.check_members(history).ok()?).ok()
     }
 
     /// Returns the change for the present epoch. If a node joins, only its own seed can renew the change, and only
@@ -58,8 +56,10 @@ impl CouncilChange {
 
     /// Returns true if two changes concern the same nodes at the same addresses, in whichever epochs.
     pub fn has_effect_of(&self, other: &Self) -> bool {
-        let [own, others] = [self, other].map(|Self { change, .. }| {
-            (change.leaves(), change.joins().map(|node| (&node.name, node.keys(), &node.peer, &node.http)))
+        let [own, others] = [self, other].map(|one| {
+            let nodes = one.change.joins().into_iter().chain(one.newcomers().skip(1));
+            let nodes: Vec<_> = nodes.map(|node| (&node.name, node.keys(), &node.peer, &node.http)).collect();
+            (one.change.leaves(), nodes)
         });
         own == others
     }

@@ -29,6 +29,9 @@ struct LaterEpoch {
     after_sequence: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     joined: Option<Named>,
+    /// Present in place of `joined` if a solo log grew.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    invited: Option<Vec<Named>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<Named>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,13 +112,19 @@ impl CouncilHistory {
                 http: seat.http.as_ref().map(ToString::to_string),
             })
         };
-        let joined = self.seats().find(|seat| seat.joined == epoch).and_then(|seat| named(seat.id));
+        let mut newcomers =
+            self.seats().filter(|seat| seat.joined == epoch).filter_map(|seat| named(seat.id));
+        let (joined, invited) = match step.change.invited_at() {
+            Some(_) => (None, Some(newcomers.collect())),
+            None => (newcomers.next(), None),
+        };
         let left = step.link.change.leaves().and_then(named);
         LaterEpoch {
             epoch: epoch.0,
             after_size: step.size.value(),
             after_sequence: step.link.sequence().0,
             joined,
+            invited,
             left,
             rejoined: step.change.rejoin().and_then(|rejoin| named(rejoin.id)),
             disaster: step.change.rejoin().and_then(|rejoin| rejoin.is_disaster.then_some(true)),

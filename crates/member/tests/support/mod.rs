@@ -103,7 +103,7 @@ pub(crate) fn step(history: &CouncilHistory, change: CouncilChange, size: u64, s
     let (root, registry) = (Digest::of(&size.to_be_bytes()), Digest::of(b"registry"));
     let size = TreeSize::new(size).expect("a size");
     let made = change.check_request(history).expect("a change that is possible");
-    let next = council.successor(&made, Sequence(sequence)).expect("a council");
+    let next = council.successor_with(&made, &change.companions(), Sequence(sequence)).expect("a council");
     let state = state_digest(size, &root, &registry);
     let checkpoint = Checkpoint { sequence: Sequence(sequence), state, next: Some(*next.digest()) };
     let signers = council.members().take(council.quorum());
