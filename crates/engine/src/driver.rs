@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::TreeSize;
+use jurat_log::{TreeSize, UnixMillis};
 use jurat_member::{
     Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing, internal::Absence,
 };
@@ -48,6 +48,8 @@ pub(crate) enum Request {
     Confirm(Vec<jurat_member::EntryBytes>, oneshot::Sender<bool>),
     /// Date the log's tree once more.
     Date(DateRequest),
+    /// Void the invitations that were signed up to this time.
+    CallOff(UnixMillis),
 }
 
 /// A request for the date of one more cosignature on the whole log: see [`Core::date_again`].
@@ -256,6 +258,7 @@ impl Driver {
                     reservations.push(reservation);
                 }
                 Request::Confirm(entries, client) => confirmations.push((entries, client)),
+                Request::CallOff(time) => self.core.call_off(time),
                 Request::Date(DateRequest { size, root, now, date, durable }) => {
                     // The client may have gone.
                     let _ = date.send(self.core.date_again(size, root, now));
@@ -396,15 +399,38 @@ impl Driver {
         effects.halt.map_or(Ok(()), |halt| Err(halt.into()))
     }
 
-    fn update_council(&self, effects: &mut Effects) {
+    fn update_council(&mut self, effects: &mut Effects) {
         if effects.learner_changed || effects.council.is_some() {
-            self.shared.peers.update(self.core.history(), self.core.learner());
+            self.shared.peers.update(self.core.history(), self.core.learners());
         }
         if let Some(history) = effects.council.take() {
             self.shared.registry.set_council(&history);
-            self.history.send_replace(history);
+            self.publish_history(history);
             say_where_it_stands(&self.core);
         }
+    }
+
+    /// Shows a history to the node's other tasks. A solo log certifies its step alone and at once, and after a crash it
+    /// could end the epoch in another way. So that step is shown only once it is in the journal.
+    fn publish_history(&mut self, history: Arc<CouncilHistory>) {
+        let signers = history.steps().last().map(|step| &step.link.certificate.signatures[..]);
+        if !matches!(signers, Some([(signer, _)]) if *signer == self.core.replica().id()) {
+            self.history.send_replace(history);
+            return;
+        }
+
+        let (durable, journaled) = oneshot::channel();
+        self.state.acks.push(durable);
+        let published = self.history.clone();
+        tokio::spawn(async move {
+            if journaled.await.is_ok() {
+                published.send_modify(|known| {
+                    if known.epoch() < history.epoch() {
+                        *known = history;
+                    }
+                });
+            }
+        });
     }
 
     fn journal_and_send(&mut self, effects: &mut Effects) {

@@ -63,13 +63,16 @@ pub struct Engine {
 impl Engine {
     /// Starts the threads of a recovered member. Must be called within a Tokio runtime.
     pub fn start(
-        core: Core<StoredLedger>,
+        mut core: Core<StoredLedger>,
         journal: Journal,
         dir: &DataDir,
         setup: Setup,
     ) -> io::Result<Self> {
         let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
         test_arithmetic();
+        if let Some(given) = &council {
+            core.expect_history(given);
+        }
 
         let network = core.genesis().network();
         let own_key = seed.signing_key(KeyUse::Link).verifying_key();
@@ -103,6 +106,7 @@ impl Engine {
             evidence_stats: keeper.stats().clone(),
             link_counters: Arc::default(),
             entrance: Entrance::new(&core, dir),
+            outgrown: Arc::default(),
             requests,
             back,
             lobby: Lobby::new(),

@@ -2,12 +2,12 @@
 
 use std::{
     fmt,
-    sync::{Arc, atomic::AtomicU64},
+    sync::{Arc, OnceLock, atomic::AtomicU64},
     time::Duration,
 };
 
 use jurat_crypto::Digest;
-use jurat_log::TreeSize;
+use jurat_log::{TreeSize, UnixMillis};
 use jurat_member::{CouncilHistory, OrderRefusal};
 use jurat_store::LogReader;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -57,6 +57,9 @@ pub struct Handle {
     /// The terms and the room for new entries.
     #[doc(hidden)]
     pub entrance: Entrance,
+    /// The history by which this node learned that it is an old copy of a solo log that has grown. It then stops.
+    #[doc(hidden)]
+    pub outgrown: Arc<OnceLock<CouncilHistory>>,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
     pub(crate) lobby: Arc<Lobby>,
@@ -163,6 +166,12 @@ impl Handle {
         let Some(date) = dated.blocking_recv().map_err(|_| Stopping)? else { return Ok(None) };
         stored.blocking_recv().map_err(|_| Stopping)?;
         Ok(Some(date))
+    }
+
+    /// Voids a solo log's invitations that were signed up to this time, until the node stops.
+    #[doc(hidden)]
+    pub async fn call_off(&self, time: UnixMillis) -> Result<(), Stopping> {
+        self.requests.send(Request::CallOff(time)).await.map_err(|_| Stopping)
     }
 
     /// Stops the member because another part of the node can't write to the disk.

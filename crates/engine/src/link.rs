@@ -16,6 +16,7 @@ mod dialling;
 mod greeting;
 mod inflow;
 mod outbox;
+mod outgrown;
 mod peers;
 
 pub(crate) use addresses::Addresses;

@@ -5,7 +5,7 @@ use jurat_api::{
     status_json::{MemberStatus, ProtocolStatus, Status},
 };
 use jurat_member::{
-    ClockTrouble, Core, Counters, Incompatible, Ledger, MemberName, ProtocolVersion, Standing,
+    ClockTrouble, Core, Counters, Incompatible, Learner, Ledger, MemberName, ProtocolVersion, Standing,
     internal::Absence,
 };
 use jurat_pbft::{Refusal, ReplicaId};
@@ -94,7 +94,15 @@ impl Detail {
                 MemberStatus { connected, lag, silence, ..peer_status(name(*id), peers.greeting(*id)) }
             })
             .collect();
-        let recovery = recovery_status(core, &ids, own);
+        let learner_status = |learner: Learner| MemberStatus {
+            connected: replica.is_connected(learner.id),
+            lag: core.lag_of(learner.id),
+            silence: core.silence(learner.id),
+            ..peer_status(learner.node.name.to_string(), peers.greeting(learner.id))
+        };
+        let invited = Some(core.learners()).filter(|learners| learners.len() > 1).unwrap_or_default();
+        let invited = invited.into_iter().map(learner_status).collect();
+        let recovery = RecoveryStatus { invited, ..recovery_status(core, &ids, own) };
         let votes =
             |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
         let has_quorum = match standing {
@@ -141,12 +149,7 @@ impl Detail {
             following: None,
             publishing: None,
             members,
-            learner: core.learner().map(|learner| MemberStatus {
-                connected: replica.is_connected(learner.id),
-                lag: core.lag_of(learner.id),
-                silence: core.silence(learner.id),
-                ..peer_status(learner.node.name.to_string(), peers.greeting(learner.id))
-            }),
+            learner: core.learner().map(learner_status),
             uptime,
             version: version().into(),
             protocol: Some(ProtocolStatus {
@@ -246,7 +249,7 @@ fn recovery_status<L: Ledger>(core: &Core<L>, members: &[ReplicaId], own: Replic
             .filter_map(name)
             .collect(),
         copying: copying.map(Into::into),
-        rejoins: Vec::new(),
+        ..RecoveryStatus::default()
     }
 }
 

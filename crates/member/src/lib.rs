@@ -74,6 +74,7 @@ pub mod internal {
         member::{
             dates::{Checkpoints, Sizes},
             disaster::Muster,
+            growth::Copied,
             pausing::Pause,
             rejoin::Absence,
             renewal::Renewal,

@@ -11,6 +11,7 @@ pub(crate) mod disaster;
 mod entries;
 mod erasure;
 mod folding;
+pub(crate) mod growth;
 mod housekeeping;
 mod intake;
 mod metering;
@@ -176,8 +177,9 @@ pub struct Core<L> {
     pub(super) changes: BTreeMap<Digest, WaitingChange>,
     /// Changes by proposal whose epoch a rejoin has ended, by leaf hash.
     pub(super) overtaken: BTreeMap<Digest, renewal::Overtaken>,
-    /// Leaf hash of the waiting change whose new node is catching up.
+    /// Leaf hash of the waiting change whose new nodes are catching up.
     learner: Option<Digest>,
+    growth: growth::Growth,
     clocks: Clocks,
     /// Time at which each member was last heard.
     heard: BTreeMap<ReplicaId, u64>,
@@ -245,6 +247,7 @@ impl<L: Ledger> Core<L> {
             changes: BTreeMap::new(),
             overtaken: BTreeMap::new(),
             learner: None,
+            growth: growth::Growth::default(),
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
             versions: BTreeMap::new(),
@@ -357,6 +360,9 @@ impl<L: Ledger> Core<L> {
 
     fn on_frame(&mut self, from: ReplicaId, frame: Frame) {
         self.heard.insert(from, self.now.elapsed);
+        if self.is_from_doubted_founder(from, &frame) {
+            return;
+        }
         self.refresh.hear(from, &frame);
         match frame {
             Frame::Clock(wall) => self.on_clock(from, wall),
@@ -391,6 +397,9 @@ impl<L: Ledger> Core<L> {
         if let Some(pause) = pausing::Pause::unwrap_from(message) {
             self.on_pause(from, pause);
         }
+        if let Some(report) = growth::Copied::unwrap_from(message) {
+            self.on_copied(from, report);
+        }
         if let Some(renewal) = renewal::Renewal::unwrap_from(message) {
             self.on_renewal(from, &renewal);
         }
@@ -402,6 +411,7 @@ impl<L: Ledger> Core<L> {
     fn on_down(&mut self, member: ReplicaId) {
         // The member's last known time must not be compared with later times of the others.
         self.clocks.retain(|other| other != member);
+        self.growth.reports.remove(&member);
         self.rosters.forget(member);
         self.pauses.forget(member);
         self.is_current = false;
@@ -411,6 +421,7 @@ impl<L: Ledger> Core<L> {
     fn on_up(&mut self, member: ReplicaId) {
         self.pooled_from = None;
         self.cosigning.forgive(member);
+        self.growth.reports.remove(&member);
         self.effects.frames.push((Recipient::One(member), Frame::Clock(self.now.wall.0)));
         for signatures in self.cosigning.own_pending(self.replica.id()).cloned().collect::<Vec<_>>() {
             // This member's signatures count as pending only after their record is durable.

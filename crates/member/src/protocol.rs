@@ -11,7 +11,7 @@
 //! | 3 | `Message::Complaint` |
 //! | 4 | extensions |
 //! | 5 | extensions for stand-ins, renewed changes and copied checkpoints |
-//! | 6 | an extension that pauses new entries |
+//! | 6 | an extension that pauses new entries, and one for a solo log's newcomers |
 //!
 //! # Adding a frame
 //!
@@ -38,7 +38,7 @@ use jurat_trust::RulesVersion;
 
 use super::{
     BulletinMessage, Frame,
-    internal::{Checkpoints, Extension as _, Muster, Pause, Renewal},
+    internal::{Checkpoints, Copied, Extension as _, Muster, Pause, Renewal},
 };
 
 /// A version of the protocol between members.
@@ -114,7 +114,9 @@ impl Frame {
             {
                 ProtocolVersion::FIFTH
             }
-            Self::Bulletins(message) if matches!(message.extension_kind(), Some(Pause::KIND)) => {
+            Self::Bulletins(message)
+                if matches!(message.extension_kind(), Some(Pause::KIND | Copied::KIND)) =>
+            {
                 ProtocolVersion::PAUSES
             }
             Self::Bulletins(message) if message.extension_kind().is_some() => ProtocolVersion::EXTENSIONS,

@@ -340,10 +340,11 @@ impl<L: Ledger> Core<L> {
         // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
-        let Replay { entries, promises, marks, incarnation, roster, overtaken } = journal;
+        let Replay { entries, promises, marks, incarnation, roster, overtaken, companions } = journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
-        let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
+        let mut replica =
+            Replica::follow_with(limits.consensus, council, vote, executed, promises, companions);
         replica.limit_proposals();
         let (size, root) = ledger.head();
         replica.allow_extra_checkpoints((!is_ending).then(|| state_digest(size, &root, &registry.digest())));
@@ -477,6 +478,7 @@ impl<L: Ledger> Core<L> {
         records.extend(self.rejoin.incarnation().map(Incarnation::to_record));
         records.extend(self.rosters.journaled.iter().map(Labelled::labelled));
         records.extend(self.overtaken.values().map(Overtaken::to_record));
+        records.extend(self.companions_record());
         records
     }
 }

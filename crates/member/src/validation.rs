@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch};
+use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch, verify_together};
 use jurat_log::{
     AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
     StatementOutline, UnixMillis,
@@ -199,6 +199,35 @@ fn verify_operation(operation: &SignedOperation, network: NetworkId) -> Result<(
     let requests = operation.requests().iter().filter(|request| request.verify(network, federation).is_err());
     let forged = signatures.map(|signed| &signed.key).chain(requests.map(|request| &request.key)).next();
     forged.map_or(Ok(()), |key| Err(EntryRefusal::OperationSignature(key.into())))
+}
+
+/// Returns the leaf hash of an entry with an invalid signature, if there is one. Entries that can't be read have none.
+pub(super) fn find_forgery(entries: &[(Digest, EntryBytes)], network: NetworkId) -> Option<Digest> {
+    let (mut keys, mut leaves, mut signed) = (KeyCache::new(), Vec::new(), Vec::new());
+    for (leaf, entry) in entries {
+        match Entry::decode_with(&entry.0, &mut keys) {
+            Ok(Entry::Attestation(attestation)) => {
+                leaves.push(*leaf);
+                signed.push((
+                    *attestation.attestor().key(),
+                    attestation.signed_message(),
+                    *attestation.signature(),
+                ));
+            }
+            Ok(Entry::RegistryOperation(operation)) => {
+                let operation = SignedOperation::decode(operation.as_bytes());
+                if operation.is_ok_and(|operation| verify_operation(&operation, network).is_err()) {
+                    return Some(*leaf);
+                }
+            }
+            _ => {}
+        }
+    }
+    if signed.is_empty() || verify_together(&signed).is_ok() {
+        return None;
+    }
+    let forged = signed.iter().position(|(key, message, signature)| key.verify(message, signature).is_err());
+    forged.map(|place| leaves[place])
 }
 
 /// Checks an entry, and adds its attestor's signature to `signatures`. Without these, all signatures are trusted. A

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::status_json::Status;
+use crate::status_json::{MemberStatus, Status};
 
 /// The answer to `GET /status`, and the output of `jurat status --json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -74,6 +74,9 @@ pub struct RecoveryStatus {
     /// The rejoins of the last 30 days, if there were any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejoins: Vec<RejoinShown>,
+    /// The three newcomers that a solo log waits for, while it [grows](growing.md).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub invited: Vec<MemberStatus>,
 }
 
 /// A member's return with a new voting key.

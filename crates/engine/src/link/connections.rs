@@ -31,7 +31,8 @@ use super::{
     Addresses, Inflow, LinkCounters, Outbox, Parcel, Peers, Receiver, Sender,
     admission::{Admission, Displaced},
     dialling::Dialled,
-    greeting::{Greeting, greet, own_hello},
+    greeting::{Greeting, greet, greet_first, own_hello},
+    outgrown::Outgrown,
     peers::Peer,
 };
 use crate::{Clock, Handle, driver::QueuedEvent};
@@ -113,6 +114,7 @@ pub(crate) struct Links {
     lines: Mutex<Budget>,
     /// The key that was turned away last. A node that waits to join calls every few seconds, and is logged once.
     last_stranger: Mutex<Option<VerifyingKey>>,
+    outgrown: Outgrown,
 }
 
 impl Links {
@@ -141,6 +143,7 @@ impl Links {
             clock: member.clock,
             lines: Mutex::new(Budget::new(LINES.0, LINES.1, 0)),
             last_stranger: Mutex::default(),
+            outgrown: Outgrown::new(member),
         })
     }
 
@@ -239,6 +242,9 @@ impl Links {
                     info!(?key, "a key that is not the expected member's was turned away");
                 }
                 self.counters.strangers.add();
+                if role == Role::Responder {
+                    self.outgrown.hear(session, stream).await;
+                }
                 None
             }
         }
@@ -268,10 +274,18 @@ impl Links {
         sender: &mut Sender,
         receiver: &mut Receiver,
         role: Role,
+        member: ReplicaId,
         peer: &Peer,
     ) -> Option<ProtocolVersion> {
-        let greeting = match timeout(self.patience.silence, greet(sender, receiver, role, &own_hello())).await
-        {
+        let greeted = async {
+            match self.outgrown.notice_for(member) {
+                Some(notice) if role == Role::Initiator => {
+                    greet_first(sender, receiver, &own_hello(), &notice).await
+                }
+                _ => greet(sender, receiver, role, &own_hello()).await,
+            }
+        };
+        let greeting = match timeout(self.patience.silence, greeted).await {
             Ok(Ok(greeting)) => greeting,
             Ok(Err(error)) => {
                 debug!(member = %peer.name, reason = self.count(&error), "no greeting");
@@ -307,7 +321,7 @@ impl Links {
         let (name, outbox) = (&peer.name, &peer.outbox);
         let (read, write) = stream.into_split();
         let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
-        let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
+        let Some(version) = self.agree(&mut sender, &mut receiver, role, member, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         *peer.round_trips() = RoundTrips::default();
         outbox.open(link, version);

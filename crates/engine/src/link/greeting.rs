@@ -35,14 +35,19 @@ pub(super) async fn greet(
         Some(theirs) => theirs,
         None => receiver.receive().await?,
     };
-    Ok(match Hello::decode(&theirs) {
-        Some(hello) => Greeting {
-            program: Some(hello.program().to_owned()),
-            registry_rules: hello.registry_rules,
-            agreed: own.versions.agree(hello.versions),
-        },
-        None => Greeting::refused(Incompatible::NoVersions(own.versions)),
-    })
+    Ok(Greeting::of(own, &theirs))
+}
+
+/// Calls a member that knows hellos but may not know this node, and so may never speak. `notice` follows the hello.
+pub(super) async fn greet_first(
+    sender: &mut Sender,
+    receiver: &mut Receiver,
+    own: &Hello,
+    notice: &[u8],
+) -> Result<Greeting, ChannelError> {
+    sender.push(&[&own.encode()[..], notice].concat());
+    sender.flush().await?;
+    Ok(Greeting::of(own, &receiver.receive().await?))
 }
 
 /// The result of an exchange of hellos.
@@ -57,6 +62,17 @@ pub(crate) struct Greeting {
 }
 
 impl Greeting {
+    fn of(own: &Hello, theirs: &[u8]) -> Self {
+        match Hello::decode(theirs) {
+            Some(hello) => Self {
+                program: Some(hello.program().to_owned()),
+                registry_rules: hello.registry_rules,
+                agreed: own.versions.agree(hello.versions),
+            },
+            None => Self::refused(Incompatible::NoVersions(own.versions)),
+        }
+    }
+
     /// A refusal without any information about the other end's program.
     pub(super) const fn refused(reason: Incompatible) -> Self {
         Self { program: None, registry_rules: None, agreed: Err(reason) }

@@ -125,7 +125,7 @@ impl Peers {
     ) -> Self {
         let nobody = Arc::new(Known { own_id: NO_ID, peers: BTreeMap::new() });
         let peers = Self { own_key, addresses, given, known: watch::Sender::new(nobody) };
-        peers.update(history, None);
+        peers.update(history, Vec::new());
         peers
     }
 
@@ -134,9 +134,9 @@ impl Peers {
         &self.own_key
     }
 
-    /// Updates the peers to the council's history, and to the node that catches up before it joins. Queues of
+    /// Updates the peers to the council's history, and to the nodes that catch up before they join. Queues of
     /// nodes that stay are kept.
-    pub(crate) fn update(&self, history: &CouncilHistory, learner: Option<Learner>) {
+    pub(crate) fn update(&self, history: &CouncilHistory, learners: Vec<Learner>) {
         let history = self.furthest(history);
         let before = self.all();
         let present: BTreeSet<ReplicaId> = history.council().members().collect();
@@ -175,7 +175,8 @@ impl Peers {
             let (name, address) = (seat.member.name.as_str(), seat.peer.as_ref().map(ToString::to_string));
             add(id, kind, name, seat.member.link.key(), address);
         }
-        if let Some(Learner { id, node }) = learner.filter(|learner| history.seat(learner.id).is_none()) {
+        for Learner { id, node } in learners.into_iter().filter(|learner| history.seat(learner.id).is_none())
+        {
             let [link, ..] = node.keys();
             add(id, Neighbour::Learner, node.name.as_str(), link, Some(node.peer.to_string()));
         }

@@ -83,6 +83,7 @@ impl<L: Ledger> Core<L> {
         size: TreeSize,
         root: Digest,
     ) {
+        self.note_companions(change);
         let registry = self.registry.digest();
         self.ending = Some(Ending {
             sequence: sequence.0,
@@ -131,6 +132,7 @@ impl<L: Ledger> Core<L> {
         self.links.pop_front();
         self.history = Arc::new(history);
         self.electorate = self.electorate_of(self.history.council().epoch().0)?;
+        self.check_expected_growth()?;
         self.effects.council = Some(self.history.clone());
         Ok(())
     }

@@ -123,6 +123,13 @@ impl<L: Ledger> Core<L> {
             || open.any(|exhausted| self.date_sources().any(|source| !exhausted.contains(&source)))
     }
 
+    /// Returns the size of the log up to which this node has all checkpoints that the first neighbour to answer has.
+    pub(super) fn dated_size(&self) -> u64 {
+        let [old, new] = self.dates.unsearched;
+        let open = self.dates.gaps.iter().filter(|(_, exhausted)| exhausted.is_empty()).map(|(gap, _)| *gap);
+        open.chain([old]).filter(|sizes| !sizes.is_empty()).map(|sizes| sizes.after).fold(new.after, u64::min)
+    }
+
     fn has_just_copied_dates(&self) -> bool {
         self.dates.copied_at.is_some_and(|at| self.now.elapsed.saturating_sub(at) < self.date_patience())
     }

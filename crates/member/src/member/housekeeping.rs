@@ -66,6 +66,7 @@ impl<L: Ledger> Core<L> {
         self.renew_changes();
         self.review_changes();
         self.look_for_gaps();
+        self.pursue_growth();
         self.settle_loans();
         self.sweep_admission();
         self.refresh_cosignature();

@@ -83,6 +83,10 @@ impl<L: Ledger> Core<L> {
     /// Stores entries of decided batches, given with their leaf hashes. A quorum has checked them, so this program is
     /// at fault if it can't read one.
     pub(super) fn hold_decided(&mut self, decided: Vec<(Digest, EntryBytes)>) -> Held {
+        if let Err(forgery) = self.verify_solo_entries(&decided) {
+            self.halt(forgery);
+            return Held::default();
+        }
         let network = self.genesis().network();
         let mut entries = Vec::with_capacity(decided.len());
         for (leaf, entry) in decided {

@@ -84,7 +84,7 @@ impl<L: Ledger> Core<L> {
             return;
         };
 
-        let learner = Learner::of(&change, &next);
+        let learner = Learner::all_of(&change, &next).pop();
         let overtaken = Overtaken { change, learner, judged: self.time_of_judgement(), next_attempt: 0 };
         self.effects.records.push(overtaken.to_record());
         self.overtaken.insert(leaf, overtaken);

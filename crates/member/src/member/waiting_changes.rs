@@ -4,7 +4,7 @@
 //! while the council would make it. It is proposed only once the resulting council could decide; the joining
 //! node counts for this as soon as it has caught up. Until then, the node is a learner: it has links to the
 //! members but no vote, and the current council continues without it. Even a council that could do without the
-//! learner waits for its [`Arrival`].
+//! learner waits for its [`Arrival`]. A solo log waits for all of its newcomers, however long they take.
 
 use jurat_crypto::Digest;
 use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
@@ -34,18 +34,18 @@ pub(crate) struct WaitingChange {
     /// True if the replica may propose the change.
     is_offered: bool,
     arrival: Arrival,
+    /// Size of the certified log when the change arrived. A solo log's newcomers need its checkpoints up to there.
+    dated: u64,
 }
 
 impl WaitingChange {
     fn joining_id(&self) -> Option<ReplicaId> {
         let (change, next) = self.possible.as_ref()?;
-        next.id_of(change.change().joins().filter(|_| change.rejoin().is_none())?.vote())
+        next.id_of(change.newcomers().next()?.vote())
     }
 
-    /// Returns the joining node, if there is one.
-    fn learner(&self) -> Option<Learner> {
-        let (change, next) = self.possible.as_ref()?;
-        Learner::of(change, next)
+    fn is_invitation(&self) -> bool {
+        self.possible.as_ref().is_some_and(|(change, _)| change.invited_at().is_some())
     }
 }
 
@@ -59,23 +59,33 @@ pub struct Learner {
 }
 
 impl Learner {
-    /// Returns the node that a change adds to the next council.
-    pub(super) fn of(change: &CouncilChange, next: &Council) -> Option<Self> {
-        let node = change.change().joins().filter(|_| change.rejoin().is_none())?;
-        Some(Self { id: next.id_of(node.vote())?, node: node.clone() })
+    /// Returns the nodes that a change adds to the next council.
+    pub(super) fn all_of(change: &CouncilChange, next: &Council) -> Vec<Self> {
+        let learner = |node: &Newcomer| Some(Self { id: next.id_of(node.vote())?, node: node.clone() });
+        change.newcomers().filter_map(learner).collect()
     }
 }
 
 impl<L: Ledger> Core<L> {
-    /// Returns the node that is catching up before it joins, if there is one.
+    /// Returns the node that is catching up before it joins, if there is one. Of several
+    /// [learners](Self::learners), it is the one that is furthest behind.
     #[must_use]
     pub fn learner(&self) -> Option<Learner> {
-        self.learner_of(self.learner.as_ref()?)
+        let progress = |id| self.growth.reports.get(&id).map(|report| (report.sequence, report.dated));
+        self.learners().into_iter().min_by_key(|learner| progress(learner.id))
     }
 
-    fn learner_of(&self, leaf: &Digest) -> Option<Learner> {
-        let waiting = self.changes.get(leaf).and_then(WaitingChange::learner);
-        waiting.or_else(|| self.overtaken.get(leaf)?.learner.clone())
+    /// Returns all nodes that are catching up before they join: at most one, or the three that a solo log has invited.
+    #[must_use]
+    pub fn learners(&self) -> Vec<Learner> {
+        self.learner.map_or_else(Vec::new, |leaf| self.learners_of(&leaf))
+    }
+
+    fn learners_of(&self, leaf: &Digest) -> Vec<Learner> {
+        match self.changes.get(leaf).and_then(|waiting| waiting.possible.as_ref()) {
+            Some((change, next)) => Learner::all_of(change, next),
+            None => self.overtaken.get(leaf).and_then(|it| it.learner.clone()).into_iter().collect(),
+        }
     }
 
     /// Returns the waiting changes that the council would make.
@@ -83,20 +93,21 @@ impl<L: Ledger> Core<L> {
         self.changes.values().filter_map(|waiting| Some(&waiting.possible.as_ref()?.0))
     }
 
-    /// Chooses the node that catches up. There is only one at a time, because all would get the next id.
+    /// Chooses the change whose nodes catch up. There is only one at a time, because all would give the next id.
     /// Several nodes may want to join, and a node may apply twice if its first address was wrong.
     /// Unresponsive ones therefore take turns, which change at the same time at all members.
     fn choose_learner(&mut self) {
         let leaves = self.changes.keys().chain(self.overtaken.keys());
-        let joins: Vec<(&Digest, ReplicaId)> =
-            leaves.filter_map(|leaf| Some((leaf, self.learner_of(leaf)?.id))).collect();
-        let is_here = |(leaf, id): &&(&Digest, ReplicaId)| {
-            Some(**leaf) == self.learner && self.replica.is_connected(*id)
+        let joins = leaves.map(|leaf| (leaf, self.learners_of(leaf)));
+        let joins: Vec<(&Digest, Vec<Learner>)> = joins.filter(|(_, nodes)| !nodes.is_empty()).collect();
+        let is_here = |(leaf, nodes): &&(&Digest, Vec<Learner>)| {
+            Some(**leaf) == self.learner && nodes.iter().any(|node| self.replica.is_connected(node.id))
         };
         let turn = usize::try_from(self.now.wall.0 / TURN).unwrap_or(0) % joins.len().max(1);
         let chosen = joins.iter().find(is_here).or(joins.get(turn)).map(|(leaf, _)| **leaf);
         if chosen != self.learner {
             self.learner = chosen;
+            self.growth.reports.clear();
             self.effects.learner_changed = true;
         }
     }
@@ -150,6 +161,15 @@ impl<L: Ledger> Core<L> {
         self.replica.withdraw_all(&self.changes.keys().copied().map(RequestDigest).collect::<Vec<_>>());
     }
 
+    /// Marks the invitations that are called off, for the next review to remove.
+    pub(super) fn void_invitations(&mut self) {
+        let mut changes = std::mem::take(&mut self.changes);
+        for waiting in changes.values_mut() {
+            waiting.possible.take_if(|(change, _)| self.is_called_off(change));
+        }
+        self.changes = changes;
+    }
+
     /// Records the changes among the entries of decided batches. A batch that follows the end of its epoch is void, and
     /// then its changes must be withdrawn like any other that can't be made.
     pub(super) fn note_decided_changes(&mut self, entries: &[CheckedEntry]) {
@@ -161,7 +181,8 @@ impl<L: Ledger> Core<L> {
 
     fn waiting_change(&self, possible: Option<(CouncilChange, Council)>, is_offered: bool) -> WaitingChange {
         let arrival = Arrival::begin(self.now.elapsed, self.replica.executed());
-        WaitingChange { possible, judged: self.time_of_judgement(), is_offered, arrival }
+        let dated = self.cosigning.certified().value();
+        WaitingChange { possible, judged: self.time_of_judgement(), is_offered, arrival, dated }
     }
 
     /// Returns the change that an entry asks for, if the council would make it now and it is new. The
@@ -193,7 +214,7 @@ impl<L: Ledger> Core<L> {
             // A member can sign any number of rejoins, and backups would not judge a batch of them in time.
             let has_same_seat =
                 waiting.rejoin().zip(change.rejoin()).is_some_and(|(old, new)| old.id == new.id);
-            waiting.epoch() == change.epoch() && (has_same_seat || waiting.change() == change.change())
+            (has_same_seat && waiting.epoch() == change.epoch()) || waiting.is_copy_of(&change)
         };
         if let Some((leaf, _)) = self.changes.iter().find(|(_, waiting)| is_same(waiting)) {
             entry.clone_from(self.pool.find(leaf)?);
@@ -206,12 +227,13 @@ impl<L: Ledger> Core<L> {
 
     /// Returns the council that results from a change, if the change can be made now.
     fn council_after(&self, change: &CouncilChange) -> Option<Council> {
-        if change.rejoin().is_some_and(|rejoin| self.has_just_rejoined(rejoin.id)) {
+        if change.rejoin().is_some_and(|rejoin| self.has_just_rejoined(rejoin.id))
+            || self.is_called_off(change)
+        {
             return None;
         }
         let made = change.authorise(&self.history, &self.registry).ok()?;
-        let council = self.history.council();
-        council.successor(&made, Sequence(council.base().0.saturating_add(1))).ok()
+        change.successor_of(self.history.council(), &made).ok()
     }
 
     /// Returns true if a member must wait with its next rejoin. Each one voids the batches in flight and returns to
@@ -257,9 +279,14 @@ impl<L: Ledger> Core<L> {
 
     fn is_change_due(&self, leaf: &Digest, waiting: &WaitingChange) -> bool {
         let Some((_, next)) = &waiting.possible else { return false };
+        if waiting.is_invitation() {
+            return self.learner == Some(*leaf) && self.have_all_copied(waiting, next);
+        }
         let request = RequestDigest(*leaf);
+        // Nobody else could give a solo log's successor the rest, so it must show that it can copy the log.
+        let may_lag = self.history.council().size() > 1;
         let has_caught_up = self.linked_learner(leaf).is_some_and(|id| {
-            self.lag_of(id).is_some_and(|lag| lag <= MAX_LAG)
+            (may_lag && self.lag_of(id).is_some_and(|lag| lag <= MAX_LAG))
                 || self
                     .replica
                     .status_of(id)
@@ -273,6 +300,17 @@ impl<L: Ledger> Core<L> {
         // Once the primary has proposed the change, waiting would only hold up the batches behind it.
         let may_vote = !is_awaited || self.replica.is_wanted(&request);
         (may_vote && self.could_decide(next, has_caught_up)) || self.replica.is_wanted_by_quorum(&request)
+    }
+
+    /// Returns true if each newcomer of an invitation reports that it has the entries and the dates. A liar among them
+    /// is the one fault that the new council survives.
+    fn have_all_copied(&self, waiting: &WaitingChange, next: &Council) -> bool {
+        next.members().filter(|id| *id != self.replica.id()).all(|id| {
+            let report = self.growth.reports.get(&id);
+            report.is_some_and(|report| {
+                waiting.arrival.is_reached(report.sequence) && report.dated >= waiting.dated
+            })
+        })
     }
 
     /// Returns the id of a change's joining node, if that is the one that is catching up, and has a link.
@@ -311,6 +349,7 @@ impl<L: Ledger> Core<L> {
     /// proposal. Changes that can't be made any more are removed, because no other member would accept them.
     pub(super) fn review_changes(&mut self) {
         self.observe_arrivals();
+        self.keep_latest_invitation();
         let judged = self.time_of_judgement();
         for leaf in self.changes.keys().copied().collect::<Vec<_>>() {
             let stale = self.changes.get_mut(&leaf).filter(|waiting| waiting.judged != judged);

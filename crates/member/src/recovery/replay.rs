@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use jurat_crypto::{Digest, SigningKey};
+use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_pbft::{Record as Promise, Sequence, internal::Roster};
 
 use crate::{
     CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation::Incarnation,
-    internal::Renewal, record::Labelled as _,
+    internal::Renewal, member::growth::Companions, record::Labelled as _,
 };
 
 /// The content of a journal.
@@ -24,6 +24,8 @@ pub(super) struct Replay {
     pub(super) roster: Option<Roster>,
     /// Changes that waited for their renewal.
     pub(super) overtaken: Vec<CouncilChange>,
+    /// The further newcomers with which a solo log grew.
+    pub(super) companions: Vec<VerifyingKey>,
 }
 
 impl FromIterator<Record> for Replay {
@@ -36,6 +38,7 @@ impl FromIterator<Record> for Replay {
                     replay.incarnation = Some(incarnation);
                 }
                 _ if let Some(roster) = Roster::of_record(&record) => replay.roster = Some(roster),
+                _ if let Some(Companions(keys)) = Companions::of_record(&record) => replay.companions = keys,
                 _ if let Some(renewal) = Renewal::of_record(&record) => {
                     replay.overtaken.extend(renewal.change());
                 }

@@ -1,0 +1,167 @@
+//! The growth of a solo log into a council: the founder's wait for its three newcomers, and their doubt about a past
+//! that one operator signed.
+//!
+//! `docs/architecture.md`, "Growing", has the argument.
+
+use std::collections::BTreeMap;
+
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_log::{PrivateCommitment, UnixMillis};
+use jurat_pbft::{Recipient, ReplicaId, Sequence};
+use serde::{Deserialize, Serialize};
+
+use super::{Core, Standing};
+use crate::{
+    CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, EpochStep, Event, Frame, Halt, Ledger,
+    LedgerError, Record, Sealed, StepError, internal::Extension, record::Labelled, validation::find_forgery,
+};
+
+/// Label whose digest is the tag of a new council's commitment to the state that it took over.
+const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";
+
+/// A newcomer's report to a solo log. Programs that can't execute an invitation never send one.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Copied {
+    /// The last sequence that it has verified and executed.
+    pub sequence: Sequence,
+    /// The size of the log up to which it has the original checkpoints.
+    pub dated: u64,
+}
+
+impl Extension for Copied {
+    const KIND: u8 = 9;
+}
+
+/// The journal's record of the voting keys that the replica's own records of a growth lack.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Companions(pub(crate) Vec<VerifyingKey>);
+
+impl Labelled for Companions {
+    const LABEL: &[u8] = b"\xffcompanions";
+}
+
+/// A node's part in the growth of a solo log.
+#[derive(Debug, Default)]
+pub(super) struct Growth {
+    /// Invitations up to this time are void.
+    called_off: Option<UnixMillis>,
+    /// The last report of each newcomer on its present link.
+    pub(super) reports: BTreeMap<ReplicaId, Copied>,
+    /// The growth in the history that this node was given, with the id of its first newcomer.
+    expected: Option<(EpochStep, ReplicaId)>,
+}
+
+/// The founder's side.
+impl<L: Ledger> Core<L> {
+    /// Voids all invitations that were signed up to this time. The caller must repeat this after each start.
+    #[doc(hidden)]
+    pub fn call_off(&mut self, time: UnixMillis) {
+        self.growth.called_off = self.growth.called_off.max(Some(time));
+        self.void_invitations();
+    }
+
+    pub(super) fn is_called_off(&self, change: &CouncilChange) -> bool {
+        change.invited_at().is_some_and(|time| Some(time) <= self.growth.called_off)
+    }
+
+    /// Calls off all waiting invitations but the latest, since their newcomers would compete for the same ids.
+    pub(super) fn keep_latest_invitation(&mut self) {
+        let latest = self.possible_changes().filter_map(CouncilChange::invited_at).max();
+        if let Some(before) = latest.and_then(|latest| latest.0.checked_sub(1)) {
+            self.call_off(UnixMillis(before));
+        }
+    }
+
+    pub(super) fn on_copied(&mut self, from: ReplicaId, report: Copied) {
+        self.growth.reports.insert(from, report);
+    }
+}
+
+/// The newcomers' side.
+impl<L: Ledger> Core<L> {
+    /// Tells a node how the log has grown, by a history that its operator trusts. Call this after each start.
+    #[doc(hidden)]
+    pub fn expect_history(&mut self, given: &CouncilHistory) {
+        let Some(step) = given.growth() else { return };
+        let Some(first) = given.seats().find(|seat| seat.joined > step.change.epoch()) else { return };
+        // The replica can then verify all links before it reaches them.
+        if self.replica.companions().is_empty() {
+            self.note_companions(&step.change);
+        }
+        self.growth.expected = Some((step.clone(), first.id));
+        if let Err(halt) = self.check_expected_growth() {
+            self.halt(halt);
+        }
+    }
+
+    /// Fails if this node has copied another solo log than the one that the council took over.
+    pub(super) fn check_expected_growth(&self) -> Result<(), Halt> {
+        let Some((expected, _)) = &self.growth.expected else { return Ok(()) };
+        let own = self.history.steps().iter().find(|step| step.change.epoch() == expected.change.epoch());
+        match own {
+            Some(own) if own.link.certificate.checkpoint != expected.link.certificate.checkpoint => {
+                Err(Halt::Step { sequence: own.link.sequence(), error: Box::new(StepError::State(own.size)) })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns true for a frame in which a former sole operator could prove a false past by its own signature. The
+    /// other members have the true one. After a disaster, though, the founder may be the only survivor.
+    pub(super) fn is_from_doubted_founder(&self, from: ReplicaId, frame: &Frame) -> bool {
+        let is_founder = self.growth.expected.as_ref().is_some_and(|(_, first)| from < *first);
+        is_founder
+            && matches!(frame, Frame::Consensus(_) | Frame::Batches(_))
+            && self.copies_solo_log()
+            && !self.awaits_survivors()
+    }
+
+    fn copies_solo_log(&self) -> bool {
+        self.replica.is_following() && self.replica.council().size() == 1
+    }
+
+    /// Verifies the signatures in decided entries if one operator decided them. Every other quorum has an honest member
+    /// that did so.
+    pub(super) fn verify_solo_entries(&self, decided: &[(Digest, EntryBytes)]) -> Result<(), LedgerError> {
+        if !self.copies_solo_log() {
+            return Ok(());
+        }
+        find_forgery(decided, self.genesis().network()).map_or(Ok(()), |leaf| {
+            Err(LedgerError(format!(
+                "its sole operator has logged entry {leaf} with a forged signature: don't join this log"
+            )))
+        })
+    }
+
+    /// Passes the further newcomers of an invitation to the replica, and journals them before its own records.
+    pub(super) fn note_companions(&mut self, change: &CouncilChange) {
+        if change.invited_at().is_some() {
+            self.replica.set_companions(change.companions());
+            self.effects.records.extend(self.companions_record());
+        }
+    }
+
+    pub(crate) fn companions_record(&self) -> Option<Record> {
+        let keys = self.replica.companions();
+        (!keys.is_empty()).then(|| Companions(keys.to_vec()).labelled())
+    }
+
+    /// Reports a newcomer's progress, and gives a new council its first entry.
+    pub(super) fn pursue_growth(&mut self) {
+        if self.copies_solo_log() {
+            let report = Copied { sequence: self.replica.executed(), dated: self.dated_size() };
+            let founder = Recipient::One(self.replica.primary());
+            self.effects.frames.push((founder, Frame::Bulletins(report.wrap())));
+        }
+
+        // Until the log has another entry, its latest checkpoint is the founder's word alone.
+        let Some(step) = self.history.growth().filter(|step| step.size == self.ledger.head().0) else {
+            return;
+        };
+        let commitment = step.link.certificate.checkpoint.state.0;
+        let entry = CheckedEntry::commitment(PrivateCommitment { commitment, tag: Digest::of(TAKEOVER) });
+        if self.standing() == Standing::Member && self.pool.get(entry.leaf()).is_none() {
+            self.effects.sealed.push(Sealed::Back(Event::Submitted(vec![entry])));
+        }
+    }
+}
