@@ -26,13 +26,18 @@ pub(crate) async fn keep_current(
     loop {
         let history = histories.borrow_and_update().clone();
         let path = file.clone();
-        if let Ok(Err(error)) = spawn_blocking(move || update(&path, &history)).await {
-            warn!(%error, path = %file.display(), "the council's history or the policy beside it can't be updated");
-        }
+        let _ = spawn_blocking(move || keep(&path, &history)).await;
         tokio::select! {
             Ok(()) = histories.changed() => {}
             _ = stop.changed() => return,
         }
+    }
+}
+
+/// Writes a history to a file, and the policy beside it, unless the file has a longer one.
+pub(crate) fn keep(file: &Path, history: &CouncilHistory) {
+    if let Err(error) = update(file, history) {
+        warn!(%error, path = %file.display(), "the council's history or the policy beside it can't be updated");
     }
 }
 

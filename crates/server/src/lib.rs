@@ -10,6 +10,7 @@ mod error;
 mod follower;
 mod guest;
 mod http;
+mod invitations;
 mod last_stop;
 mod losses;
 mod member;
@@ -84,11 +85,14 @@ pub mod internal {
     pub use crate::batches::{BatchFile, StoredBatch, read_batches, stored_batches};
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
+    pub use crate::invitations::CallOff;
     pub use crate::last_stop::last_stop;
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
-    pub use crate::problems::{Upkeep, problem_of_disk, problems_of_registry, problems_of_status};
+    pub use crate::problems::{
+        Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
+    };
     pub use crate::redactions::Withheld;
     pub use crate::restored::Restored;
     pub use crate::salvage::{LogCopy, Salvage};

@@ -17,6 +17,7 @@ use crate::{
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
     http::{self, LogView, Shared},
+    invitations::{CallOff, Invitations},
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
@@ -83,7 +84,9 @@ pub async fn run_with(
     tell_losses(&config);
     let owner_access = OwnerAccess::bind(&config)?;
     tell_conversion(&config.data);
-    let (core, journal) = recover(&dir, &config, &files, later.limits(), &clock)?;
+    let (mut core, journal) = recover(&dir, &config, &files, later.limits(), &clock)?;
+    let call_off = CallOff::of(&config);
+    call_off.read()?.into_iter().for_each(|time| core.call_off(time));
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
@@ -96,6 +99,9 @@ pub async fn run_with(
     let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
     let (bulletins, bulletins_thread) =
         Bulletins::start(&dir, board, owner, Standing::Member(member.clone()))?;
+
+    tokio::spawn(call_off.clone().watch(member.clone(), stopped.clone()));
+    let outgrown = member.outgrown.clone();
 
     let reader = member.reader.clone();
     let history = member.history.clone();
@@ -135,6 +141,7 @@ pub async fn run_with(
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
+        invitations: Invitations::new(call_off),
         problems: MemberProblems::new(&config),
         http_stats: stats,
         requests,
@@ -157,6 +164,8 @@ pub async fn run_with(
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     ready(listening);
     let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;
+    // With this history beside it, the old data doesn't start again.
+    outgrown.get().into_iter().for_each(|history| crate::council_files::keep(&config.council, history));
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();

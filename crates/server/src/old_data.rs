@@ -2,7 +2,7 @@
 
 use jurat_engine::StoredLedger;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{Core, Position, Record, Standing, internal::Absence};
+use jurat_member::{Core, CouncilHistory, Position, Record, Standing, internal::Absence};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
 use crate::{Config, NodeFiles, RunError};
@@ -46,6 +46,23 @@ pub(crate) fn check_recovered(
             "{} is an old one: with the journal it has {size} entries, this node has signed {signed}, and there is no \
              other member to ask: {ADVICE}",
             config.data.join("index.redb").display()
+        )));
+    }
+    Ok(())
+}
+
+/// Refuses a solo log's data from before it grew. It would sign alone, beside the council.
+pub(crate) fn check_not_outgrown(
+    config: &Config,
+    core: &Core<StoredLedger>,
+    files: &NodeFiles,
+) -> Result<(), RunError> {
+    let is_alone = core.standing() == Standing::Member && core.replica().council().size() == 1;
+    if is_alone && files.council.as_ref().and_then(CouncilHistory::growth).is_some() {
+        return Err(RunError::Stopped(format!(
+            "{} has the solo log, but {} shows that it has grown into a council since: {ADVICE}",
+            config.data.display(),
+            config.council.display()
         )));
     }
     Ok(())

@@ -115,6 +115,7 @@ pub(crate) fn recover(
     let core =
         recover_with(files.genesis.clone(), limits, files.seed.clone(), ledger, state, records, clock)?;
     old_data::check_recovered(config, &core, published)?;
+    old_data::check_not_outgrown(config, &core, files)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
     bulletins::check(dir)?;

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 
 pub(crate) use self::of_member::MemberProblems;
 pub use self::{
-    of_registry::{Upkeep, problems_of_registry},
+    of_registry::{Upkeep, problems_of_registry, registration_of},
     of_status::problems_of_status,
 };
 use crate::mirror::{EMPTY_LOG, Mirrors};

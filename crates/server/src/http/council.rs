@@ -43,29 +43,33 @@ pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<B
         let change = CouncilChange::decode(&bytes).map_err(|error| malformed(&error))?;
         let entry = change.to_entry().map_err(|error| malformed(&error))?;
         let is_current = shared.member.is_current().await;
-        let (history, registry) = (shared.member.history.borrow().clone(), shared.member.registry.clone());
+        let (history, node) = (shared.member.history.borrow().clone(), shared.clone());
         // Refuse changes that would be logged without effect. Reading the registry may wait for other
         // readers.
-        let authorised = tokio::task::spawn_blocking(move || {
-            let registry = &registry.read().registry;
-            // The members renew a change that only rejoins have overtaken.
-            match change.authorise(&history, registry) {
-                Err(ChangeRefusal::OtherEpoch { .. })
-                    if change.council_if_renewed(&history, registry).is_some() =>
-                {
-                    Ok(())
-                }
-                authorised => authorised.map(drop),
-            }
-        });
+        let authorised = tokio::task::spawn_blocking(move || judge(&node, &change, &history));
         authorised.await.map_err(|error| Problem::internal(&error))?.map_err(|refusal| {
             if !is_current {
                 return of_denial(&Denial::Behind);
             }
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "not authorised", refusal.to_string())
-                .field("change")
+            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "not authorised", refusal).field("change")
         })?;
         Ok(entry)
     };
     jurat_http::submit_one(shared.council.clone(), request, change_of).await
+}
+
+/// Returns the reason why the council would not make a change, if there is one.
+fn judge(node: &Shared, change: &CouncilChange, history: &CouncilHistory) -> Result<(), String> {
+    {
+        let registry = &node.member.registry.read().registry;
+        node.invitations.check(change, registry.version())?;
+        match change.authorise(history, registry) {
+            Ok(_) => {}
+            // The members renew a change that only rejoins have overtaken.
+            Err(ChangeRefusal::OtherEpoch { .. })
+                if change.council_if_renewed(history, registry).is_some() => {}
+            Err(refusal) => return Err(refusal.to_string()),
+        }
+    }
+    if history.council().size() == 1 { node.invitations.check_copyable(&node.member.reader) } else { Ok(()) }
 }

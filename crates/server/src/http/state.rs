@@ -34,6 +34,7 @@ pub(crate) struct Shared {
     pub(crate) link_key: SigningKey,
     /// The last known number of proposals that wait for this member's vote.
     pub(crate) waiting_votes: AtomicU64,
+    pub(crate) invitations: crate::invitations::Invitations,
     pub(crate) problems: MemberProblems,
     pub(crate) http_stats: Arc<HttpStats>,
     pub(crate) requests: super::request_metrics::RequestMetrics,

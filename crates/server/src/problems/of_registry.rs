@@ -83,7 +83,9 @@ pub(super) fn of_federation(
     let Some(federation) = federation_of(own) else {
         let is_ours = |former: &&Seat| former.member.name == own.member.name || succession.has_begun();
         let inherited = predecessor_of(history, own).filter(is_ours).and_then(federation_of);
-        return vec![inherited.map_or_else(no_federation, |inherited| Succession::unmoved(&inherited.id))];
+        return vec![
+            inherited.map_or_else(|| no_federation(own), |inherited| Succession::unmoved(&inherited.id)),
+        ];
     };
 
     let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
@@ -120,11 +122,23 @@ pub(super) fn of_federation(
     problems
 }
 
-fn no_federation() -> Trouble {
+fn no_federation(own: &Seat) -> Trouble {
     Note.of(
         "federation",
         "this member has no federation, so it can vote, but neither propose nor vouch for its staff",
-        "register one with a spare admin key: docs/registry.md, \"Who votes\"",
+        format!(
+            "register one with a spare admin key: '{}'; docs/registry.md, \"Who votes\"",
+            registration_of(own.member.name.as_str(), "DIR")
+        ),
+    )
+}
+
+/// Returns the command that registers a federation for the member in a directory.
+#[must_use]
+pub fn registration_of(name: &str, dir: &str) -> String {
+    format!(
+        "jurat federation register fed:{name} --name {name} --recoverable --admin {dir} --admin spare.key --key {dir} \
+         --key spare.key --node URL"
     )
 }
 
