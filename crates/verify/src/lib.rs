@@ -7,6 +7,7 @@ mod anchor;
 mod checksums;
 mod failure;
 mod files;
+mod growth;
 mod log;
 mod matching;
 mod names;

@@ -7,7 +7,11 @@ mod node;
 mod record_proof;
 mod records;
 
-use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
 
 use jurat_api::{
     registry_json::{AsOf, KeyShown},
@@ -60,6 +64,8 @@ pub struct Lookup {
     bundle: RefCell<Option<(u64, Bundle)>>,
     /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
     erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
+    /// The time since which a council vouches for the solo log, once a receipt has needed it.
+    takeover: OnceCell<Option<UnixMillis>>,
 }
 
 /// The source of the entries about a subject.
@@ -78,7 +84,9 @@ impl Lookup {
         let is_trusted = |note: &Note| anchor.is_none_or(|anchor| anchor.endorse(note).is_ok());
         let log = Tiles::new(source.clone()).open_newest(is_trusted)?;
         let endorsed = anchor.map(|anchor| anchor.endorse(&log.note)).transpose()?;
-        let as_of = endorsed.and_then(|(_, times)| Some(times?.as_of));
+        // A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
+        let is_outgrown = anchor.is_some_and(|anchor| anchor.sole_operator(&log.checkpoint).is_some());
+        let as_of = if is_outgrown { None } else { endorsed.and_then(|(_, times)| Some(times?.as_of)) };
         let node = Node::new(source);
         Ok(Self {
             keys: Keys::new(log.checkpoint.clone(), as_of, Some(node.clone())),
@@ -89,6 +97,7 @@ impl Lookup {
             search: RefCell::default(),
             bundle: RefCell::default(),
             erasures: RefCell::default(),
+            takeover: OnceCell::new(),
         })
     }
 
@@ -244,6 +253,19 @@ impl Lookup {
     ) -> Result<Option<FederationId>, Failure> {
         self.keys.administers(other, signer)
     }
+
+    /// Returns the checkpoint of a node's receipt for an entry, with the time by which it proves the entry to be logged.
+    pub(crate) fn dated_receipt(&self, leaf: &Digest, anchor: &Anchor) -> Option<(Checkpoint, UnixMillis)> {
+        let receipt = self.log.source.receipt(leaf).ok()??;
+        let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
+        if self.has_in_history(&checkpoint) != Ok(true) {
+            return None;
+        }
+
+        let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
+        let verified = verify_leaf(receipt.as_bytes(), leaf, &policy).ok()?;
+        Some((checkpoint, CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than))
+    }
 }
 
 impl Answers for Lookup {
@@ -297,15 +319,11 @@ impl Answers for Lookup {
 
     fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis> {
         let leaf = Entry::Attestation(statement.attestation.clone()).leaf_hash();
-        let receipt = self.log.source.receipt(&leaf).ok()??;
-        let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
-        if self.has_in_history(&checkpoint) != Ok(true) {
-            return None;
-        }
+        Some(self.dated_receipt(&leaf, anchor)?.1)
+    }
 
-        let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
-        let verified = verify_leaf(receipt.as_bytes(), &leaf, &policy).ok()?;
-        Some(CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than)
+    fn council_since(&self, anchor: &Anchor) -> Option<UnixMillis> {
+        *self.takeover.get_or_init(|| self.find_takeover(anchor))
     }
 }
 

@@ -84,6 +84,13 @@ pub struct Report {
     /// Only with `--council`: the network whose genesis verification started from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
+    /// Only for a receipt from before a solo log [grew](growing.md#early-receipts): the operator who alone signed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sole_operator: Option<String>,
+    /// Only with `sole_operator`, and with `--registry` or `--node`: the [time](formats.md#times) since which the council
+    /// vouches that the entry is in its log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub council_since: Option<String>,
     /// Only with `--registry`, `--node` or `--pack`: the standing of the attestor's key. Fields without a value
     /// are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -269,6 +276,8 @@ impl Report {
             cosigners: Vec::new(),
             epoch: None,
             network: None,
+            sole_operator: None,
+            council_since: None,
             attestor_key: None,
             manifest: None,
             pack: None,

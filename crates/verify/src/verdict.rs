@@ -23,6 +23,7 @@ use crate::{
     Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
+    growth::BEFORE_COUNCIL,
     lookup::{Answers, Keys, Lookup},
     names,
     outcome::{Decision, Facts, Fate},
@@ -107,6 +108,7 @@ impl Verifier {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let lookup = lookup.and_then(|lookup| self.check_source(lookup, &verdict.case).map(|()| lookup));
         let staleness = lookup.as_ref().ok().and_then(|lookup| match lookup.as_of {
+            _ if self.anchor.sole_operator(&lookup.log.checkpoint).is_some() => Some(BEFORE_COUNCIL.into()),
             Some(_) => lookup.staleness(unix_millis(now)),
             None => Some("the policy proves no time of the log's answer".into()),
         });

@@ -46,6 +46,7 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         text += &limited(paths.collect());
     } else {
         text += &statements(verdict);
+        text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
         text.extend(verdict.withdrawal().map(|words| line("status", &words)));
     }
     text +=

@@ -103,6 +103,7 @@ fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds, warning: Optio
     if let Some((epoch, network)) = &rule.council {
         text += &line("council", &format!("epoch {epoch} of network {network}"));
     }
+    text.extend(report.vouchers().map(|words| line("backed by", &words)));
     text + &cosigned_by(&verified.endorsement, &rule.policy)
 }
 

@@ -44,6 +44,11 @@ pub(crate) trait Answers {
 
     /// Returns the time by which a statement was logged, if the source has a receipt that proves one.
     fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis>;
+
+    /// Returns the time since which a council vouches for the solo log from which it grew, if the source proves one.
+    fn council_since(&self, _: &Anchor) -> Option<UnixMillis> {
+        None
+    }
 }
 
 impl dyn Answers + '_ {

@@ -1,5 +1,7 @@
 //! The lines of a verdict: the log's answer about each receipt at hand, and which receipts are reported.
 
+use jurat_api::time::rfc3339_seconds;
+
 use super::{Asked, Way};
 use crate::{
     Failure, Verifier,
@@ -41,6 +43,15 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
             }
         }
         (None, None) => {}
+    }
+
+    // A report of a failed check has no index, and says nothing about the receipt.
+    if let Some(operator) = verifier.anchor.sole_operator(checkpoint).filter(|_| line.report.index.is_some())
+    {
+        let confirming = answers.filter(|answers| answers.has_in_history(checkpoint) == Ok(true));
+        let since = confirming.and_then(|answers| answers.council_since(&verifier.anchor));
+        line.report.sole_operator = Some(operator.into());
+        line.report.council_since = since.map(|time| rfc3339_seconds(time.0 / 1000));
     }
     line
 }

@@ -9,6 +9,7 @@ use super::Verdict;
 use crate::{
     Outcome, Statement, names,
     outcome::Fate,
+    report::Report,
     statement::{claim, shortened},
     withdrawal::Status,
 };
@@ -23,6 +24,31 @@ impl Verdict {
     pub fn origin(&self) -> Option<&str> {
         let holds = self.lines.iter().find_map(|line| line.holds.as_ref())?;
         Some(holds.verified.endorsement.checkpoint.origin().as_str())
+    }
+
+    /// The operator who alone signed the receipt, if it is from before a solo log grew into a council. That operator
+    /// could have forged it, unless [`council_since`](Self::council_since) has a time.
+    pub fn sole_operator(&self) -> Option<&str> {
+        self.leading_report()?.sole_operator.as_deref()
+    }
+
+    /// The time since which the council vouches for the entry of such a receipt, in RFC 3339. Only the log proves one.
+    pub fn council_since(&self) -> Option<&str> {
+        self.leading_report()?.council_since.as_deref()
+    }
+
+    /// Says for people who vouches for such a receipt.
+    pub fn vouchers(&self) -> Option<String> {
+        self.leading_report()?.vouchers()
+    }
+
+    /// Returns the report on the statement that decides, or else on the first genuine receipt.
+    fn leading_report(&self) -> Option<&Report> {
+        let mut genuine = self.lines.iter().map(|line| &line.report).filter(|report| report.index.is_some());
+        match self.statement() {
+            Some(decisive) => genuine.find(|report| report.index == Some(decisive.index())),
+            None => genuine.next(),
+        }
     }
 
     /// True if all receipts are from logs that the verifier doesn't know. The outcome is invalid, although they may be genuine.

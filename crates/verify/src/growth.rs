@@ -1,0 +1,49 @@
+//! Receipts from the time when one operator kept a log that has grown into a council.
+//!
+//! That operator can still sign any checkpoint for those days. Only a checkpoint of the council proves that an early
+//! entry is in the true history, or that nothing was logged later.
+
+use jurat_log::{Checkpoint, UnixMillis, leaf_hash};
+
+use crate::{Anchor, lookup::Lookup, report::Report};
+
+/// The reason why the latest checkpoint of a source proves no time.
+pub(crate) const BEFORE_COUNCIL: &str = "the source shows the log only from before its council took over, which is one \
+    operator's word; try another node or a newer copy";
+
+impl Anchor {
+    /// Returns the name of the operator who alone signed a checkpoint, if the log has grown into a council since.
+    pub(crate) fn sole_operator(&self, checkpoint: &Checkpoint) -> Option<&str> {
+        Some(self.history()?.sole_operator(checkpoint.size())?.member.name.as_str())
+    }
+}
+
+impl Lookup {
+    /// Returns the earliest time that this source proves for the council's signatures on the solo log.
+    pub(crate) fn find_takeover(&self, anchor: &Anchor) -> Option<UnixMillis> {
+        let first = anchor.history()?.growth()?.size.value();
+        if self.size() <= first {
+            return None;
+        }
+        let latest = anchor.endorse(&self.log.note).ok()?.1?.no_later_than;
+
+        // A node has the first checkpoint of the council in the receipt of its first entry.
+        let receipt =
+            self.log.entry(first).ok().and_then(|entry| self.dated_receipt(&leaf_hash(&entry), anchor));
+        let of_council = receipt.filter(|(checkpoint, _)| checkpoint.size().value() > first);
+        Some(of_council.map_or(latest, |(_, time)| time.min(latest)))
+    }
+}
+
+impl Report {
+    /// Says for people who vouches for a receipt of the solo log.
+    pub fn vouchers(&self) -> Option<String> {
+        let operator = self.sole_operator.as_ref()?;
+        Some(match &self.council_since {
+            Some(time) => format!("{operator} alone for its date; the council for the entry, since {time}"),
+            None => format!(
+                "ONE OPERATOR, {operator}: the receipt is older than the council, which has not confirmed it"
+            ),
+        })
+    }
+}
