@@ -2,9 +2,11 @@
 
 mod accept;
 mod agreement;
+mod cancel;
 mod change_file;
 mod former_data;
 mod found;
+mod invitation;
 mod join;
 mod leave;
 mod member_file;
@@ -27,6 +29,7 @@ mod work;
 use clap::Subcommand;
 
 pub(super) use change_file::read_request;
+pub(super) use invitation::invited;
 pub(super) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 
 use super::{Failure, output::Output};
@@ -44,6 +47,7 @@ pub(super) enum Command {
     Rejoin(rejoin::Arguments),
     Sign(sign::Arguments),
     Submit(submit::Arguments),
+    Cancel(cancel::Arguments),
     Show(show::Arguments),
     Policy(policy::Arguments),
 }
@@ -60,6 +64,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Rejoin(arguments) => rejoin::run(arguments, output),
         Command::Sign(arguments) => sign::run(arguments, output),
         Command::Submit(arguments) => submit::run(arguments, output),
+        Command::Cancel(arguments) => cancel::run(arguments, output),
         Command::Show(arguments) => show::run(arguments, output),
         Command::Policy(arguments) => policy::run(arguments, output),
     }

@@ -40,7 +40,9 @@ impl Handover {
             ("run", _) => !arguments.get_flag("check"),
             ("log", "fsck") => arguments.get_flag("repair"),
             ("log", action) => matches!(action, "withhold" | "prune"),
-            ("council", action) => matches!(action, "prepare" | "accept" | "join" | "replace" | "rejoin"),
+            ("council", action) => {
+                matches!(action, "prepare" | "accept" | "join" | "replace" | "rejoin" | "cancel")
+            }
             ("init" | "witness" | "mirror" | "peer", action) => !matches!(action, "list" | "keys"),
             _ => false,
         };

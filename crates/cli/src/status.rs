@@ -139,7 +139,12 @@ fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
         let vote = if recovery.without_vote.contains(&member.name) { "; NO VOTE" } else { "" };
         text += &format!("\n    {:<16} {}{vote}", member.name, describe_member(member));
     }
-    if let Some(learner) = &status.learner {
+    if !recovery.invited.is_empty() {
+        text += "\n  invited, and join once all have caught up";
+        for newcomer in &recovery.invited {
+            text += &format!("\n    {:<16} {}", newcomer.name, describe_member(newcomer));
+        }
+    } else if let Some(learner) = &status.learner {
         text += &format!(
             "\n  joins once it has caught up\n    {:<16} {}",
             learner.name,

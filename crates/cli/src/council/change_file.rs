@@ -4,10 +4,11 @@
 use std::path::Path;
 
 use data_encoding::BASE64;
-use jurat_member::{CouncilChange, CouncilHistory, Newcomer};
+use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_pbft::ReplicaId;
 use serde::{Deserialize, Serialize};
 
+use super::invitation;
 use crate::{Failure, files, output::Output};
 
 const MAX_BYTES: usize = 64 << 10;
@@ -28,10 +29,20 @@ struct Document {
     /// The ids of the members that have signed.
     signed_by: Vec<u16>,
     change: String,
+    /// The signed change by which a solo log invites the node of this request, together with two others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    invitation: Option<String>,
+}
+
+/// The content of a file.
+struct Content {
+    network: String,
+    request: CouncilChange,
+    invitation: Option<CouncilChange>,
 }
 
 impl Document {
-    fn new(network: String, change: &CouncilChange) -> Self {
+    fn new(network: String, change: &CouncilChange, invitation: Option<&CouncilChange>) -> Self {
         Self {
             network,
             epoch: change.epoch().0,
@@ -39,44 +50,79 @@ impl Document {
             leaves: change.change().leaves().map(|id| id.0),
             signed_by: change.signers().map(|id| id.0).collect(),
             change: BASE64.encode(&change.encode()),
+            invitation: invitation.map(|invitation| BASE64.encode(&invitation.encode())),
         }
     }
 }
 
 /// Reads a change and checks that it is for the network of this history.
 pub(super) fn read(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
-    let (network, change) = read_any(path)?;
-    let own = history.genesis().network().to_string();
-    if network != own {
+    read_for(path, history).map(|content| content.request)
+}
+
+/// Like [`read`], but prefers the invitation that has taken up the request.
+pub(super) fn read_signed(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
+    read_for(path, history).map(|content| content.invitation.unwrap_or(content.request))
+}
+
+fn read_for(path: &Path, history: &CouncilHistory) -> Result<Content, Failure> {
+    let content = read_any(path)?;
+    let (network, own) = (&content.network, history.genesis().network().to_string());
+    if *network != own {
         let path = path.display();
         return Err(Failure::False(format!("{path} is for network {network}, but this council's is {own}")));
     }
-    Ok(change)
+    Ok(content)
 }
 
 /// Reads a request for a change, for any network.
 pub(crate) fn read_request(path: &Path) -> Result<CouncilChange, Failure> {
-    read_any(path).map(|(_, change)| change)
+    read_any(path).map(|content| content.request)
 }
 
 /// Reads a change and the network that it is for.
-fn read_any(path: &Path) -> Result<(String, CouncilChange), Failure> {
+fn read_any(path: &Path) -> Result<Content, Failure> {
     let json = files::read_text(path, MAX_BYTES, "council change")?;
     let refused = |reason: &dyn std::fmt::Display| {
         Failure::False(format!("{} is not a council change: {reason}; make a new request", path.display()))
     };
     let document: Document = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
-    let bytes = BASE64.decode(document.change.as_bytes()).map_err(|error| refused(&error))?;
-    let change = CouncilChange::decode(&bytes).map_err(|error| refused(&error))?;
-    if document != Document::new(document.network.clone(), &change) {
+    let decode = |text: &String| {
+        let bytes = BASE64.decode(text.as_bytes()).map_err(|error| refused(&error))?;
+        CouncilChange::decode(&bytes).map_err(|error| refused(&error))
+    };
+    let request = decode(&document.change)?;
+    let invitation = document.invitation.as_ref().map(decode).transpose()?;
+    let has_request = |invitation: &CouncilChange| {
+        invitation.newcomers().any(|newcomer| Some(newcomer) == request.change().joins())
+    };
+    // The readable fields have room for one newcomer.
+    if document != Document::new(document.network.clone(), &request, invitation.as_ref())
+        || request.invited_at().is_some()
+        || !invitation.as_ref().is_none_or(has_request)
+    {
         return Err(refused(&"its readable fields differ from what is signed"));
     }
-    Ok((document.network, change))
+    Ok(Content { network: document.network, request, invitation })
 }
 
 pub(super) fn write(path: &Path, history: &CouncilHistory, change: &CouncilChange) -> Result<(), Failure> {
-    let document = Document::new(history.genesis().network().to_string(), change);
-    let json = serde_json::to_string_pretty(&document).map_err(Failure::unreachable)? + "\n";
+    write_document(path, &Document::new(history.genesis().network().to_string(), change, None))
+}
+
+/// Writes a newcomer's request, with the invitation that has taken it up.
+pub(super) fn write_invited(
+    path: &Path,
+    history: &CouncilHistory,
+    newcomer: &Newcomer,
+    invitation: &CouncilChange,
+) -> Result<(), Failure> {
+    let request = CouncilChange::new(invitation.epoch(), MembershipChange::Add(newcomer.clone()));
+    write_document(path, &Document::new(history.genesis().network().to_string(), &request, Some(invitation)))
+}
+
+fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
+    let json = serde_json::to_string_pretty(document).map_err(Failure::unreachable)? + "\n";
     files::write_whole(path, json.as_bytes())
 }
 
@@ -91,8 +137,8 @@ pub(super) fn write_request(
     let mut change = change.clone();
     let is_change = |there: &[u8]| serde_json::from_slice::<Document>(there).is_ok();
     files::check_place(path, "a council change", is_change)?;
-    if let Ok((_, known)) = read_any(path)
-        && !change.merge(&known)
+    if let Ok(known) = read_any(path)
+        && !change.merge(&known.request)
     {
         files::set_aside(path, output)?;
     }
@@ -107,7 +153,9 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
         history.seat(id).map_or_else(|| format!("replica {id}"), |seat| seat.member.name.to_string())
     };
     let (joins, leaves) = (change.change().joins(), change.change().leaves().map(name));
+    let invited = invitation::invited(change);
     let what = match (joins, &leaves) {
+        _ if !invited.is_empty() => format!("{} join {log}", invited.join(", ")),
         (Some(newcomer), Some(leaves)) if newcomer.name.as_str() == leaves => {
             format!("{leaves} gets NEW KEYS in {log}")
         }
@@ -115,17 +163,24 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
         (Some(newcomer), None) => format!("{} joins {log}", newcomer.name),
         (None, leaves) => format!("{} leaves {log}", leaves.as_deref().unwrap_or("nobody")),
     };
-    let who = joins.map_or_else(String::new, |newcomer| {
+    let who = change.newcomers().map(|newcomer| {
         let (peer, http, keys) = (&newcomer.peer, &newcomer.http, keys(newcomer, history));
         format!("  linked at  {peer}\n  serves     {http}\n{keys}")
     });
-    let members =
-        (council.size() + usize::from(joins.is_some())).saturating_sub(usize::from(leaves.is_some()));
+    let who = who.collect::<Vec<_>>().join("\n");
+    let members = if invitation::needs_companions(change, history) {
+        invitation::NEWCOMERS + 1
+    } else {
+        (council.size() + change.newcomers().count()).saturating_sub(usize::from(leaves.is_some()))
+    };
     format!("{what}, when epoch {epoch} ends\n{who}  the council then has {members} members")
 }
 
 /// Warns of a step that an earlier release refuses, along with the whole history.
 pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHistory, output: Output) {
+    if change.invited_at().is_some() {
+        return invitation::warn_of_consequences(change, history, output);
+    }
     let joins = change.change().joins().is_some();
     let (step, release) = if change.kept_name(history).is_some() {
         ("a member keeps its name with new keys", "4c134ca")

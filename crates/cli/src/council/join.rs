@@ -14,7 +14,7 @@ use jurat_server::{Config, internal::predecessor_of};
 use serde::Serialize;
 
 use super::{
-    change_file, leave, new,
+    change_file, invitation, leave, new,
     node_files::{genesis_json, new_seed, node_toml, reuse_seed, write_key},
     succession::{PredecessorArguments, Progress, Successor},
     typed_places::Places,
@@ -28,7 +28,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat council join node-5 --name node-5 --council council/node-1 --peer 10.0.0.5:8101 --http 10.0.0.5:8100\n\
-    Called again on the same directory it writes a new request, for the epoch that there is now."
+    Called again on the same directory it writes a new request, for the epoch that there is now.\n\
+    A solo log takes three newcomers at once: docs/growing.md."
 )]
 pub(crate) struct Arguments {
     #[command(flatten)]
@@ -153,7 +154,7 @@ pub(super) fn request(
     };
     let change = CouncilChange::new(epoch, change);
     // Before writing anything, refuse a request that would be invalid whoever signs it.
-    change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
+    invitation::check_request(&change, &history).map_err(|refusal| Failure::False(refusal.to_string()))?;
     if again {
         // The owner may have chosen other listeners, behind a router or a proxy.
         let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
@@ -188,6 +189,11 @@ pub(super) fn request(
         http: url.to_string(),
         remaining: progress.lines(),
     };
+    if invitation::needs_companions(&change, &history) {
+        let steps = invitation::next_steps(name.as_str(), &path, &arguments.dir);
+        output.result(&requested, || format!("{}\n{steps}", change_file::describe(&change, &history)));
+        return Ok(());
+    }
     output.result(&requested, || {
         format!(
             "{}\nrequest: {path}\n{} members have to sign it, each with: jurat council sign {path} DIR\n\

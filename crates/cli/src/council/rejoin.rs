@@ -104,7 +104,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     warn_of_other_data(&arguments.dir, &config, output);
     let mut remains = Remains::open(&arguments.reach, &history)?;
     let tiles = Some(arguments.dir.join(backup::TILES)).filter(|tiles| restored.is_some() && tiles.exists());
-    if let Some(tiles) = &tiles {
+    let is_solo = history.council().size() == 1;
+    if is_solo {
+        output.complain(
+            "warning: if this log has grown into a council since, this command forks it: name a member with --council",
+        );
+    }
+    if let Some(tiles) = tiles.as_ref().filter(|_| is_solo) {
         output
             .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
         // The log must reach the backup's checkpoint, even if its tiles are damaged.

@@ -75,6 +75,9 @@ struct ShownEpoch {
     /// The member that joined at its beginning, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     joined: Option<String>,
+    /// The three members with which a solo log [grew](growing.md) at its beginning, if it did.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    invited: Vec<String>,
     /// The member that left before it, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<String>,
@@ -118,6 +121,7 @@ fn shown(history: &CouncilHistory) -> Shown {
         epoch: 0,
         from_size: 0,
         joined: None,
+        invited: Vec::new(),
         left: None,
         rejoined: None,
         disaster: false,
@@ -139,7 +143,9 @@ fn shown(history: &CouncilHistory) -> Shown {
                 ..members_of(epoch)
             };
         }
-        ShownEpoch { epoch: epoch.0, from_size, joined, left, proposal, ..members_of(epoch) }
+        let invited = super::invited(&step.change);
+        let joined = joined.filter(|_| invited.is_empty());
+        ShownEpoch { epoch: epoch.0, from_size, joined, invited, left, proposal, ..members_of(epoch) }
     });
     Shown {
         origin: history.genesis().origin().to_string(),
@@ -169,6 +175,7 @@ fn describe(shown: &Shown) -> String {
     }
     for epoch in &shown.epochs {
         let what = match (&epoch.joined, &epoch.left) {
+            _ if !epoch.invited.is_empty() => format!("{} joined the solo log", epoch.invited.join(", ")),
             (Some(name), Some(left)) if name == left => format!("{name} got new keys"),
             (Some(name), Some(left)) => format!("{name} took the place of {left}"),
             (Some(name), _) => format!("{name} joined"),

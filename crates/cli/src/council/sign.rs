@@ -8,18 +8,25 @@ use jurat_crypto::SecretKey;
 use jurat_server::Config;
 use serde::Serialize;
 
-use super::change_file;
+use super::{change_file, invitation};
 use crate::{Failure, history::read_history, names, output::Output, passphrase::PassphraseArguments};
 
 /// Sign a change of the council as one of its members
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat council sign node-5.change council/node-1\n\
-    Prints what is signed. Signing twice is harmless; copies signed apart are submitted together.")]
+#[command(
+    override_usage = "jurat council sign [OPTIONS] <CHANGE>... <DIR>",
+    after_help = "Example: jurat council sign node-5.change council/node-1\n\
+    Prints what is signed. Signing twice is harmless; copies signed apart are submitted together.\n\n\
+    Example: jurat council sign press.change court.change archive.change mylog\n\
+    invites three organisations to a solo log."
+)]
 pub(crate) struct Arguments {
-    /// The request, as 'jurat council join' or 'leave' wrote it
+    /// The request, as 'jurat council join' or 'leave' wrote it; a solo log signs three requests to join together
     change: PathBuf,
     /// The member's directory, with its key
-    dir: PathBuf,
+    // The list begins with the further requests. If `change` were the list, no flag could stand before the directory.
+    #[arg(required = true)]
+    dir: Vec<PathBuf>,
     /// The council: council.json or a node's URL [default: the member's own node, or its directory]
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
@@ -30,7 +37,7 @@ pub(crate) struct Arguments {
 /// The progress of the change, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Progress {
-    /// The signed file.
+    /// The signed file; of an invitation, the first.
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
     /// Names of the members with valid signatures.
@@ -42,16 +49,26 @@ struct Progress {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let Some((dir, further)) = arguments.dir.split_last() else {
+        return Err(Failure::Usage("name the member's directory".into()));
+    };
+    let paths = [std::slice::from_ref(&arguments.change), further].concat();
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
-    let history = read_history(arguments.council.as_deref().unwrap_or(arguments.dir.as_os_str()))?;
+    let history = read_history(arguments.council.as_deref().unwrap_or(dir.as_os_str()))?;
     if *history.genesis() != genesis {
         return Err(Failure::False(format!(
             "the council's genesis is not the one in {}: it is another network's",
             names::shown(&config.genesis)
         )));
     }
-    let mut change = change_file::read(&arguments.change, &history)?;
+    let mut change = match further {
+        [] => change_file::read(&arguments.change, &history)?,
+        _ => invitation::draw_up(&paths, &config, &history)?,
+    };
+    if invitation::needs_companions(&change, &history) {
+        return Err(Failure::Usage(invitation::THREE_AT_ONCE.into()));
+    }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let secret = key_file::read(&config.key, passphrase.as_ref().map(|p| p.as_slice()));
     let SecretKey::Seed { seed, .. } = secret.map_err(Failure::unreachable)? else {
@@ -72,7 +89,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.say(&change_file::describe(&change, &history));
     change_file::warn_of_older_readers(&change, &history, output);
     change.sign(id, &vote, genesis.network());
-    change_file::write(&arguments.change, &history, &change)?;
+    if further.is_empty() {
+        change_file::write(&arguments.change, &history, &change)?;
+    } else {
+        for (path, newcomer) in paths.iter().zip(change.newcomers()) {
+            change_file::write_invited(path, &history, newcomer, &change)?;
+        }
+    }
 
     let (signed_by, missing) = change_file::support(&change, &history);
     let quorum = history.council().quorum();
@@ -80,7 +103,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&signed, || {
         let (have, of) = (signed.signed_by.len(), history.council().size());
         let next = if have >= quorum {
-            format!("submit it with: jurat council submit {} --node URL", names::shown(&arguments.change))
+            let files: Vec<_> = paths.iter().map(|path| names::shown(path)).collect();
+            format!("submit it with: jurat council submit {} --node URL", files.join(" "))
         } else {
             format!("{} more must sign, of {}", quorum - have, signed.missing.join(", "))
         };

@@ -9,7 +9,7 @@ use jurat_client::registry_json::{KeyQuery, KeyShown};
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_trust::RulesVersion;
 
-use super::{change_file, show, succession, wait::Wait};
+use super::{change_file, invitation, show, succession, wait::Wait};
 use crate::{
     Failure,
     client::Client,
@@ -25,7 +25,8 @@ use crate::{
 #[command(after_help = "Example: jurat council submit node-5.change --node http://127.0.0.1:8100\n\
     Example: jurat council submit node-5.change --proposal $PROPOSAL --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// The signed change; name all copies if they were signed separately
+    /// The signed change; name all copies if they were signed separately. A solo log's invitation is in each of its
+    /// requests
     #[arg(value_name = "CHANGE", required = true)]
     changes: Vec<PathBuf>,
     /// The approved proposal that the change stands on, instead of members' signatures; of a replacement
@@ -56,6 +57,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let mut change = merged(&arguments.changes, &history)?;
         change = match (&proposals[..], change.change()) {
             ([], _) => change,
+            _ if change.invited_at().is_some() => {
+                return Err(Failure::Usage(
+                    "an invitation stands on its signature, not on a proposal".into(),
+                ));
+            }
             ([add, remove], MembershipChange::Replace { .. }) => change.by_proposals(*add, *remove),
             ([one], MembershipChange::Add(_) | MembershipChange::Remove(_)) => change.by_proposal(*one),
             _ => {
@@ -74,6 +80,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     show::print(&history, output);
     succession::continue_after(&change, &arguments.changes, &history, &client, output);
     runtime.block_on(async {
+        if change.invited_at().is_some() {
+            invitation::conclude(&client, &history, timeout, output).await;
+        }
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
     });
@@ -102,7 +111,8 @@ async fn review(
     }
 
     change_file::warn_of_older_readers(change, history, output);
-    if let Some(newcomer) = change.change().joins()
+    // A solo log waits for its newcomers, however long they take.
+    if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
         && !answers(newcomer).await
     {
         let Newcomer { name, http, .. } = newcomer;
@@ -174,6 +184,7 @@ async fn advise_federation(
     output: Output,
 ) {
     if change.proposal().is_none()
+        && change.invited_at().is_none()
         && let Some([link, ..]) = change.change().joins().map(Newcomer::keys)
         && let Some(seat) = history.seat_with_link(link)
         && registry::rules_at(client).await >= Some(RulesVersion::FIFTH.number())
@@ -190,7 +201,12 @@ async fn advise_federation(
 }
 
 fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, Failure> {
-    let mut changes = paths.iter().map(|path| change_file::read(path, history).map(|change| (path, change)));
+    let mut changes = paths.iter().map(|path| match change_file::read_signed(path, history)? {
+        request if invitation::needs_companions(&request, history) => {
+            Err(Failure::False(format!("{} is not signed: {}", path.display(), invitation::THREE_AT_ONCE)))
+        }
+        change => Ok((path, change)),
+    });
     let Some(first) = changes.next() else { return Err(Failure::Usage("no change given".into())) };
     let (_, mut change) = first?;
     for other in changes {

@@ -199,6 +199,9 @@ struct ShownChange {
     /// The name of the member that joins.
     #[serde(skip_serializing_if = "Option::is_none")]
     joins: Option<String>,
+    /// The names of the three members with which a solo log grows, in place of `joins`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    invited: Vec<String>,
     /// The id of the member that leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     leaves: Option<u16>,
@@ -351,12 +354,14 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
         }
         Entry::CouncilChange(change) => {
             let change = CouncilChange::decode(change.as_bytes())?;
-            let joins = change.change().joins().map(|newcomer| newcomer.name.to_string());
+            let invited = crate::council::invited(&change);
+            let joins =
+                change.change().joins().filter(|_| invited.is_empty()).map(|node| node.name.to_string());
             let leaves = change.change().leaves().map(|id| id.0);
             let rejoin =
                 change.rejoin().map(|rejoin| if rejoin.is_disaster { "disaster" } else { "ordinary" });
-            let change =
-                ShownChange { epoch: change.epoch().0, joins, leaves, rejoin, proposal: change.proposal() };
+            let proposal = change.proposal();
+            let change = ShownChange { epoch: change.epoch().0, joins, invited, leaves, rejoin, proposal };
             Shown { change: Some(change), ..shown("council-change") }
         }
         Entry::OrderedTime(OrderedTime { sequence, time }) => {
@@ -392,8 +397,9 @@ pub(crate) fn describe(shown: &Shown) -> String {
     if let Some(ShownChange { joins: Some(name), rejoin: Some(kind), .. }) = &shown.change {
         return format!("{:>8}  (council)  {name} rejoins after losing its data ({kind})", shown.index);
     }
-    if let Some(ShownChange { epoch, joins, leaves, .. }) = &shown.change {
+    if let Some(ShownChange { epoch, joins, invited, leaves, .. }) = &shown.change {
         let who = match (joins, leaves) {
+            _ if !invited.is_empty() => format!("{} join", invited.join(", ")),
             (Some(name), Some(id)) => format!("{name} takes the place of replica {id}"),
             (Some(name), None) => format!("{name} joins"),
             (None, id) => format!("replica {} leaves", id.unwrap_or_default()),

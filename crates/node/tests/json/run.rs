@@ -99,6 +99,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
         ("jurat council sign", vec![sign]),
         ("jurat council leave", vec![jurat(dir, "council leave --member node-2 --council five -o x --json")]),
         ("jurat council rejoin", vec![jurat(dir, "council rejoin five/node-3 --json")]),
+        ("jurat council cancel", vec![jurat(dir, "council cancel open/node-1 --json")]),
         ("jurat backup", vec![jurat(dir, "backup five/node-1 node-1.backup --json")]),
         (
             "jurat passphrase",
