@@ -5,6 +5,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf, Unreadable, Unrelated } from "./failure.js";
+import { soleOperator } from "./growth.js";
 import { fingerprint, Pins, withStanding } from "./identity.js";
 import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";
@@ -187,6 +188,7 @@ async function checkReceipt(file, receipt, anchor, options) {
   }
   const { fields, council, noLaterThan } = endorse(note);
   const { pinned, standing, unwanted } = new Pins(options).identify(attestor, Number(index));
+  const operator = soleOperator(anchor.history, checkpoint.size);
 
   /** @type {api.Valid} */
   const verdict = {
@@ -208,6 +210,7 @@ async function checkReceipt(file, receipt, anchor, options) {
     no_later_than: noLaterThan,
     ...fields,
     ...council,
+    ...(operator && { sole_operator: operator }),
   };
   const signed = { id: withdrawalSubject(attestation), index: Number(index), attestation, checkpoint };
   return { receipt, verdict: withStanding(verdict, standing), signed, sha256, unwanted };

@@ -37,7 +37,7 @@ export function readHistory(bytes) {
 }
 
 /** @param {ReturnType<typeof followStep>} step */
-function describeStep({ left, joined, rejoined, isDisaster, next }) {
+function describeStep({ left, joined, invited, rejoined, isDisaster, next }) {
   /** @param {Member} [member] */
   const named = (member) => member && { id: member.id, name: member.name, http: member.http };
   return {
@@ -45,6 +45,7 @@ function describeStep({ left, joined, rejoined, isDisaster, next }) {
     after_size: Number(next.size),
     after_sequence: Number(next.sequence),
     joined: named(joined),
+    invited: invited?.map(named),
     left: named(left),
     rejoined: named(rejoined),
     disaster: isDisaster || undefined,

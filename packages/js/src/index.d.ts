@@ -111,6 +111,10 @@ interface Result extends Judgement {
   /** The epoch whose members signed, if the anchor is a history. */
   epoch?: number;
   network?: string;
+  /** Only for a receipt from before a solo log grew into a council: the operator who alone signed it. */
+  sole_operator?: string;
+  /** With `sole_operator`, if the log proves it: the time since which the council vouches for the entry. */
+  council_since?: string;
   /** The key's standing. Unless it is proven, it is the word of the node or of a pinned federation's list. */
   attestor_key?: DatedStanding & {
     proven: boolean;

@@ -26,6 +26,7 @@ import { isIncluded } from "./tree.js";
  * @property {number} kind
  * @property {Member} [left]
  * @property {Member} [joined]
+ * @property {Member[]} [invited] the three members with which a solo log grows
  * @property {Member} [rejoined] a member with its new voting key
  * @property {boolean} [isDisaster]
  * @property {Uint8Array | null} [proposal]
@@ -35,6 +36,7 @@ const JOIN = 1;
 const LEAVE = 2;
 const REPLACE = 3;
 const REJOIN = 4;
+const INVITE = 5;
 const MAX_REJOINS = 16;
 /** Stands in the place of the number of signatures if the registry approved the change. */
 const BY_PROPOSAL = 255;
@@ -63,7 +65,7 @@ const labelled = (label, { network }, ...body) => concat(prefixed(`jurat/v1/${la
 export function followStep(bytes, epoch, used) {
   const step = open(bytes);
   const change = readChange(open(step.block(4)), epoch, used);
-  const { left, joined, rejoined, proposal } = change;
+  const { left, joined, invited, rejoined, proposal } = change;
   const link = open(step.block(4));
   const size = step.u64();
   const root = step.bytes(32);
@@ -72,7 +74,8 @@ export function followStep(bytes, epoch, used) {
   step.end();
 
   const staying = epoch.members.filter((member) => member !== left);
-  const members = staying.map((member) => (member.id === rejoined?.id ? rejoined : member)).concat(joined ?? []);
+  const newcomers = invited ?? (joined ? [joined] : []);
+  const members = staying.map((member) => (member.id === rejoined?.id ? rejoined : member)).concat(newcomers);
   checkCouncilSize(members.length);
 
   const expected = certified(change);
@@ -86,12 +89,14 @@ export function followStep(bytes, epoch, used) {
   checkQuorum(link, link.number(2), epoch, (id) => concat(council, u16(id), u64(sequence), state));
   link.end();
 
-  const nextId = epoch.nextId + (joined ? 1 : 0);
+  const nextId = epoch.nextId + newcomers.length;
   return { ...change, next: { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root } };
 }
 
 /** Returns a change as consensus knows it. @param {Change} change */
-function certified({ kind, left, joined, rejoined }) {
+function certified({ kind, left, joined, invited, rejoined }) {
+  // The link names the first newcomer, and its certificate the digest of all members.
+  if (invited) return concat([JOIN], voteKey(invited[0]));
   const old = left ?? rejoined;
   const fresh = joined ?? rejoined;
   return concat([kind], old ? u16(old.id) : [], fresh ? voteKey(fresh) : []);
@@ -103,6 +108,7 @@ function readChange(change, epoch, used) {
   demand(change.u64() === epoch.number, "a change is of another epoch");
   const kind = change.number(1);
   if (kind === REJOIN) return readRejoin(change, start, epoch, used);
+  if (kind === INVITE) return readInvitation(change, start, epoch, used);
   demand([JOIN, LEAVE, REPLACE].includes(kind), "a change is of a kind that this version doesn't know");
   const left = kind === JOIN ? undefined : memberWith(change.number(2), epoch);
   const joined = kind === LEAVE ? undefined : readNewcomer(change, epoch, used, left);
@@ -113,6 +119,25 @@ function readChange(change, epoch, used) {
   if (!proposal) checkQuorum(change, count, epoch, () => message);
   change.end();
   return { kind, left, joined, proposal };
+}
+
+/**
+ * Reads the change by which a solo log grows.
+ * @param {Reader} change
+ * @param {Uint8Array} start
+ * @param {Epoch} epoch
+ * @param {Set<string>} used
+ * @returns {Change}
+ */
+function readInvitation(change, start, epoch, used) {
+  demand(epoch.members.length === 1, "only a solo log invites three members at once");
+  const _time = change.u64();
+  const invited = [0, 1, 2].map((place) => ({ ...readNewcomer(change, epoch, used), id: epoch.nextId + place }));
+
+  const message = labelled("council-change", epoch, change.since(start));
+  checkQuorum(change, change.number(1), epoch, () => message);
+  change.end();
+  return { kind: INVITE, invited };
 }
 
 /**

@@ -4,6 +4,7 @@ import { equal } from "./bytes.js";
 import { checkLogged, failed } from "./claim.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf } from "./failure.js";
+import { councilSince } from "./growth.js";
 import { isSuspect, withStanding } from "./identity.js";
 import { fieldsOf, valueOrText } from "./json.js";
 import { Keys, Listing } from "./lookup.js";
@@ -56,7 +57,8 @@ export async function consult(lookup, claim, isAtHand, context) {
     await checkHistory(search, checkpoint);
     const keys = new Keys(lookup, search);
     const standing = credible(await keys.standing(attestation.attestor), claim.verdict.attestor_key);
-    known = { ...claim, verdict: withStanding(claim.verdict, standing) };
+    const since = claim.verdict.sole_operator && (await councilSince(lookup, search));
+    known = { ...claim, verdict: { ...withStanding(claim.verdict, standing), ...(since && { council_since: since }) } };
     const found = await findWithdrawal(keys, known, context, standing);
     return { ...found, areKeysProven: keys.areProven && standing !== undefined };
   } catch (error) {

@@ -52,6 +52,14 @@ for (const [kind, { history, file, receipt }] of Object.entries(renewed)) {
   });
 }
 
+test("a receipt from before a solo log grew names its one operator", async () => {
+  const { history, file, receipt, early } = renewed["a solo log's growth"];
+  const anchor = readAnchor(JSON.stringify(history));
+  const before = await verify(early.file, early.receipt, anchor);
+  assert.deepEqual([before.valid, before.sole_operator, before.council_since], [true, "lab", undefined]);
+  assert.equal((await verify(file, receipt, anchor)).sole_operator, undefined);
+});
+
 test("the batch time does not show that a statement is older than a theft", async () => {
   const verdict = await check(0, readAnchor(until(0)));
   const isMarked = (of) => withStanding(of, { stolen_since: "2999-01-01T00:00:00Z" }).attestor_key.signed_after_theft;

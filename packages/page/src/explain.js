@@ -106,6 +106,14 @@ function differences(manifest) {
     ]);
 }
 
+/** Says who vouches for a receipt from before a solo log grew. @param {Valid} verdict */
+function soleOperator({ sole_operator: name, council_since: since }) {
+  if (!name) return undefined;
+  const operator = named(name);
+  if (!since) return notice(say("time.soleOperator", { operator }));
+  return hint(say("time.councilSince", { operator, time: localTime(since) }));
+}
+
 /** @param {Valid} verdict @returns {Key} */
 function titleOfWords({ pinned, finding }) {
   if (finding) return pinned ? "words.finding" : "words.strangersFinding";
@@ -123,6 +131,7 @@ function confirmation(verdict, path, sha256, { reported, words }) {
     hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
     withdrawal(verdict, reported),
     revocation(verdict, signer),
+    soleOperator(verdict),
     outsideTerm(signer),
     words || showStatement(statementOf(verdict), say(titleOfWords(verdict))),
     !pinned && stranger(verdict, signer),

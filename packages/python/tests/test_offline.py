@@ -57,6 +57,15 @@ class Anchors(unittest.TestCase):
                 with self.assertRaises(jurat.Failure):
                     jurat.read_anchor(with_epochs(sample, [{**epochs[0], "step": altered}]))
 
+    def test_a_receipt_from_before_a_solo_log_grew_names_its_one_operator(self):
+        sample = RENEWED["a solo log's growth"]
+        anchor = json.dumps(sample["history"]).encode()
+        before, after = (
+            jurat.verify(one["file"].encode(), one["receipt"].encode(), anchor) for one in (sample["early"], sample)
+        )
+        self.assertEqual((before.valid, before.sole_operator, before.council_since), (True, "lab", None))
+        self.assertEqual((after.valid, after.sole_operator), (True, None))
+
     def test_an_empty_list_of_pins_accepts_nobody(self):
         self.assertEqual(check(0, until(0), attestors=[]).failed, "attestor")
 

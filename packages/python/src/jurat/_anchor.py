@@ -69,6 +69,14 @@ def update_anchor(anchor: Content | Anchor, history: Content | Anchor) -> Anchor
     return offered if len(offered._history.epochs) > len(known._history.epochs) else known
 
 
+def solo_size(anchor: Anchor) -> int | None:
+    return anchor._history.solo_size() if anchor._history else None
+
+
+def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:
+    return anchor._history.sole_operator(checkpoint.size) if anchor._history else None
+
+
 def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorsement]:
     """Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history."""
     history = anchor._history

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from ._anchor import Anchor, rule_for
+from ._anchor import Anchor, rule_for, sole_operator
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
@@ -181,6 +181,7 @@ class Checker:
             cosignatures=endorsement.cosignatures,
             epoch=endorsement.epoch,
             network=self.anchor.network,
+            sole_operator=sole_operator(self.anchor, checkpoint),
         )
         return Genuine(
             verdict=with_standing(verdict, self.pins.standing(signer)),

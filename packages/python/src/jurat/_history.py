@@ -40,6 +40,18 @@ class History:
             raise Failure("epoch", f"the checkpoint's root is not the one that the council certified at size {size}")
         return epoch
 
+    def solo_size(self) -> int | None:
+        """The size of a solo log at the moment when it grew into a council, if it did."""
+        councils = (epoch.size for epoch in self.epochs if len(epoch.members) > 1)
+        return next(councils, None) if len(self.epochs[0].members) == 1 else None
+
+    def sole_operator(self, size: int) -> str | None:
+        """The operator who alone signs checkpoints of a size, if the log has grown into a council since."""
+        last = self.solo_size()
+        if last is None or size > last:
+            return None
+        return self.epochs[sum(later.size < size for later in self.epochs[1:])].members[0].name
+
     def first_conflict(self, other: "History") -> int | None:
         """The first epoch on which two histories disagree."""
         for ours, theirs in zip(self.epochs, other.epochs, strict=False):
@@ -82,6 +94,7 @@ def _describe(change: Change, epoch: Epoch) -> dict[str, object]:
         "after_size": epoch.size,
         "after_sequence": epoch.sequence,
         "joined": named(change.joined),
+        "invited": [named(member) for member in change.invited] or None,
         "left": named(change.left),
         "rejoined": named(change.rejoined),
         "disaster": change.is_disaster or None,

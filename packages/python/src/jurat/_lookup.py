@@ -1,11 +1,12 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
+import contextlib
 import struct
 import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from ._anchor import Anchor, rule_for, update_anchor
+from ._anchor import Anchor, rule_for, sole_operator, solo_size, update_anchor
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
@@ -19,6 +20,7 @@ from ._source import Source, unusable
 from ._statement import Attestation, envelope_of, parse_attestation
 from ._subject_map import chain_of, read_proof
 from ._text import Failure, from_utf8, to_base64
+from ._text import sha256 as hash_of
 from ._tiles import WIDTH, Tiles
 from ._vkey import Vkey
 
@@ -91,6 +93,9 @@ class Search:
         self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
+        if sole_operator(anchor, self.checkpoint):
+            # A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
+            self.proven = replace(self.proven, as_of=None)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
@@ -110,6 +115,22 @@ class Search:
 
         endorsement = rule_for(anchor, self.checkpoint)(note)
         return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
+
+    def council_since(self) -> str | None:
+        """The earliest time that the source proves for the council's signatures on the solo log from which it grew."""
+        anchor = self.lookup.anchor
+        first = solo_size(anchor)
+        if first is None or self.checkpoint.size <= first:
+            return None
+        times = [rule_for(anchor, self.checkpoint)(parse_note(self._note)).no_later_than]
+        with contextlib.suppress(Failure):
+            # A node has the first checkpoint of the council in the receipt of its first entry.
+            leaf = hash_of(b"\0", self.tiles.entry(first))
+            note = read_receipt(text_of(self.source.json(f"api/v1/receipts/{leaf.hex()}").get("receipt")).encode()).note
+            earliest = parse_checkpoint(note.text)
+            if first < earliest.size <= self.checkpoint.size and self.tiles.root_at(earliest.size) == earliest.root:
+                times.append(rule_for(anchor, earliest)(note).no_later_than)
+        return min(filter(None, times), default=None)
 
     def proven_standing(self, key: bytes) -> Standing | None:
         """Only with a proof is it known that the members vouch for the subject map."""

@@ -14,6 +14,7 @@ JOIN = 1
 LEAVE = 2
 REPLACE = 3
 REJOIN = 4
+INVITE = 5
 MAX_REJOINS = 16
 # Stands in the place of the number of signatures if the registry approved the change.
 BY_PROPOSAL = 255
@@ -64,9 +65,14 @@ class Change:
     proposal: bytes | None = None
     rejoined: Member | None = None
     is_disaster: bool = False
+    invited: tuple[Member, ...] = ()
+    """The three members with which a solo log grows."""
 
     def certified(self) -> bytes:
         """The change as consensus knows it."""
+        if self.invited:
+            # The link names the first newcomer, and its certificate the digest of all members.
+            return bytes([JOIN]) + self.invited[0].vote_key
         old = self.left or self.rejoined
         fresh = self.joined or self.rejoined
         return bytes([self.kind]) + (unsigned(old.id, 2) if old else b"") + (fresh.vote_key if fresh else b"")
@@ -83,14 +89,15 @@ def follow_step(step: Reader, epoch: Epoch, used: set[str | bytes]) -> tuple[Cha
         _check_action(_proven_operation(Reader(step.block(4)), epoch, registry, change.proposal), change.joined)
     step.end()
 
-    members = tuple(member for member in (*epoch.members, change.joined) if member and member is not change.left)
+    newcomers = (change.joined,) if change.joined else change.invited
+    members = tuple(member for member in (*epoch.members, *newcomers) if member is not change.left)
     if rejoined := change.rejoined:
         members = tuple(rejoined if member.id == rejoined.id else member for member in members)
     check_council_size(len(members))
 
     demand(link.take(len(change.certified())) == change.certified(), "the council certified another change")
     sequence = link.number(8)
-    later = Epoch(epoch.network, epoch.number + 1, members, epoch.next_id + bool(change.joined), sequence, size, root)
+    later = Epoch(epoch.network, epoch.number + 1, members, epoch.next_id + len(newcomers), sequence, size, root)
     state = sha256(b"jurat/v1/state\n", unsigned(size, 8), root, registry) + b"\1" + later.digest()
     demand(link.take(len(state)) == state, "the council certified another log or other members")
     demand(size > epoch.size and sequence > epoch.sequence, "an epoch ends before it begins")
@@ -107,6 +114,8 @@ def _read_change(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change
     kind = change.number(1)
     if kind == REJOIN:
         return _read_rejoin(change, epoch, used)
+    if kind == INVITE:
+        return _read_invitation(change, epoch, used)
     demand(kind in (JOIN, LEAVE, REPLACE), "a change is of a kind that this version doesn't know")
     left = None if kind == JOIN else epoch.member_with(change.number(2))
     joined = None if kind == LEAVE else _read_newcomer(change, epoch, used, left)
@@ -118,6 +127,18 @@ def _read_change(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change
         epoch.check_quorum(change, count, lambda _: message)
     change.end()
     return Change(kind, left, joined, proposal)
+
+
+def _read_invitation(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change:
+    """Reads the change by which a solo log grows."""
+    demand(len(epoch.members) == 1, "only a solo log invites three members at once")
+    _time = change.number(8)
+    invited = tuple(replace(_read_newcomer(change, epoch, used, None), id=epoch.next_id + place) for place in range(3))
+
+    message = epoch.labelled("council-change", change.since(0))
+    epoch.check_quorum(change, change.number(1), lambda _: message)
+    change.end()
+    return Change(INVITE, invited=invited)
 
 
 def _read_rejoin(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change:

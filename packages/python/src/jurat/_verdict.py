@@ -113,6 +113,10 @@ class Verdict(Judgement):
     """Whether the statement only vouches for the file: it has the default type, and at most a caption."""
     finding: bool = False
     """Whether the predicate has a member `finding`."""
+    sole_operator: str | None = None
+    """Only for a receipt from before a solo log grew into a council: the operator who alone signed it."""
+    council_since: str | None = None
+    """With `sole_operator`, if the log proves it: the time since which the council vouches for the entry."""
 
     def __bool__(self) -> bool:
         return self.valid

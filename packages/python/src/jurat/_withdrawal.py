@@ -45,6 +45,8 @@ def consult(lookup: Lookup, claim: Genuine, first: int, pins: Pins, *, is_at_han
         search = Search(lookup, claim.id)
         check_history(search, claim.checkpoint)
         verdict = replace(claim.verdict, erased_by=_erased_by(search, claim.index, claim.attestation))
+        if verdict.sole_operator:
+            verdict = replace(verdict, council_since=search.council_since())
         keys = Keys(search)
         standing = _credible(keys.standing(claim.attestation.attestor.key), verdict.attestor_key)
         known = replace(claim, verdict=with_standing(verdict, standing))

@@ -1,0 +1,53 @@
+// Receipts from the time when one operator kept a log that has grown into a council. That operator can still sign any
+// checkpoint for those days, so only one of the council proves that an early entry is in the true history.
+
+import { equal, hash, hex, utf8 } from "./bytes.js";
+import { parseCheckpoint } from "./checkpoint.js";
+import { Failure } from "./failure.js";
+import { textOf } from "./json.js";
+import { parseNote } from "./note.js";
+import { readReceipt } from "./receipt.js";
+
+/** @import { History } from "./history.js" */
+/** @import { Lookup, Search } from "./lookup.js" */
+
+/** Returns the size of a solo log at the moment when it grew, if it did. @param {History | null} history */
+function soloSize(history) {
+  const epochs = history?.epochs ?? [];
+  return epochs[0]?.members.length === 1 ? epochs.find(({ members }) => members.length > 1)?.size : undefined;
+}
+
+/**
+ * Returns the name of the operator who alone signs checkpoints of a size, if the log has grown into a council since.
+ * @param {History | null} history
+ * @param {bigint} size
+ */
+export function soleOperator(history, size) {
+  const last = soloSize(history);
+  if (!history || last === undefined || size > last) return undefined;
+  return history.epochs[history.epochs.slice(1).filter((later) => later.size < size).length].members[0].name;
+}
+
+/**
+ * Returns the earliest time that a source proves for the council's signatures on the solo log.
+ * @param {Lookup} lookup
+ * @param {Search} search
+ */
+export async function councilSince({ anchor, source }, { checkpoint, note, tiles }) {
+  const first = soloSize(anchor.history);
+  if (first === undefined || checkpoint.size <= first) return undefined;
+  const times = [anchor.ruleFor(checkpoint)(parseNote(note)).noLaterThan];
+  try {
+    // A node has the first checkpoint of the council in the receipt of its first entry.
+    const answer = await source.json(`api/v1/receipts/${hex(hash([0], await tiles.entry(first)))}`);
+    const signed = readReceipt(utf8(textOf(answer.receipt))).note;
+    const earliest = parseCheckpoint(signed.text);
+    const fits = first < earliest.size && earliest.size <= checkpoint.size;
+    if (fits && equal(await tiles.rootAt(earliest.size), earliest.root)) {
+      times.push(anchor.ruleFor(earliest)(signed).noLaterThan);
+    }
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+  return times.filter(Boolean).sort()[0] ?? undefined;
+}
