@@ -16,6 +16,7 @@ mod conspiracy;
 mod dice;
 mod effects;
 mod erasures;
+mod growth;
 mod invariants;
 mod letters;
 mod links;
@@ -51,9 +52,9 @@ pub use world::Outcome;
 /// Plays a plan. With `trace`, the outcome has a readable account of the history.
 #[must_use]
 pub fn play(plan: Plan, trace: bool) -> Outcome {
-    if plan.scenario == Scenario::Letters {
-        letters::play(plan, trace)
-    } else {
-        world::World::play(plan, trace)
+    match plan.scenario {
+        Scenario::Letters => letters::play(plan, trace),
+        Scenario::Growth => growth::play(plan, trace),
+        _ => world::World::play(plan, trace),
     }
 }

@@ -8,6 +8,7 @@ mod admission;
 mod conspiracies;
 mod drawing;
 mod fairness;
+mod growth;
 mod letters;
 mod losses;
 mod stragglers;

@@ -77,6 +77,10 @@ pub enum Plant {
     ZeroWeights,
     /// Entries from other members wait for a fuller batch of checks for ever.
     EndlessChecks,
+    /// One of its newcomers helps a founder that tells several stories.
+    Accomplice,
+    /// A solo log takes every newcomer to have copied it.
+    ImpatientFounder,
 }
 
 /// The source of weights of [`Plant::ZeroWeights`].
@@ -103,7 +107,7 @@ impl rand::TryCryptoRng for Zeros {}
 
 impl Plant {
     /// All bugs.
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 30] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -132,6 +136,8 @@ impl Plant {
         Self::HastyFilings,
         Self::ZeroWeights,
         Self::EndlessChecks,
+        Self::Accomplice,
+        Self::ImpatientFounder,
     ];
 
     /// Adds the bug to a plan.
@@ -141,6 +147,9 @@ impl Plant {
         if self == Self::TooManyTraitors {
             let traitors = (0..=max_faulty(plan.members)).map(|member| (member, Treason::Equivocation));
             plan.traitors = traitors.collect();
+        }
+        if self == Self::Accomplice {
+            plan.traitors = [(0, Treason::Twins), (3, Treason::Twins)].into();
         }
         if self == Self::ZeroWeights {
             plan.traitors = [(0, Treason::Garbage)].into();

@@ -31,6 +31,8 @@ pub enum Scenario {
     Erasures,
     /// A member that falls far behind, and a traitor that sends it false copies of what it missed.
     Stragglers,
+    /// A solo log that invites three newcomers, with kills at every step, and a founder or a newcomer that lies.
+    Growth,
     /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
     /// first.
     EpochEnds,
@@ -66,7 +68,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 29] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -80,6 +82,7 @@ impl Scenario {
         Self::Rejoins,
         Self::Erasures,
         Self::Stragglers,
+        Self::Growth,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -114,6 +117,7 @@ impl Scenario {
             Self::Rejoins => "rejoins",
             Self::Erasures => "erasures",
             Self::Stragglers => "stragglers",
+            Self::Growth => "growth",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",

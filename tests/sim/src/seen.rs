@@ -8,7 +8,7 @@ pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
     /// The ingredients that must occur in a few hundred histories of all scenarios.
-    pub const ALL: [&'static str; 16] = [
+    pub const ALL: [&'static str; 21] = [
         "batches copied with entries",
         "copies with a lie",
         "cuts by links that flap",
@@ -18,9 +18,14 @@ impl Seen {
         "epochs after the first",
         "epochs after the first with a traitor",
         "false tombstones for a gap",
+        "forged pasts that newcomers refused",
+        "founders that told several stories",
+        "invitations called off",
+        "kills while a solo log grew",
         "letters read",
         "letters that expired",
         "lies in later epochs",
+        "newcomers that lied about their copies",
         "pieces of evidence",
         "pieces of evidence of later epochs",
         "traitors that joined",

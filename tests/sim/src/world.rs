@@ -92,7 +92,7 @@ pub struct Outcome {
     pub seen: Seen,
 }
 
-fn setting(plan: Plan) -> Setting {
+pub(super) fn setting(plan: Plan) -> Setting {
     let origin = Origin::new("council.example/log").expect("an origin");
     let seed = |i: usize| {
         let digest = jurat_crypto::Digest::of(format!("member {i}").as_bytes());
@@ -105,7 +105,8 @@ fn setting(plan: Plan) -> Setting {
     };
     let members = seeds.iter().take(plan.members).enumerate().map(member).collect();
     let mut genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
-    if matches!(plan.scenario, super::Scenario::Rejoins | super::Scenario::Erasures) {
+    if matches!(plan.scenario, super::Scenario::Rejoins | super::Scenario::Erasures | super::Scenario::Growth)
+    {
         genesis = genesis.with_rules_version(jurat_trust::RulesVersion::LATEST);
     }
     let council = genesis.council().expect("a council");

@@ -69,6 +69,7 @@ fn some_hundred_histories_hold() {
         .chain(rejoins)
         .chain((0..2).map(|seed| Plan::draw(seed, Scenario::Erasures)))
         .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Stragglers)))
+        .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Growth)))
         .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
@@ -135,6 +136,8 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::ForgottenLetters | Plant::HastyFilings => (Scenario::Letters, "told"),
         Plant::ForgottenFilings => (Scenario::Letters, "once"),
         Plant::ZeroWeights => (Scenario::Calm, "authentic"),
+        Plant::Accomplice => (Scenario::Growth, "certified"),
+        Plant::ImpatientFounder => (Scenario::Growth, "patience"),
     }
 }
 

@@ -84,6 +84,10 @@ impl Plan {
             plan.draw_straggler(dice);
             return plan;
         }
+        if scenario == Scenario::Growth {
+            plan.draw_growth(dice);
+            return plan;
+        }
         if scenario == Scenario::Rejoins {
             plan.draw_losses(dice);
             return plan;
