@@ -13,6 +13,7 @@ mod follower;
 mod founding;
 mod fuzz_corpus;
 mod gates;
+mod growing;
 mod http;
 mod https;
 mod interop;

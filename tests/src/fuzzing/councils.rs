@@ -7,7 +7,7 @@ use jurat::core::{
     PeerAddress, state_digest,
 };
 use jurat_crypto::{Digest, Seed as KeySeed, Signature};
-use jurat_log::{Entry, TreeSize};
+use jurat_log::{Entry, TreeSize, UnixMillis};
 use jurat_pbft::{
     BatchDigest, Checkpoint, CheckpointCertificate, EpochLink, Evidence, Phase, ReplicaId, Sequence, Signed,
     StateDigest, Statement, View, Vote,
@@ -36,6 +36,7 @@ pub(super) fn change_seeds() -> Vec<Seed> {
     vec![
         seed("rejoin", rejoin.encode()),
         seed("join", join().encode()),
+        seed("invitation", invitation().encode()),
         seed("leave", CouncilChange::new(founded().epoch(), MembershipChange::Remove(ReplicaId(1))).encode()),
     ]
 }
@@ -108,20 +109,31 @@ fn founded() -> &'static CouncilHistory {
     &FOUNDED
 }
 
+fn newcomer(name: &str, seed: u8) -> Newcomer {
+    Newcomer::of_seed(
+        MemberName::new(name).expect("a name"),
+        PeerAddress::new(format!("{name}.example:8101")).expect("an address"),
+        HttpUrl::new(format!("http://{name}.example:8100")).expect("a URL"),
+        &KeySeed::from_bytes([seed; 32]),
+        fixtures::genesis().network(),
+        founded().epoch(),
+    )
+}
+
 /// Returns a change by which Eve joins, signed by three of four members.
 fn join() -> CouncilChange {
-    let network = fixtures::genesis().network();
-    let eve = Newcomer::of_seed(
-        MemberName::new("eve").expect("a name"),
-        PeerAddress::new("eve.example:8101").expect("an address"),
-        HttpUrl::new("http://eve.example:8100").expect("a URL"),
-        &KeySeed::from_bytes([5; 32]),
-        network,
-        founded().epoch(),
-    );
-    let mut change = CouncilChange::new(founded().epoch(), MembershipChange::Add(eve));
+    signed_by_quorum(CouncilChange::new(founded().epoch(), MembershipChange::Add(newcomer("eve", 5))))
+}
+
+/// Returns an invitation, which only a solo log may follow.
+fn invitation() -> CouncilChange {
+    let newcomers = [newcomer("eve", 5), newcomer("fay", 6), newcomer("gus", 7)];
+    signed_by_quorum(CouncilChange::invitation(founded().epoch(), UnixMillis(1), newcomers))
+}
+
+fn signed_by_quorum(mut change: CouncilChange) -> CouncilChange {
     for (id, key) in (0..3).map(ReplicaId).zip(fixtures::vote_keys()) {
-        change.sign(id, key, network);
+        change.sign(id, key, fixtures::genesis().network());
     }
     change
 }

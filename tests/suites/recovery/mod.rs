@@ -43,7 +43,7 @@ fn lose_disk(council: &Council, member: usize) {
 }
 
 /// Copies a directory, except for sockets.
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     fs::set_permissions(to, from.metadata().unwrap().permissions()).unwrap();
     for entry in fs::read_dir(from).unwrap().flatten() {

@@ -72,6 +72,17 @@ fn a_backup_continues_only_with_everything_that_was_shown() {
     start(&solo, 0);
     let tail = run(&solo, &format!("log tail --node {}", solo.url(0)));
     assert_eq!(tail.success().stdout.matches("node-1 rejoins after losing its data (disaster)").count(), 2);
+
+    // Without the decisions, no other node could copy this log.
+    let node = solo.url(0);
+    for name in ["x", "y", "z"] {
+        run(&solo, &format!("council join {name} --name {name} --council {node}")).success();
+    }
+    run(&solo, &format!("council replace heir --member node-1 --name heir --council {node}")).success();
+    for requests in ["x/x.change y/y.change z/z.change", "heir/heir.change"] {
+        run(&solo, &format!("council sign {requests} council/node-1")).success();
+        assert_refused(&solo, &format!("council submit {requests} --node {node}"), "restored from tiles");
+    }
 }
 
 #[test]
