@@ -244,12 +244,17 @@ impl CouncilHistory {
         self.seats.iter().find(|seat| seat.member.link.key() == key)
     }
 
-    /// Returns true if this history continues `earlier`: it has the same members, and possibly more.
+    /// Returns true if this history continues `earlier`: it has the same members and steps, and possibly more.
     #[must_use]
     pub fn continues(&self, earlier: &Self) -> bool {
         let is_same =
             |(one, other): (&Seat, &Seat)| (&one.member, one.joined) == (&other.member, other.joined);
+        // A sole operator could sign a step again for another size, and later steps would still verify.
+        let is_same_step = |(one, other): (&EpochStep, &EpochStep)| {
+            one.link.certificate.checkpoint == other.link.certificate.checkpoint
+        };
         self.genesis == earlier.genesis
+            && self.steps().iter().zip(earlier.steps()).all(is_same_step)
             && self.epoch() >= earlier.epoch()
             && self.chain.council_of(earlier.epoch()) == Some(earlier.council())
             && self.seats.iter().zip(&earlier.seats).all(is_same)

@@ -50,6 +50,18 @@ fn only_a_solo_log_invites_and_only_three_different_strangers() {
     assert!(matches!(unsigned.follow(&solo), Err(ChangeRefusal::TooFew { .. })));
 }
 
+#[test]
+fn a_growth_that_is_signed_again_for_another_size_continues_nothing() {
+    let [known, forged] = [10, 15].map(|size| {
+        let mut history = solo();
+        history.push(step(&history, invite(&history, [2, 3, 4]), size, 5)).expect("a growth");
+        history
+    });
+    let mut longer = forged;
+    longer.push(step(&longer, signed(&longer, join(&longer, 5), 3), 20, 9)).expect("the council's own step");
+    assert!(longer.continues(&solo()) && !longer.continues(&known));
+}
+
 /// The link names only the first newcomer.
 #[test]
 fn the_certificate_binds_all_three_newcomers() {

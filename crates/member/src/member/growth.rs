@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{PrivateCommitment, UnixMillis};
+use jurat_log::{PrivateCommitment, UnixMillis, internal::Redaction};
 use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +49,8 @@ pub(super) struct Growth {
     pub(super) reports: BTreeMap<ReplicaId, Copied>,
     /// The growth in the history that this node was given, with the id of its first newcomer.
     expected: Option<(EpochStep, ReplicaId)>,
+    /// The decisions that a sole operator has claimed for erased entries, by their leaf hashes.
+    erasures: Vec<Digest>,
 }
 
 /// The founder's side.
@@ -133,6 +135,49 @@ impl<L: Ledger> Core<L> {
         })
     }
 
+    /// Returns false if another node's history lacks the growth that this node was told of.
+    pub(super) fn has_expected_growth(&self, other: &CouncilHistory) -> bool {
+        let state = |step: &EpochStep| step.link.certificate.checkpoint;
+        self.growth
+            .expected
+            .as_ref()
+            .is_none_or(|(expected, _)| other.growth().map(state) == Some(state(expected)))
+    }
+
+    /// Remembers the decisions behind stand-ins, if only a sole operator's checkpoint has proven them.
+    pub(super) fn note_solo_erasures(&mut self, erased: &[(Digest, EntryBytes)]) {
+        if self.copies_solo_log() && self.later_history.as_ref().is_some_and(|later| later.growth().is_none())
+        {
+            let decisions = erased.iter().filter_map(|(_, item)| Redaction::decode(&item.0)?.proving_leaf());
+            self.growth.erasures.extend(decisions.map(|(_, leaf)| leaf));
+        }
+    }
+
+    /// Returns true for a time that no honest voter would have accepted yet. It would bind all later batches.
+    fn is_in_future(&self, time: UnixMillis) -> bool {
+        time.0 > self.now.wall.0.saturating_add(self.limits.consensus.max_clock_skew)
+    }
+
+    /// Checks what only the founder has claimed, before a newcomer executes the batch with the invitation.
+    pub(super) fn check_solo_past(&self, time: UnixMillis, batch: &[Digest]) -> Result<(), LedgerError> {
+        if !self.copies_solo_log() {
+            return Ok(());
+        }
+        if self.is_in_future(time) {
+            return Err(LedgerError(
+                "its sole operator has dated the invitation in the future: check both clocks".into(),
+            ));
+        }
+        for decision in self.growth.erasures.iter().filter(|decision| !batch.contains(decision)) {
+            if self.ledger.index_of(decision)?.is_none() {
+                return Err(LedgerError(
+                    "its sole operator has passed off an entry as erased without a decision: don't join this log".into(),
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Passes the further newcomers of an invitation to the replica, and journals them before its own records.
     pub(super) fn note_companions(&mut self, change: &CouncilChange) {
         if change.invited_at().is_some() {
@@ -148,7 +193,7 @@ impl<L: Ledger> Core<L> {
 
     /// Reports a newcomer's progress, and gives a new council its first entry.
     pub(super) fn pursue_growth(&mut self) {
-        if self.copies_solo_log() {
+        if self.copies_solo_log() && !self.stamp.is_some_and(|last| self.is_in_future(last.time)) {
             let report = Copied { sequence: self.replica.executed(), dated: self.dated_size() };
             let founder = Recipient::One(self.replica.primary());
             self.effects.frames.push((founder, Frame::Bulletins(report.wrap())));

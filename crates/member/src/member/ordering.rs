@@ -150,6 +150,9 @@ impl<L: Ledger> Core<L> {
         let executed = Executed { batch, proof, entries: bodies };
         let change = self.change_in(&logged);
         let leaves: Vec<Digest> = logged.iter().map(|entry| *entry.leaf()).collect();
+        if change.as_ref().is_some_and(|(change, _)| change.invited_at().is_some()) {
+            self.check_solo_past(time, &leaves)?;
+        }
         let appended = self.ledger.append(sequence.0, time, executed.to_record(), logged)?;
         if !operations.is_empty() {
             self.require_records()?;

@@ -13,7 +13,7 @@ use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{CouncilHistory, EntryBytes, Frame, Ledger};
+use crate::{CouncilHistory, EntryBytes, Frame, Ledger, Sealed};
 
 /// Stand-ins of erased entries, with the proof of their decisions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -35,6 +35,10 @@ impl ProvenErasures {
     fn verify(self, history: &CouncilHistory) -> Option<Vec<(Digest, EntryBytes)>> {
         let note = Note::parse(&self.checkpoint.0).ok()?;
         let checkpoint = Checkpoint::parse(note.text()).ok()?;
+        // A former sole operator can sign any root, except at the size that the step has fixed.
+        if history.growth().is_some_and(|step| checkpoint.size() < step.size) {
+            return None;
+        }
         history.policy_of(history.epoch_of(&checkpoint).ok()?).ok()??.check(&note).ok()?;
 
         let verify = |(item, path): (EntryBytes, Vec<Digest>)| {
@@ -71,7 +75,8 @@ impl<L: Ledger> Core<L> {
 
         let checkpoint = EntryBytes(note.into_bytes().into());
         let answer = ProvenErasures { history: EntryBytes(history.into()), checkpoint, erased };
-        self.effects.frames.push((Recipient::One(to), Frame::Bulletins(answer.wrap())));
+        // The history may have a step that is not in the journal yet.
+        self.effects.sealed.push(Sealed::Send(Recipient::One(to), Frame::Bulletins(answer.wrap())));
     }
 
     /// Stores the proven stand-ins of entries that decided batches lack. Ignores other extensions.
@@ -97,6 +102,7 @@ impl<L: Ledger> Core<L> {
 
         match self.verified_history(&answer.history.0).and_then(|history| answer.verify(&history)) {
             Some(erased) => {
+                self.note_solo_erasures(&erased);
                 let held = self.hold_decided(erased);
                 self.offer(held);
             }
@@ -110,6 +116,8 @@ impl<L: Ledger> Core<L> {
         if self.later_history.as_ref().is_none_or(|known| known.encode() != steps) {
             self.later_history = Some(Arc::new(CouncilHistory::decode(self.genesis().clone(), steps).ok()?));
         }
-        self.later_history.clone().filter(|later| later.continues(&self.history))
+        self.later_history
+            .clone()
+            .filter(|later| later.continues(&self.history) && self.has_expected_growth(later))
     }
 }

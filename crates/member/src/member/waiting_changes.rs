@@ -34,8 +34,8 @@ pub(crate) struct WaitingChange {
     /// True if the replica may propose the change.
     is_offered: bool,
     arrival: Arrival,
-    /// Size of the certified log when the change arrived. A solo log's newcomers need its checkpoints up to there.
-    dated: u64,
+    /// Size of the certified log when a solo log's newcomers first had its entries. They need its checkpoints up to there.
+    dated: Option<u64>,
 }
 
 impl WaitingChange {
@@ -164,7 +164,8 @@ impl<L: Ledger> Core<L> {
     /// Marks the invitations that are called off, for the next review to remove.
     pub(super) fn void_invitations(&mut self) {
         let mut changes = std::mem::take(&mut self.changes);
-        for waiting in changes.values_mut() {
+        // One that the replica has got may be decided already.
+        for waiting in changes.values_mut().filter(|waiting| !waiting.is_offered) {
             waiting.possible.take_if(|(change, _)| self.is_called_off(change));
         }
         self.changes = changes;
@@ -181,8 +182,7 @@ impl<L: Ledger> Core<L> {
 
     fn waiting_change(&self, possible: Option<(CouncilChange, Council)>, is_offered: bool) -> WaitingChange {
         let arrival = Arrival::begin(self.now.elapsed, self.replica.executed());
-        let dated = self.cosigning.certified().value();
-        WaitingChange { possible, judged: self.time_of_judgement(), is_offered, arrival, dated }
+        WaitingChange { possible, judged: self.time_of_judgement(), is_offered, arrival, dated: None }
     }
 
     /// Returns the change that an entry asks for, if the council would make it now and it is new. The
@@ -308,7 +308,8 @@ impl<L: Ledger> Core<L> {
         next.members().filter(|id| *id != self.replica.id()).all(|id| {
             let report = self.growth.reports.get(&id);
             report.is_some_and(|report| {
-                waiting.arrival.is_reached(report.sequence) && report.dated >= waiting.dated
+                waiting.arrival.is_reached(report.sequence)
+                    && waiting.dated.is_some_and(|size| report.dated >= size)
             })
         })
     }
@@ -326,6 +327,13 @@ impl<L: Ledger> Core<L> {
         for (leaf, waiting) in &mut self.changes {
             let reported = reported.filter(|_| self.learner == Some(*leaf));
             waiting.arrival.observe(self.now.elapsed, self.replica.executed(), reported);
+
+            let reports = self.growth.reports.values();
+            let has_entries = reports.filter(|report| waiting.arrival.is_reached(report.sequence)).count();
+            if waiting.possible.as_ref().is_some_and(|(change, _)| has_entries >= change.newcomers().count())
+            {
+                waiting.dated.get_or_insert(self.cosigning.certified().value());
+            }
         }
     }
 
