@@ -2,7 +2,7 @@
 
 import { hash, toBytes } from "./bytes.js";
 import { Failure, Unreadable, Unrelated } from "./failure.js";
-import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory } from "./history.js";
+import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory, soleOperator } from "./history.js";
 import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
 import { parseSaved } from "./saved.js";
@@ -57,7 +57,9 @@ export class Anchor {
     return (/** @type {Note} */ note) => {
       try {
         const policy = epoch === this.epoch ? this.policy : policyOf(history, epoch);
-        return { ...endorse(note, checkpoint, policy), council: { epoch, network: history.network } };
+        // A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
+        const undated = soleOperator(history, checkpoint.size) && { asOf: null };
+        return { ...endorse(note, checkpoint, policy), ...undated, council: { epoch, network: history.network } };
       } catch (error) {
         if (!(error instanceof TooFewSigners) || claimed <= epoch) throw error;
         const problem = `the checkpoint claims epoch ${claimed}, and this history ends with epoch ${epoch}`;

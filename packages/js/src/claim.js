@@ -5,7 +5,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf, Unreadable, Unrelated } from "./failure.js";
-import { soleOperator } from "./growth.js";
+import { soleOperator } from "./history.js";
 import { fingerprint, Pins, withStanding } from "./identity.js";
 import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";

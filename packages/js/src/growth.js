@@ -4,29 +4,12 @@
 import { equal, hash, hex, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { Failure } from "./failure.js";
+import { soloSize } from "./history.js";
 import { textOf } from "./json.js";
 import { parseNote } from "./note.js";
 import { readReceipt } from "./receipt.js";
 
-/** @import { History } from "./history.js" */
 /** @import { Lookup, Search } from "./lookup.js" */
-
-/** Returns the size of a solo log at the moment when it grew, if it did. @param {History | null} history */
-function soloSize(history) {
-  const epochs = history?.epochs ?? [];
-  return epochs[0]?.members.length === 1 ? epochs.find(({ members }) => members.length > 1)?.size : undefined;
-}
-
-/**
- * Returns the name of the operator who alone signs checkpoints of a size, if the log has grown into a council since.
- * @param {History | null} history
- * @param {bigint} size
- */
-export function soleOperator(history, size) {
-  const last = soloSize(history);
-  if (!history || last === undefined || size > last) return undefined;
-  return history.epochs[history.epochs.slice(1).filter((later) => later.size < size).length].members[0].name;
-}
 
 /**
  * Returns the earliest time that a source proves for the council's signatures on the solo log.

@@ -94,3 +94,20 @@ function identityOf(history, at) {
 /** Returns the first epoch on which two histories disagree, or -1. @param {History} one @param {History} other */
 export const firstConflict = (one, other) =>
   one.epochs.slice(0, other.epochs.length).findIndex((_, at) => identityOf(one, at) !== identityOf(other, at));
+
+/** Returns the size of a solo log at the moment when it grew, if it did. @param {History | null} history */
+export function soloSize(history) {
+  const epochs = history?.epochs ?? [];
+  return epochs[0]?.members.length === 1 ? epochs.find(({ members }) => members.length > 1)?.size : undefined;
+}
+
+/**
+ * Returns the name of the operator who alone signs checkpoints of a size, if the log has grown into a council since.
+ * @param {History | null} history
+ * @param {bigint} size
+ */
+export function soleOperator(history, size) {
+  const last = soloSize(history);
+  if (!history || last === undefined || size > last) return undefined;
+  return history.epochs[history.epochs.slice(1).filter((later) => later.size < size).length].members[0].name;
+}

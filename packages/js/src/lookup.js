@@ -4,7 +4,6 @@ import { updateAnchor } from "./anchor.js";
 import { equal, fromUtf8, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { Failure, reportOf } from "./failure.js";
-import { soleOperator } from "./growth.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
@@ -74,8 +73,6 @@ export class Lookup {
       proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
 
     const { size, root } = head.checkpoint;
-    // A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
-    if (soleOperator(this.anchor.history, size)) head.proven.as_of = null;
     if (this.tiles?.size !== size || !equal(this.tiles.root, root)) {
       this.tiles = new Tiles(this.source, head.checkpoint);
       this.records = null;

@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parseCheckpoint } from "../src/checkpoint.js";
 import { withStanding } from "../src/identity.js";
 import { readAnchor, updateAnchor, verify } from "../src/index.js";
+import { readReceipt } from "../src/receipt.js";
 
 const { history, conflicting, receipts } = JSON.parse(
   readFileSync(new URL("../../receipts/changed-council.json", import.meta.url)),
@@ -58,6 +60,12 @@ test("a receipt from before a solo log grew names its one operator", async () =>
   const before = await verify(early.file, early.receipt, anchor);
   assert.deepEqual([before.valid, before.sole_operator, before.council_since], [true, "lab", undefined]);
   assert.equal((await verify(file, receipt, anchor)).sole_operator, undefined);
+
+  const isDated = (text) => {
+    const { note } = readReceipt(Buffer.from(text));
+    return anchor.ruleFor(parseCheckpoint(note.text))(note).asOf !== null;
+  };
+  assert.deepEqual([early.receipt, receipt].map(isDated), [false, true]);
 });
 
 test("the batch time does not show that a statement is older than a theft", async () => {

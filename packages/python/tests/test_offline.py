@@ -8,9 +8,12 @@ import traceback
 import unittest
 
 import jurat
+from jurat._anchor import rule_for
+from jurat._checkpoint import parse_checkpoint
 from jurat._identity import Standing
 from jurat._json import TOKEN
 from jurat._manifest import is_excluded
+from jurat._receipt import read_receipt
 from jurat._verdict import with_standing
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
@@ -65,6 +68,10 @@ class Anchors(unittest.TestCase):
         )
         self.assertEqual((before.valid, before.sole_operator, before.council_since), (True, "lab", None))
         self.assertEqual((after.valid, after.sole_operator), (True, None))
+
+        notes = (read_receipt(one["receipt"].encode()).note for one in (sample["early"], sample))
+        times = [rule_for(jurat.read_anchor(anchor), parse_checkpoint(note.text))(note).as_of for note in notes]
+        self.assertEqual([time is not None for time in times], [False, True])
 
     def test_an_empty_list_of_pins_accepts_nobody(self):
         self.assertEqual(check(0, until(0), attestors=[]).failed, "attestor")

@@ -59,7 +59,8 @@ pub(super) fn next_steps(name: &str, request: &Path, dir: &Path) -> String {
     format!(
         "request: {}\nsend it to the log's operator, who signs it together with those of two other organisations\n\
          start the node, and keep it running: jurat run {dir}\n\
-         once it is a member, it can vote; to propose as well, register a federation with a spare admin key:\n  \
+         once it is a member, compare its history with both other partners': docs/growing.md, \"Afterwards\"\n\
+         it can then vote; to propose as well, register a federation with a spare admin key:\n  \
          jurat keygen --name {name}-spare -o spare.key\n  {}",
         names::shown(request),
         registration_of(name, &dir)
@@ -134,6 +135,9 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
         tokio::time::sleep(POLL).await;
     }
 
+    output.say(
+        "note: keep the founder running until no newcomer's 'jurat status' says that it is copying dates",
+    );
     output.say(
         "note: each newcomer can vote; to propose as well, it registers a federation with a spare admin key:",
     );

@@ -6,8 +6,8 @@ use jurat_verify::{Anchor, internal::FailedCheck};
 use super::Arguments;
 use crate::{Failure, advice::with_flags, secrets::without_values};
 
-/// The thing that was verified, with the policy that applied.
-type Checked<T> = Result<(T, Policy), FailedCheck>;
+/// The thing that was verified, with the policy that applied, and its sole operator if the log has grown since.
+type Checked<T> = Result<(T, Policy, Option<String>), FailedCheck>;
 
 /// Verifies something with the policy that applies to its checkpoint.
 pub(super) fn check<T>(
@@ -38,7 +38,13 @@ fn check_in<T>(
     Ok(match anchor.rule(checkpoint)? {
         Err(reason) => Err(FailedCheck { check: "epoch", reason, checked: true }),
         Ok(rule) => match verify(&rule.policy) {
-            Ok(verified) => Ok((verified, rule.policy)),
+            Ok(verified) => {
+                let operator = anchor
+                    .history()
+                    .zip(checkpoint)
+                    .and_then(|(history, own)| history.sole_operator(own.size()));
+                Ok((verified, rule.policy, operator.map(|seat| seat.member.name.to_string())))
+            }
             Err(failed) => {
                 let failed = anchor.explain(&failed, checkpoint);
                 Err(FailedCheck { reason: with_flags(&failed.reason), ..failed })

@@ -68,7 +68,7 @@ pub(super) fn run(
         no_later_than: None,
         cosigners: Vec::new(),
     };
-    let (verified, policy) = match verified {
+    let (verified, policy, _) = match verified {
         Ok(verified) => verified,
         Err(failed) => {
             let complaint = complaint(&leaf.to_string(), failed.checked, failed.check, &failed.reason);

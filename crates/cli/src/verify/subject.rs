@@ -71,7 +71,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         as_of: None,
         cosigners: Vec::new(),
     };
-    let (verified, policy) = match verified {
+    let (verified, policy, sole_operator) = match verified {
         Ok(verified) => verified,
         Err(mut failed) => {
             if failed.check == "receipt" && files::is_receipt(&text) {
@@ -107,9 +107,17 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     verdict.log_size = Some(endorsement.checkpoint.size().value());
     verdict.origin = Some(endorsement.checkpoint.origin().to_string());
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
-    verdict.as_of = as_of(endorsement, &policy);
+    // A former sole operator could give an early checkpoint a fresh date.
+    verdict.as_of = as_of(endorsement, &policy).filter(|_| sole_operator.is_none());
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
-    output.result(&verdict, || describe(what, &verified, &policy));
+    output.result(&verdict, || {
+        let text = describe(what, &verified, &policy, verdict.as_of.as_deref());
+        let Some(name) = &sole_operator else { return text };
+        format!(
+            "{}\n  backed by    ONE OPERATOR, {name}: the proof is older than the council",
+            text.trim_end()
+        )
+    });
     match entries {
         Some(entries) if arguments.absent => {
             Err(Failure::False(format!("the file was attested: first by entry {}", entries.first)))
@@ -118,10 +126,10 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     }
 }
 
-fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy) -> String {
+fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, as_of: Option<&str>) -> String {
     let VerifiedSubject { entries, endorsement, .. } = verified;
     let size = endorsement.checkpoint.size();
-    let time = as_of(endorsement, policy).map_or_else(String::new, |time| format!(", as of {time}"));
+    let time = as_of.map_or_else(String::new, |time| format!(", as of {time}"));
     let finding = match entries {
         None => format!("no attestation in this log names its SHA-256 digest before size {size}{time}"),
         Some(entries) => {

@@ -150,17 +150,20 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     })?;
 
     let checkpoint = verified.endorsement.checkpoint.clone();
+    // A former sole operator could give an early checkpoint a fresh date.
+    let is_dated = anchor.sole_operator(&checkpoint).is_none();
     let scope = PackScope {
         files: contents.files.len(),
         statements: contents.receipts.len(),
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
-        as_of: as_of(&verified.endorsement, &policy),
+        as_of: as_of(&verified.endorsement, &policy).filter(|_| is_dated),
         has_keys: !contents.records.is_empty(),
         redacted: Vec::new(),
     };
 
-    let time = CosignedTimes::of(&verified.endorsement, &policy).map(|times| times.as_of);
+    let time =
+        CosignedTimes::of(&verified.endorsement, &policy).filter(|_| is_dated).map(|times| times.as_of);
     let records = contents.records.clone();
     let mut keys = Keys::new(checkpoint.clone(), time, None);
     keys.prove_with(move |subject| {

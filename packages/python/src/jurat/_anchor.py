@@ -90,7 +90,9 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
 
     def endorse(note: Note) -> Endorsement:
         try:
-            return replace(_endorse(note, checkpoint, history.policy_of(epoch)), epoch=epoch)
+            endorsed = replace(_endorse(note, checkpoint, history.policy_of(epoch)), epoch=epoch)
+            # A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
+            return replace(endorsed, as_of=None) if history.sole_operator(checkpoint.size) else endorsed
         except TooFewSigners:
             if (checkpoint.epoch or 0) <= epoch:
                 raise

@@ -4,9 +4,9 @@ import contextlib
 import struct
 import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
-from ._anchor import Anchor, rule_for, sole_operator, solo_size, update_anchor
+from ._anchor import Anchor, rule_for, solo_size, update_anchor
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
@@ -93,9 +93,6 @@ class Search:
         self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
-        if sole_operator(anchor, self.checkpoint):
-            # A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
-            self.proven = replace(self.proven, as_of=None)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
