@@ -30,6 +30,7 @@ council leave --member node-2 --council five -o leave-{n}
 council replace replaces-{n} --member node-2 --name node-6 --council four/node-1
 council sign signed.change four/node-1
 council rejoin five/node-3
+council cancel council/node-1
 run stopped --check
 attest report.txt --key ana.key --node {node}
 verify report.txt --policy council/policy
