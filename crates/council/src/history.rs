@@ -155,18 +155,17 @@ impl CouncilHistory {
         }
         // A member that rejoins keeps its seat.
         let change = step.change.rejoin().is_none().then(|| step.change.change());
-        let joins = change
-            .and_then(MembershipChange::joins)
-            .map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
-        let joins = joins.transpose().map_err(ChangeRefusal::Newcomer)?;
-        let next = self.chain.push(step.link.clone())?;
+        let joins =
+            step.change.newcomers().map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
+        let joins: Vec<_> = joins.collect::<Result<_, _>>().map_err(ChangeRefusal::Newcomer)?;
+        let next = self.chain.push_with(step.link.clone(), &step.change.companions())?;
         let epoch = next.epoch();
         if let Some(seat) =
             change.and_then(MembershipChange::leaves).and_then(|id| self.seats.get_mut(usize::from(id.0)))
         {
             seat.left = Some(epoch);
         }
-        if let Some((member, newcomer)) = joins {
+        for (member, newcomer) in joins {
             self.seats.push(Seat {
                 id: next.id_of(newcomer.vote()).unwrap_or_default(),
                 member,
@@ -245,12 +244,17 @@ impl CouncilHistory {
         self.seats.iter().find(|seat| seat.member.link.key() == key)
     }
 
-    /// Returns true if this history continues `earlier`: it has the same members, and possibly more.
+    /// Returns true if this history continues `earlier`: it has the same members and steps, and possibly more.
     #[must_use]
     pub fn continues(&self, earlier: &Self) -> bool {
         let is_same =
             |(one, other): (&Seat, &Seat)| (&one.member, one.joined) == (&other.member, other.joined);
+        // A sole operator could sign a step again for another size, and later steps would still verify.
+        let is_same_step = |(one, other): (&EpochStep, &EpochStep)| {
+            one.link.certificate.checkpoint == other.link.certificate.checkpoint
+        };
         self.genesis == earlier.genesis
+            && self.steps().iter().zip(earlier.steps()).all(is_same_step)
             && self.epoch() >= earlier.epoch()
             && self.chain.council_of(earlier.epoch()) == Some(earlier.council())
             && self.seats.iter().zip(&earlier.seats).all(is_same)
@@ -322,17 +326,17 @@ impl CouncilHistory {
         policy_of_members(members.iter().map(|(member, url)| (*member, url.as_deref()))).map(Some)
     }
 
-    /// Checks that a valid policy exists for the last council with the joining node and without the leaving
+    /// Checks that a valid policy exists for the last council with the joining nodes and without the leaving
     /// member.
     pub(super) fn check_policy_with(
         &self,
-        newcomer: &Member,
-        http: &HttpUrl,
+        joining: &[(Member, &HttpUrl)],
         leaves: Option<ReplicaId>,
     ) -> Result<(), GenesisError> {
         let stays = self.members_of(self.epoch()).filter(|seat| Some(seat.id) != leaves);
         let stays = stays.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str)));
-        policy_of_members(stays.chain([(newcomer, Some(http.as_str()))])).map(drop)
+        let joins = joining.iter().map(|(member, http)| (member, Some(http.as_str())));
+        policy_of_members(stays.chain(joins)).map(drop)
     }
 }
 

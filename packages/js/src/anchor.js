@@ -2,7 +2,7 @@
 
 import { hash, toBytes } from "./bytes.js";
 import { Failure, Unreadable, Unrelated } from "./failure.js";
-import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory } from "./history.js";
+import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory, soleOperator } from "./history.js";
 import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
 import { parseSaved } from "./saved.js";
@@ -70,8 +70,11 @@ export class Anchor {
     return (/** @type {Note} */ note) => {
       try {
         const policy = epoch === this.epoch ? this.policy : policyOf(history, epoch);
+        // A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
+        const undated = soleOperator(history, checkpoint.size) && { asOf: null };
         return {
           ...endorse(note, checkpoint, policy, "", this.required),
+          ...undated,
           council: { epoch, network: history.network },
         };
       } catch (error) {

@@ -9,8 +9,8 @@ use jurat_verify::{
 use super::Arguments;
 use crate::{Failure, advice::with_flags, secrets::without_values};
 
-/// The thing that was verified, with the policy that applied.
-type Checked<T> = Result<(T, Policy), FailedCheck>;
+/// The thing that was verified, with the policy that applied, and its sole operator if the log has grown since.
+type Checked<T> = Result<(T, Policy, Option<String>), FailedCheck>;
 
 /// Something that was verified under a checkpoint.
 pub(super) trait Endorsed {
@@ -63,9 +63,14 @@ fn check_in<T: Endorsed>(
         Ok(rule) => rule,
         Err(reason) => return Ok(Err(FailedCheck { check: "epoch", reason, checked: true })),
     };
+    let operator = anchor
+        .history()
+        .zip(checkpoint.as_ref())
+        .and_then(|(history, own)| history.sole_operator(own.size()));
+    let operator = operator.map(|seat| seat.member.name.to_string());
     let checked = match verify(&rule.policy) {
         Ok(mut verified) => {
-            rule.check_witnesses(note, verified.endorsement()).map(|()| (verified, rule.policy))
+            rule.check_witnesses(note, verified.endorsement()).map(|()| (verified, rule.policy, operator))
         }
         Err(failed) => Err(anchor.explain(&failed, checkpoint.as_ref())),
     };

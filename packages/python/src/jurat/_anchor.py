@@ -94,6 +94,14 @@ def requiring(anchor: Anchor, required: Witnesses | None) -> Anchor:
     return anchor
 
 
+def solo_size(anchor: Anchor) -> int | None:
+    return anchor._history.solo_size() if anchor._history else None
+
+
+def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:
+    return anchor._history.sole_operator(checkpoint.size) if anchor._history else None
+
+
 def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorsement]:
     """Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history."""
     history = anchor._history
@@ -107,7 +115,9 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
 
     def endorse(note: Note) -> Endorsement:
         try:
-            return replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
+            endorsed = replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
+            # A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
+            return replace(endorsed, as_of=None) if history.sole_operator(checkpoint.size) else endorsed
         except TooFewSigners:
             if (checkpoint.epoch or 0) <= epoch:
                 raise
