@@ -36,22 +36,14 @@ pub(crate) struct Usage {
     /// Time of the last batch that began a day or changed the registry.
     pub(crate) as_of: OrderedTime,
     pub(crate) bytes: BTreeMap<Payer, u64>,
-    /// They are stored after the rest, and earlier programs stored none.
+    /// The bytes of records of standing. They are stored after the rest, and earlier programs stored none.
     #[serde(skip)]
-    pub(crate) records: RecordUsage,
-}
-
-/// The bytes of records of standing that each payer has caused on one day.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RecordUsage {
-    pub(crate) bytes: BTreeMap<Payer, u64>,
-    /// True if all but f members have counted them since the day began. Only then do members hold each other to them.
-    pub(crate) is_agreed: bool,
+    pub(crate) records: BTreeMap<Payer, u64>,
 }
 
 impl Usage {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        codec::encode(&(self, &self.records))
+        if self.records.is_empty() { codec::encode(self) } else { codec::encode(&(self, &self.records)) }
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, codec::DecodeError> {
@@ -66,8 +58,6 @@ pub(crate) struct Terms {
     pub(crate) payers: Payers,
     /// Payers whose entries are not ordered for the rest of the day.
     pub(crate) spent: BTreeSet<Payer>,
-    /// Payers whose [repeated chain revocations](Hurdle::Repeat) are not ordered for the rest of the day.
-    pub(crate) spent_on_records: BTreeSet<Payer>,
 }
 
 /// The state that an entry is judged against, besides the terms.
@@ -97,17 +87,15 @@ pub(crate) struct Bill {
     pub(crate) hurdle: Hurdle,
 }
 
-/// The part of a payer's use that keeps a client's entry out once it fills the allowance.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The part of a payer's use that keeps a client's entry out once it fills the allowance. Members don't check this of
+/// each other.
+#[derive(Clone, Copy, Debug)]
 pub(crate) enum Hurdle {
     /// The entry is a key's first revocation.
     Nothing,
     /// The entry is the business of known admins, which the records of a long chain must not lock out.
     Entries,
     EntriesAndRecords,
-    /// The entry is a chain revocation, and no key's first. Its payer's entries and records count, and the records can
-    /// keep it out even if another member sends it.
-    Repeat,
 }
 
 impl Bill {
@@ -128,11 +116,6 @@ impl Terms {
     /// Returns the next midnight in UTC, in milliseconds since the Unix epoch.
     pub(crate) const fn end_of_day(&self) -> u64 {
         (self.payers.as_of.0 / MILLIS_PER_DAY + 1).saturating_mul(MILLIS_PER_DAY)
-    }
-
-    /// Returns true if a payer's entries with this hurdle are not ordered for the rest of the day.
-    pub(crate) fn is_spent(&self, payer: Payer, hurdle: Hurdle) -> bool {
-        self.spent.contains(&payer) || (hurdle == Hurdle::Repeat && self.spent_on_records.contains(&payer))
     }
 
     /// Finds the payer of an entry.
@@ -177,9 +160,7 @@ impl Terms {
         let payer = self.payers.of_operation(registry, operation);
         let hurdle = if payer == Payer::Guests || self.payers.is_first_revocation(registry, operation) {
             Hurdle::Nothing
-        } else if operation.operation().act.is_chain_revocation() {
-            Hurdle::Repeat
-        } else if matches!(payer, Payer::Admins(_)) {
+        } else if matches!(payer, Payer::Admins(_)) && !operation.operation().act.is_chain_revocation() {
             Hurdle::Entries
         } else {
             Hurdle::EntriesAndRecords

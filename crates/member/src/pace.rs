@@ -103,14 +103,11 @@ impl Pace {
         now < self.held_until
     }
 
-    /// Forgets all measurements if no member was asked for a while. Returns true if it did.
-    pub(crate) fn expire(&mut self, now: u64) -> bool {
-        let is_old =
-            !self.sources.is_empty() && self.sources.values().all(|source| source.asked_at + MEMORY <= now);
-        if is_old {
+    /// Forgets all measurements if no member was asked for a while.
+    pub(crate) fn expire(&mut self, now: u64) {
+        if self.sources.values().all(|source| source.asked_at + MEMORY <= now) {
             self.sources.clear();
         }
-        is_old
     }
 
     /// Forgets the measurements of a member.
@@ -147,7 +144,13 @@ mod tests {
             pace.holds_back(1_000, now)
         });
         assert_eq!(trickled, [true, true, false, false, true]);
-        assert_eq!([MEMORY, 1_000 + MEMORY].map(|now| pace.expire(now)), [false, true]);
+
+        pace.note_answer(ReplicaId(0), 1_700);
+        let remembered = [MEMORY, 1_000 + MEMORY].map(|now| {
+            pace.expire(now);
+            pace.slow_answer(0)
+        });
+        assert_eq!(remembered, [700, 0]);
     }
 
     #[test]

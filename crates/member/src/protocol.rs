@@ -62,8 +62,6 @@ impl ProtocolVersion {
     pub const FIFTH: Self = Self(5);
     /// The first version in which a node that copies the log can ask for no new entries.
     pub(super) const PAUSES: Self = Self(6);
-    /// The first version whose members charge records of standing to their payers.
-    pub(super) const RECORDS: Self = Self(6);
 
     /// Number of the version.
     #[must_use]

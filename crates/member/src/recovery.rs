@@ -544,12 +544,13 @@ mod tests {
         let (position, registry) = founded(1_000);
         let count = |bytes| [(jurat_trust::internal::Payer::Strangers, bytes)].into();
         let earlier = Usage { bytes: count(5), ..Usage::default() };
-        assert_eq!(Usage::decode(&codec::encode(&(earlier.as_of, &earlier.bytes))).unwrap(), earlier);
+        assert_eq!(earlier.encode(), codec::encode(&(earlier.as_of, &earlier.bytes)));
 
-        let records = crate::admission::RecordUsage { bytes: count(7), is_agreed: true };
-        let position = Position { usage: Some(Usage { records, ..earlier }), ..position };
-        let stored = StateToStore::new(&position, &registry, 7, None);
-        assert_eq!(State::position(&stored.state).unwrap().usage, position.usage);
+        for usage in [Usage { records: count(7), ..earlier.clone() }, earlier] {
+            let position = Position { usage: Some(usage), ..position.clone() };
+            let stored = StateToStore::new(&position, &registry, 7, None);
+            assert_eq!(State::position(&stored.state).unwrap().usage, position.usage);
+        }
     }
 
     #[test]

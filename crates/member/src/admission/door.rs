@@ -8,9 +8,7 @@ use jurat_trust::{
     internal::{Payer, Payers},
 };
 
-use super::{
-    Bill, Denial, Envelope, Hurdle, RecordUsage, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES,
-};
+use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
 use crate::EntryBytes;
 
 /// Time in which a member's ration grows by several revocations.
@@ -22,8 +20,9 @@ pub struct Door {
     pub(crate) terms: Arc<Terms>,
     /// The bytes of each payer's entries that were logged on the day of the terms.
     pub(crate) used: BTreeMap<Payer, u64>,
-    /// The records of standing that those entries have cost.
-    pub(crate) records: RecordUsage,
+    /// The bytes of records of standing that those entries have cost. Members of earlier releases don't count them, so
+    /// they are never held against another member's entry.
+    pub(crate) records: BTreeMap<Payer, u64>,
     /// The bytes of each payer's entries in the pool.
     pub(crate) waiting: BTreeMap<Payer, u64>,
     /// Time after midnight at which the allowances of an idle log are renewed, in milliseconds.
@@ -44,7 +43,7 @@ impl Door {
     /// in milliseconds.
     #[must_use]
     pub fn taken(&self, payer: Payer, wall: u64) -> u64 {
-        self.taken_by_entries(payer, wall) + self.today(&self.records.bytes, payer, wall)
+        self.taken_by_entries(payer, wall) + self.today(&self.records, payer, wall)
     }
 
     fn taken_by_entries(&self, payer: Payer, wall: u64) -> u64 {
@@ -58,7 +57,7 @@ impl Door {
 
     pub(crate) fn forget_use(&mut self) {
         self.used.clear();
-        self.records = RecordUsage::default();
+        self.records.clear();
     }
 
     /// Checks that an entry fits its allowance, behind others of `ahead` bytes.
@@ -72,7 +71,7 @@ impl Door {
             // The margin among members has room for it, and a key in use has a ration beyond that.
             Hurdle::Nothing => return Ok(()),
             Hurdle::Entries => self.taken_by_entries(payer, wall),
-            Hurdle::EntriesAndRecords | Hurdle::Repeat => self.taken(payer, wall),
+            Hurdle::EntriesAndRecords => self.taken(payer, wall),
         };
         if taken + ahead + bytes > allowance { Err(self.spent(payer, wall)) } else { Ok(()) }
     }

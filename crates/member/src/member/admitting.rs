@@ -183,9 +183,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a batch may name a logged entry again, as an honest one rarely does.
     pub(super) fn may_name_again(&self, request: &RequestDigest) -> bool {
-        let terms = &self.meter.door.terms;
-        !terms.spent.contains(&Payer::Repeats)
-            || self.is_renewed(terms, Purpose::Vote)
+        !self.is_spent(&self.meter.door.terms, Payer::Repeats, Purpose::Vote)
             || self.replica.is_wanted_by_quorum(request)
     }
 
@@ -258,16 +256,16 @@ impl<L: Ledger> Core<L> {
         let bill = terms.bill(writing, records);
         terms.permit(writing, bill)?;
         match bill.payer {
-            Some(payer) if terms.is_spent(payer, bill.hurdle) && !self.is_renewed(terms, purpose) => {
+            Some(payer) if self.is_spent(terms, payer, purpose) => {
                 Err(self.meter.door.spent(payer, self.now.wall.0))
             }
             _ => Ok(bill),
         }
     }
 
-    /// Returns true if the day of these terms is over by the calendar, although no batch has begun the next.
-    fn is_renewed(&self, terms: &Terms, purpose: Purpose) -> bool {
-        self.now.wall.0.saturating_sub(purpose.renewal_delay(&self.limits)) >= terms.end_of_day()
+    fn is_spent(&self, terms: &Terms, payer: Payer, purpose: Purpose) -> bool {
+        terms.spent.contains(&payer)
+            && self.now.wall.0.saturating_sub(purpose.renewal_delay(&self.limits)) < terms.end_of_day()
     }
 
     fn note_waiting(&mut self, entry: &CheckedEntry, bill: Bill) {

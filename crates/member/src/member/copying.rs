@@ -53,14 +53,20 @@ impl<L: Ledger> Core<L> {
     pub(super) fn review_currency(&mut self) {
         if self.is_current {
             // The line may be another by the time that this node is behind again.
-            if !self.replica.is_following() && self.pace.expire(self.now.elapsed) {
-                self.replica.expect_answers_within(0);
+            if !self.replica.is_following() {
+                self.pace.expire(self.now.elapsed);
+                self.share_pace();
             }
             self.is_current = !self.is_catching_up();
             return;
         }
         let has = |reported: Sequence| reported.max(self.replica.reached()) <= self.replica.executed();
         self.is_current = self.reported_by_quorum().is_some_and(has) && !self.is_catching_up();
+    }
+
+    /// Tells the replica how long copies have recently taken.
+    fn share_pace(&mut self) {
+        self.replica.expect_answers_within(self.pace.slow_answer(self.replica.council().max_faulty()));
     }
 
     /// Returns true while this node lacks so much of the log that it can't tell what the log contains.
@@ -123,7 +129,9 @@ impl<L: Ledger> Core<L> {
     /// its queues, and a request would bring them twice.
     pub(super) fn is_line_busy(&mut self) -> bool {
         let delay = self.line_delay();
-        delay > self.limits.fetch_delay && self.pace.holds_back(delay, self.now.elapsed)
+        // The break between two holds lasts one delay, and must see the replica repeat its wishes.
+        let shortest = self.limits.fetch_delay.max(self.limits.consensus.status_interval);
+        delay > shortest && self.pace.holds_back(delay, self.now.elapsed)
     }
 
     /// Returns the time that copies have recently taken on this node's line, in milliseconds.
@@ -210,7 +218,7 @@ impl<L: Ledger> Core<L> {
         let first = batches.first().map(|decided| decided.proof.sequence);
         if first.is_some() {
             self.pace.note_answer(from, self.now.elapsed);
-            self.replica.expect_answers_within(self.pace.slow_answer(self.replica.council().max_faulty()));
+            self.share_pace();
         } else {
             self.pace.forget(from);
         }

@@ -6,8 +6,6 @@
 //! A batch has at most one. That follows from the entries' bytes alone, since an earlier entry of the same batch may
 //! lengthen the chain, or adopt other rules.
 
-use std::mem::discriminant;
-
 use jurat_crypto::Digest;
 use jurat_trust::{
     Act, CheckedOperation, FederationId,
@@ -17,8 +15,7 @@ use jurat_trust::{
 use super::Core;
 use crate::{CheckedEntry, Ledger, admission::Denial, pool::Account, validation::Content};
 
-/// Maximum number of strangers' first revocations, and of erasures, that a node's clients have waiting. Each holds up their
-/// lane for a batch.
+/// Maximum number of strangers' first revocations that a node's clients have waiting. Each holds up their lane for a batch.
 const MAX_WAITING: usize = 16;
 /// The least that a chain revocation pays for each key of its chain, in bytes: about the size of a record.
 const KEY_BYTES: usize = 200;
@@ -31,8 +28,7 @@ enum Place {
         is_first: bool,
     },
     First(FederationId),
-    Erasure(FederationId),
-    /// All strangers share this one, for revocations that are no key's first.
+    /// All strangers share this one, for all but a key's first revocation.
     Repeat,
 }
 
@@ -80,9 +76,8 @@ impl<L: Ledger> Core<L> {
         taken.retain(|(_, leaf)| self.pool.get(leaf).is_some() && leaf != entry.leaf());
         let is_open = match place {
             Place::Known { .. } => true,
-            Place::First(_) | Place::Erasure(_) => {
-                let alike = taken.iter().filter(|(other, _)| discriminant(other) == discriminant(&place));
-                alike.count() < MAX_WAITING
+            Place::First(_) => {
+                taken.iter().filter(|(other, _)| matches!(other, Place::First(_))).count() < MAX_WAITING
             }
             Place::Repeat => self.now.elapsed >= *rests_until,
         };
@@ -93,11 +88,9 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
+    /// Anyone can name a federation, so only its admins, as payers, get its places.
     fn place_of(&self, operation: &CheckedOperation) -> Place {
         let federation = operation.operation().federation.clone();
-        if !operation.operation().act.is_chain_revocation() {
-            return Place::Erasure(federation);
-        }
         let payers = self.meter.door.payers();
         let is_first = payers.is_first_revocation(&self.registry, operation);
         match payers.of_operation(&self.registry, operation) {

@@ -193,8 +193,12 @@ impl<L: Ledger> Core<L> {
     pub(super) fn send_fetches(&mut self) {
         let now = self.now.elapsed;
         let due: Vec<_> = self.fetches.extract_if(.., |(due, ..)| *due <= now).collect();
-        // The replica repeats its wishes with each status.
-        if due.is_empty() || (self.is_line_busy() && !self.begins_view()) {
+        if due.is_empty() {
+            return;
+        }
+        let is_busy = self.is_line_busy() && !self.begins_view();
+        // The replica repeats its wishes with each status, so the requests that are held back can be dropped.
+        if is_busy && self.replica.is_following() {
             return;
         }
 
@@ -210,7 +214,12 @@ impl<L: Ledger> Core<L> {
                 // A primary that makes its copy wait only delays its own proposal, which it can do anyway.
                 let is_coming = self.checks.has(ask, leaf) || self.checks.has(primary, leaf);
                 let request = RequestDigest(*leaf);
-                if is_coming {
+                if is_busy {
+                    // A vote can't wait for the line: its delay could cost an honest primary its view.
+                    !is_coming
+                        && self.replica.is_wanted(&request)
+                        && !self.replica.is_wanted_for_decision(&request)
+                } else if is_coming {
                     self.replica.is_wanted_for_decision(&request)
                 } else {
                     self.replica.is_wanted(&request)

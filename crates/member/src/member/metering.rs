@@ -15,8 +15,8 @@ use jurat_trust::{
 
 use super::{Core, admitting::Purpose};
 use crate::{
-    CheckedEntry, CouncilHistory, Ledger, Limits, ProtocolVersion,
-    admission::{Door, RecordUsage, Records, Terms, Usage, Writing},
+    CheckedEntry, CouncilHistory, Ledger, Limits,
+    admission::{Door, Records, Terms, Usage, Writing},
     validation::Content,
 };
 
@@ -48,8 +48,9 @@ pub(super) struct Meter {
 impl Meter {
     pub(super) fn new(registry: &Registry, history: &CouncilHistory, limits: &Limits, usage: Usage) -> Self {
         let payers = Payers::of(registry, history.roster(history.epoch()), usage.as_of);
+        let spent = spent(&payers, &usage.bytes, limits);
         let door = Door {
-            terms: Arc::new(new_terms(payers, &usage.bytes, &usage.records, limits)),
+            terms: Arc::new(Terms { payers, spent }),
             used: usage.bytes,
             records: usage.records,
             waiting: BTreeMap::new(),
@@ -78,12 +79,6 @@ impl Meter {
         self.door.waiting.entry(payer).and_modify(|waiting| *waiting = waiting.saturating_sub(bytes as u64));
         self.has_changed = true;
     }
-}
-
-fn new_terms(payers: Payers, used: &BTreeMap<Payer, u64>, records: &RecordUsage, limits: &Limits) -> Terms {
-    let spent_on_records =
-        if records.is_agreed { spent(&payers, &records.bytes, limits) } else { BTreeSet::new() };
-    Terms { spent: spent(&payers, used, limits), spent_on_records, payers }
 }
 
 /// Returns the payers that are a batch above their allowance. Members that accept entries at the same moment don't know
@@ -132,7 +127,6 @@ impl<L: Ledger> Core<L> {
         let terms = self.meter.door.terms.clone();
         if time.0 >= terms.end_of_day() {
             self.meter.door.forget_use();
-            self.meter.door.records.is_agreed = !terms.is_open() && self.do_most_count_records();
         }
         if terms.is_open() {
             return payers;
@@ -169,19 +163,11 @@ impl<L: Ledger> Core<L> {
         payers
     }
 
-    /// Returns true if at most f members run a program that doesn't count records, so that f liars can't turn the limit
-    /// off. More of them could replace each primary that keeps to it, until midnight.
-    fn do_most_count_records(&self) -> bool {
-        let council = self.history.council();
-        let older = council.members().filter(|member| self.version_of(*member) < ProtocolVersion::RECORDS);
-        older.count() <= council.max_faulty()
-    }
-
     /// Charges the records of executed operations, given by leaf hash and size in bytes.
     pub(super) fn charge_records(&mut self, payers: &BTreeMap<Digest, Payer>, records: &[(Digest, usize)]) {
         for (operation, bytes) in records {
             if let Some(payer) = payers.get(operation) {
-                *self.meter.door.records.bytes.entry(*payer).or_default() += *bytes as u64;
+                *self.meter.door.records.entry(*payer).or_default() += *bytes as u64;
             }
         }
     }
@@ -207,8 +193,8 @@ impl<L: Ledger> Core<L> {
     fn replace_terms(&mut self, sequence: Sequence, as_of: OrderedTime) {
         self.meter.epoch = self.history.epoch();
         let payers = Payers::of(&self.registry, self.history.roster(self.meter.epoch), as_of);
-        let Door { terms, used, records, .. } = &mut self.meter.door;
-        let terms = std::mem::replace(terms, Arc::new(new_terms(payers, used, records, &self.limits)));
+        let spent = spent(&payers, &self.meter.door.used, &self.limits);
+        let terms = std::mem::replace(&mut self.meter.door.terms, Arc::new(Terms { payers, spent }));
 
         if self.meter.door.terms.is_open() {
             self.meter.door.forget_use();

@@ -3,10 +3,8 @@
 use jurat_council::internal::standing_subject;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
-use jurat_member::{
-    CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, ProtocolVersion, Sealed, internal::Denial,
-};
-use jurat_pbft::{BatchTime, Config, Now, ReplicaId};
+use jurat_member::{CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, Sealed, internal::Denial};
+use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
     Act, Action, ActionType, Description, Draft, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY, Name,
     NewTeam, Operation, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
@@ -340,56 +338,30 @@ fn a_stolen_key_is_stopped_after_its_successor_has_revoked_itself_and_the_allowa
     }
 }
 
-/// Lets a hostile member hand in revocations whose records exceed the allowance, while their own bytes don't. Returns
-/// true if the last one is logged.
-fn logs_beyond_the_records(net: &mut Net) -> bool {
+/// A member of an earlier release counts no records, and would wait for its clients' entries until midnight.
+#[test]
+fn records_close_the_door_to_clients_but_not_to_other_members() {
+    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
     let admin = KeySet::new([key(0).verifying_key()], 1).unwrap();
     let settings = Settings::new(Name::new("x").unwrap());
     let register = Act::Register(Registration { admin, teams: Vec::new(), settings });
     let enrol = Act::AddAttestors { keys: vec![key(1).verifying_key()] };
     let mut entries = vec![
-        operation(net, STRANGER, 1, register, &[key(0)]),
-        operation(net, STRANGER, 1, enrol, &[key(0), key(1)]),
+        operation(&net, STRANGER, 1, register, &[key(0)]),
+        operation(&net, STRANGER, 1, enrol, &[key(0), key(1)]),
     ];
-    entries.extend(chain_revocations(net, 56).into_iter().skip(1));
-    for entry in entries.chunks(1) {
-        net.hand_in(&[0, 1, 2], entry);
-        net.run(15);
+    entries.extend(chain_revocations(&net, 45).into_iter().skip(1));
+    for part in entries.chunks(2) {
+        net.hand_in(&[0, 1, 2], part);
+        net.run(30);
     }
-    net.is_logged(entries.last().unwrap())
-}
-
-#[test]
-fn records_close_the_door_to_clients_and_to_the_repeated_revocations_of_members() {
-    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
-    // The hostile member claims to run an earlier release.
-    for id in 0..3 {
-        net.step(id, Event::Speaks(ReplicaId(3), ProtocolVersion::FIFTH));
-    }
-    assert!(!logs_beyond_the_records(&mut net));
+    assert!(net.cores[&1].door().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
 
     let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
     net.submit(1, &of_client);
     net.hand_in(&[0, 1, 2], std::slice::from_ref(&of_member));
-    net.run(6_000);
-    assert_eq!((net.is_logged(&of_client), net.is_logged(&of_member), net.view()), (false, true, 0));
-}
-
-/// Members of an earlier release count no records, and would wait for their clients' entries until midnight.
-#[test]
-fn members_are_not_held_to_records_on_a_day_that_began_with_several_older_ones() {
-    let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
-    let upgrade = |net: &mut Net, version| {
-        for id in 0..3 {
-            net.step(id, Event::Speaks(ReplicaId(2), version));
-            net.step(id, Event::Speaks(ReplicaId(3), version));
-        }
-    };
-    upgrade(&mut net, ProtocolVersion::FIFTH);
-    net.submit(1, &attestation(0, 0));
     net.run(100);
-    upgrade(&mut net, ProtocolVersion::NEWEST);
-    assert!(logs_beyond_the_records(&mut net));
+    assert_eq!((net.is_logged(&of_client), net.is_logged(&of_member), net.view()), (false, true, 0));
 }
 
 #[test]

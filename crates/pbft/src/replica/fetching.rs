@@ -203,7 +203,8 @@ impl Replica {
         }
         fetching.set_patience(&ahead, self.council.max_faulty(), interval);
         let longest = interval.saturating_mul(PATIENCE << MAX_DOUBLINGS);
-        fetching.patience = fetching.patience.max(self.lag.min_patience.min(longest));
+        let min_patience = self.lag.min_patience.min(longest);
+        fetching.patience = fetching.patience.max(min_patience);
         if let Some(member) = fetching.late(now) {
             fetching.fail(member, now, interval);
             fetching.paces.entry(member).or_default().doublings = (fetching.doublings + 1).min(MAX_DOUBLINGS);
@@ -215,7 +216,7 @@ impl Replica {
         };
         if questions.is_empty()
             && ahead.keys().any(is_idle)
-            && let Some(straggler) = fetching.straggler(now, self.lag.min_patience)
+            && let Some(straggler) = fetching.straggler(now, min_patience)
         {
             fetching.fail(straggler, now, interval);
             questions = self.divide(&mut fetching, &ahead);
