@@ -1,4 +1,6 @@
 #![doc = include_str!("../README.md")]
+// The first example needs the feature `decode`.
+#![cfg(any(not(doctest), feature = "decode"))]
 #![expect(
     clippy::cast_possible_truncation,
     clippy::cast_precision_loss,
