@@ -340,7 +340,8 @@ impl<L: Ledger> Core<L> {
         // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
-        let Replay { entries, promises, marks, incarnation, roster, overtaken, companions } = journal;
+        let Replay { entries, promises, marks, incarnation, roster, overtaken, companions, erasures } =
+            journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica =
@@ -353,6 +354,7 @@ impl<L: Ledger> Core<L> {
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
         core.now = start.now;
         core.rosters.journaled = roster;
+        core.restore_solo_erasures(erasures);
         core.resume_life(keys, incarnation, start.entropy);
         core.restore_usage(position.as_ref().and_then(|position| position.usage.clone()));
         core.stored = executed.sequence;
@@ -479,6 +481,7 @@ impl<L: Ledger> Core<L> {
         records.extend(self.rosters.journaled.iter().map(Labelled::labelled));
         records.extend(self.overtaken.values().map(Overtaken::to_record));
         records.extend(self.companions_record());
+        records.extend(self.solo_erasure_records());
         records
     }
 }

@@ -18,6 +18,8 @@ use crate::{
 
 /// Label whose digest is the tag of a new council's commitment to the state that it took over.
 const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";
+/// Maximum number of claimed erasures in one record.
+const ERASURES_PER_RECORD: usize = 1 << 14;
 
 /// A newcomer's report to a solo log. Programs that can't execute an invitation never send one.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -38,6 +40,14 @@ pub(crate) struct Companions(pub(crate) Vec<VerifyingKey>);
 
 impl Labelled for Companions {
     const LABEL: &[u8] = b"\xffcompanions";
+}
+
+/// The journal's record of the decisions that a sole operator has claimed for erased entries, by their leaf hashes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ClaimedErasures(pub(crate) Vec<Digest>);
+
+impl Labelled for ClaimedErasures {
+    const LABEL: &[u8] = b"\xffclaimed erasures";
 }
 
 /// A node's part in the growth of a solo log.
@@ -135,22 +145,32 @@ impl<L: Ledger> Core<L> {
         })
     }
 
-    /// Returns false if another node's history lacks the growth that this node was told of.
+    /// Returns false if another node's history has another growth than this node was told of. A newcomer that was told
+    /// of none believes none, since the founder can sign one with keys of its own.
     pub(super) fn has_expected_growth(&self, other: &CouncilHistory) -> bool {
         let state = |step: &EpochStep| step.link.certificate.checkpoint;
-        self.growth
-            .expected
-            .as_ref()
-            .is_none_or(|(expected, _)| other.growth().map(state) == Some(state(expected)))
+        let expected = self.growth.expected.as_ref().map(|(step, _)| state(step));
+        other.growth().map(state) == expected || (expected.is_none() && !self.copies_solo_log())
     }
 
-    /// Remembers the decisions behind stand-ins, if only a sole operator's checkpoint has proven them.
+    /// Journals the decisions behind stand-ins, if only a sole operator's checkpoint has proven them.
     pub(super) fn note_solo_erasures(&mut self, erased: &[(Digest, EntryBytes)]) {
-        if self.copies_solo_log() && self.later_history.as_ref().is_some_and(|later| later.growth().is_none())
-        {
+        if self.copies_solo_log() && self.growth.expected.is_none() {
             let decisions = erased.iter().filter_map(|(_, item)| Redaction::decode(&item.0)?.proving_leaf());
-            self.growth.erasures.extend(decisions.map(|(_, leaf)| leaf));
+            let claimed = ClaimedErasures(decisions.map(|(_, leaf)| leaf).collect());
+            self.effects.records.push(claimed.labelled());
+            self.growth.erasures.extend(claimed.0);
         }
+    }
+
+    pub(crate) fn restore_solo_erasures(&mut self, decisions: Vec<Digest>) {
+        self.growth.erasures = decisions;
+    }
+
+    /// Returns the records of the claimed erasures, as long as this node may have to check them.
+    pub(crate) fn solo_erasure_records(&self) -> Vec<Record> {
+        let open = if self.copies_solo_log() { self.growth.erasures.as_slice() } else { &[] };
+        open.chunks(ERASURES_PER_RECORD).map(|part| ClaimedErasures(part.to_vec()).labelled()).collect()
     }
 
     /// Returns true for a time that no honest voter would have accepted yet. It would bind all later batches.

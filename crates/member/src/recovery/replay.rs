@@ -6,8 +6,11 @@ use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_pbft::{Record as Promise, Sequence, internal::Roster};
 
 use crate::{
-    CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation::Incarnation,
-    internal::Renewal, member::growth::Companions, record::Labelled as _,
+    CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError,
+    incarnation::Incarnation,
+    internal::Renewal,
+    member::growth::{ClaimedErasures, Companions},
+    record::Labelled as _,
 };
 
 /// The content of a journal.
@@ -26,6 +29,8 @@ pub(super) struct Replay {
     pub(super) overtaken: Vec<CouncilChange>,
     /// The further newcomers with which a solo log grew.
     pub(super) companions: Vec<VerifyingKey>,
+    /// The decisions that a sole operator has claimed for erased entries.
+    pub(super) erasures: Vec<Digest>,
 }
 
 impl FromIterator<Record> for Replay {
@@ -39,6 +44,9 @@ impl FromIterator<Record> for Replay {
                 }
                 _ if let Some(roster) = Roster::of_record(&record) => replay.roster = Some(roster),
                 _ if let Some(Companions(keys)) = Companions::of_record(&record) => replay.companions = keys,
+                _ if let Some(ClaimedErasures(leaves)) = ClaimedErasures::of_record(&record) => {
+                    replay.erasures.extend(leaves);
+                }
                 _ if let Some(renewal) = Renewal::of_record(&record) => {
                     replay.overtaken.extend(renewal.change());
                 }

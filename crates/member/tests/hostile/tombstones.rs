@@ -16,14 +16,18 @@ use crate::hostile::{
 
 /// The extension as `docs/formats.md` describes it: history, checkpoint, and stand-ins with their proofs.
 #[derive(Serialize, Deserialize)]
-struct Proven(EntryBytes, EntryBytes, Vec<(EntryBytes, Vec<Digest>)>);
+pub(super) struct Proven(
+    pub(super) EntryBytes,
+    pub(super) EntryBytes,
+    pub(super) Vec<(EntryBytes, Vec<Digest>)>,
+);
 
 impl Extension for Proven {
     const KIND: u8 = 64;
 }
 
 /// Returns the checkpoint of a log of two entries, cosigned by so many members.
-fn checkpoint(root: Digest, cosigners: u8) -> EntryBytes {
+pub(super) fn checkpoint(root: Digest, cosigners: u8) -> EntryBytes {
     let genesis = support::genesis(4);
     let checkpoint = Checkpoint::new(genesis.origin().clone(), TreeSize::new(2).unwrap(), root);
     let text = checkpoint.to_text();
