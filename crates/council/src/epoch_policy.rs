@@ -7,6 +7,8 @@ use crate::{CouncilHistory, Member};
 
 /// Returns a policy with the members of another epoch, and with the same outside witnesses and groups. Returns `None`
 /// unless it has the members and the group `council` of some epoch, since its author then wants something else.
+///
+/// An outside witness or a group gets another name if a member has its own.
 #[must_use]
 pub fn policy_for_epoch(policy: &Policy, history: &CouncilHistory, epoch: Epoch) -> Option<Policy> {
     let url_of = |member: &Member| {
@@ -24,8 +26,38 @@ pub fn policy_for_epoch(policy: &Policy, history: &CouncilHistory, epoch: Epoch)
 
     let wanted = council_lines(epoch)?;
     let members = wanted.iter().map(|line| own_line(line).unwrap_or(line));
-    let others = text.lines().filter(|line| !former.contains(line));
-    Policy::parse(members.chain(others).flat_map(|line| [line, "\n"]).collect::<String>().as_bytes()).ok()
+    let mut others: Vec<String> =
+        text.lines().filter(|line| !former.contains(line)).map(Into::into).collect();
+    for name in wanted.iter().filter_map(|line| name_defined_by(line)) {
+        if defines(&others, name) {
+            let mut free = format!("{name}-outside");
+            while defines(&others, &free) || defines(&wanted, &free) {
+                free += "-outside";
+            }
+            others = others.iter().map(|line| renamed(line, name, &free)).collect();
+        }
+    }
+
+    let lines = members.chain(others.iter().map(String::as_str));
+    Policy::parse(lines.flat_map(|line| [line, "\n"]).collect::<String>().as_bytes()).ok()
+}
+
+fn name_defined_by(line: &str) -> Option<&str> {
+    line.strip_prefix("witness ").or_else(|| line.strip_prefix("group "))?.split(' ').next()
+}
+
+fn defines(lines: &[String], name: &str) -> bool {
+    lines.iter().any(|line| name_defined_by(line) == Some(name))
+}
+
+/// Replaces the name of a witness or group wherever a line defines or uses it.
+fn renamed(line: &str, old: &str, new: &str) -> String {
+    let is_name = |place| place == 1 || (place > 2 && line.starts_with("group "));
+    let words = line
+        .split(' ')
+        .enumerate()
+        .map(|(place, word)| if word == old && is_name(place) { new } else { word });
+    words.collect::<Vec<_>>().join(" ")
 }
 
 fn without_url(line: &str) -> Vec<&str> {

@@ -2,7 +2,8 @@
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
-use jurat_log::{TreeSize, UnixMillis};
+use jurat_council::internal::policy_for_epoch;
+use jurat_log::{Policy, TreeSize, UnixMillis};
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep};
 use jurat_pbft::ReplicaId;
 
@@ -72,4 +73,19 @@ fn the_certificate_binds_all_three_newcomers() {
         assert!(history.push(other).is_err(), "{members:?}");
     }
     history.push(certified).expect("the step that was certified");
+}
+
+#[test]
+fn a_policy_keeps_an_outside_witness_whose_name_a_newcomer_takes() {
+    let mut history = solo();
+    let own = history.policy_of(history.epoch()).expect("a policy").expect("a policy").to_string();
+    let key = genesis(5).members()[4].cosign.to_string();
+    let demand = format!("witness node-2 {key}\ngroup both all council node-2\nquorum both");
+    let policy = Policy::parse(own.replace("quorum council", &demand).as_bytes()).expect("a policy");
+
+    history.push(step(&history, invite(&history, [2, 3, 4]), 10, 5)).expect("a growth");
+    let grown = policy_for_epoch(&policy, &history, history.epoch()).expect("a policy").to_string();
+    assert!(grown.contains(&format!("witness node-2-outside {key}\n")), "{grown}");
+    assert!(grown.contains("group council 3 node-1 node-2 node-3 node-4\n"), "{grown}");
+    assert!(grown.contains(" council node-2-outside\n"), "{grown}");
 }
