@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         loop {
             let status = fetch_whole(&client).await?;
             let problems: String = problems(&client, &status).await.iter().map(describe_problem).collect();
-            let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
+            let writers = writers(&client, &status).await;
             let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
             output.result(&status, || describe(&status) + &writers + &problems);
             output.written()?;
@@ -79,6 +79,14 @@ pub(super) async fn problems(client: &Client, whole: &NodeStatus) -> Vec<Trouble
     let mut problems = problems_of_status(&whole.status, &whole.recovery);
     problems.extend(crate::registry::upkeep(client).await);
     problems
+}
+
+/// Describes who may write. A node that lacks entries is not asked, since the client would wait for it to catch up.
+pub(super) async fn writers(client: &Client, whole: &NodeStatus) -> Option<String> {
+    if whole.recovery.copying.as_deref() == Some("entries") {
+        return None;
+    }
+    crate::writers::fetch(client).await.map(crate::writers::describe)
 }
 
 fn describe_problem(Trouble { level, found, advice, .. }: &Trouble) -> String {

@@ -91,7 +91,7 @@ fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
         let Ok(whole) = status::fetch_whole(&client).await else { return Ok(None) };
         let problems = status::problems(&client, &whole).await;
         let history = fetch_history(&client).await.ok();
-        let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
+        let writers = status::writers(&client, &whole).await;
         Ok(Some(Running { status: whole.status, problems, history, writers }))
     })
 }
