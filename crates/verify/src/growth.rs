@@ -3,9 +3,14 @@
 //! That operator can still sign any checkpoint for those days. Only a checkpoint of the council proves that an early
 //! entry is in the true history, or that nothing was logged later.
 
-use jurat_log::{Checkpoint, UnixMillis, leaf_hash};
+use jurat_api::time::rfc3339_seconds;
+use jurat_log::{Checkpoint, TreeSize, UnixMillis, leaf_hash};
 
-use crate::{Anchor, lookup::Lookup, report::Report};
+use crate::{
+    Anchor,
+    lookup::{Answers, Lookup},
+    report::Report,
+};
 
 /// The reason why the latest checkpoint of a source proves no time.
 pub(crate) const BEFORE_COUNCIL: &str = "the source shows the log only from before its council took over, which is one \
@@ -38,12 +43,32 @@ impl Lookup {
 impl Report {
     /// Says for people who vouches for a receipt of the solo log.
     pub fn vouchers(&self) -> Option<String> {
-        let operator = self.sole_operator.as_ref()?;
-        Some(match &self.council_since {
-            Some(time) => format!("{operator} alone for its date; the council for the entry, since {time}"),
-            None => format!(
-                "ONE OPERATOR, {operator}: the receipt is older than the council, which has not confirmed it"
-            ),
-        })
+        Some(vouchers(self.sole_operator.as_ref()?, self.council_since.as_deref()))
+    }
+}
+
+/// Those who vouch for an entry of the solo log that was found in the council's log.
+#[derive(Debug, Clone)]
+pub(crate) struct Early {
+    pub(crate) operator: String,
+    /// The time since which the council vouches for the entry, in RFC 3339.
+    pub(crate) council_since: String,
+}
+
+impl Early {
+    /// Returns `None` for a later entry, and if the answers don't prove when the council took over.
+    pub(crate) fn of(index: u64, answers: &dyn Answers, anchor: &Anchor) -> Option<Self> {
+        let seat = anchor.history()?.sole_operator(TreeSize::new(index.checked_add(1)?).ok()?)?;
+        let council_since = rfc3339_seconds(answers.council_since(anchor)?.0 / 1000);
+        Some(Self { operator: seat.member.name.as_str().into(), council_since })
+    }
+}
+
+pub(crate) fn vouchers(operator: &str, council_since: Option<&str>) -> String {
+    match council_since {
+        Some(time) => format!("{operator} alone for its date; the council for the entry, since {time}"),
+        None => format!(
+            "ONE OPERATOR, {operator}: the receipt is older than the council, which has not confirmed it"
+        ),
     }
 }

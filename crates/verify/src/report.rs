@@ -85,6 +85,7 @@ pub struct Report {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
     /// Only for a receipt from before a solo log [grew](growing.md#early-receipts): the operator who alone signed it.
+    /// If the file has no receipt, this is about the deciding statement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sole_operator: Option<String>,
     /// Only with `sole_operator`, and with `--registry` or `--node`: the [time](formats.md#times) since which the council

@@ -23,7 +23,7 @@ use crate::{
     Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
-    growth::BEFORE_COUNCIL,
+    growth::{BEFORE_COUNCIL, Early},
     lookup::{Answers, Keys, Lookup},
     names,
     outcome::{Decision, Facts, Fate},
@@ -44,6 +44,8 @@ pub struct Verdict {
     /// True if the answers are those of the file's pack.
     is_by_pack: bool,
     as_of: Option<UnixMillis>,
+    /// Who vouches for the deciding statement, if it is from a solo log that has grown, and has no receipt at hand.
+    early: Option<Early>,
 }
 
 /// A reader's question, with the evidence at hand.
@@ -216,10 +218,16 @@ impl Case {
         }
 
         let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
+        let (lines, decision) = (lines::sift(answered), facts.decide());
+        let index = decision.statement.as_ref().map(Statement::index);
+        let early = index
+            .filter(|index| lines.iter().all(|line| line.report.index != Some(*index)))
+            .and_then(|index| Early::of(index, asked?.answers.ok()?, &self.verifier.anchor));
         Verdict {
             case: self,
-            lines: lines::sift(answered),
-            decision: facts.decide(),
+            lines,
+            decision,
+            early,
             facts,
             log_asked: asked.is_some() && !is_by_pack,
             is_by_pack,
@@ -316,6 +324,10 @@ impl Verdict {
     pub fn lines(&self) -> Vec<Assessment> {
         let mut lines = self.lines.clone();
         for line in &mut lines {
+            if let Some(early) = self.early.as_ref().filter(|_| line.report.is_absent) {
+                line.report.sole_operator = Some(early.operator.clone());
+                line.report.council_since = Some(early.council_since.clone());
+            }
             line.report.conclusion = Conclusion {
                 outcome: Some(self.outcome()),
                 outcome_reason: Some(self.reason().into()),

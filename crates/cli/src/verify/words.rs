@@ -27,6 +27,7 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
         ending += &line("FINDING", &finding.to_string());
     } else if let Some(statement) = verdict.statement().filter(|statement| !is_shown(statement.index())) {
         ending += &line("see also", &statement.to_string());
+        ending.extend(verdict.vouchers().map(|words| line("backed by", &words)));
     }
     if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
         ending += &line("others", &format!("statements that don't count: {}", verdict.strangers()));

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use super::Verdict;
 use crate::{
-    Outcome, Statement, names,
+    Outcome, Statement,
+    growth::vouchers,
+    names,
     outcome::Fate,
     report::Report,
     statement::{claim, shortened},
@@ -29,17 +31,19 @@ impl Verdict {
     /// The operator who alone signed the receipt, if it is from before a solo log grew into a council. That operator
     /// could have forged it, unless [`council_since`](Self::council_since) has a time.
     pub fn sole_operator(&self) -> Option<&str> {
-        self.leading_report()?.sole_operator.as_deref()
+        let early = self.early.as_ref().map(|early| early.operator.as_str());
+        early.or_else(|| self.leading_report()?.sole_operator.as_deref())
     }
 
     /// The time since which the council vouches for the entry of such a receipt, in RFC 3339. Only the log proves one.
     pub fn council_since(&self) -> Option<&str> {
-        self.leading_report()?.council_since.as_deref()
+        let early = self.early.as_ref().map(|early| early.council_since.as_str());
+        early.or_else(|| self.leading_report()?.council_since.as_deref())
     }
 
     /// Says for people who vouches for such a receipt.
     pub fn vouchers(&self) -> Option<String> {
-        self.leading_report()?.vouchers()
+        Some(vouchers(self.sole_operator()?, self.council_since()))
     }
 
     /// Returns the report on the statement that decides, or else on the first genuine receipt.
