@@ -24,9 +24,13 @@ fn the_guide_leads_from_one_node_to_a_council_without_its_founder() {
     guide.follow("The partners ask to join");
     guide.follow("Calling it off");
     let invited = guide.follow("Invite them");
-    for words in
-        ["upgrade first", "need the new log keys", "has taken over", "federation register fed:archive"]
-    {
+    for words in [
+        "upgrade first",
+        "need the new log keys",
+        "has taken over",
+        "have the dates",
+        "federation register fed:archive",
+    ] {
         assert!(invited.contains(words), "{words}: {invited}");
     }
 
@@ -34,6 +38,9 @@ fn the_guide_leads_from_one_node_to_a_council_without_its_founder() {
     guide.stop("lab");
     guide.follow("Without the founder");
     guide.follow("Early receipts");
+
+    let found = guide.shell("rm first.txt.jurat; jurat verify first.txt --online");
+    assert!(found.stdout.contains("lab alone for its date; the council for the entry"), "{found:?}");
 }
 
 /// A solo log with an entry, and three nodes that have asked to join it.

@@ -5,8 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_api::internal::NodeStatus;
 use jurat_log::UnixMillis;
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
+use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, MembershipChange, Newcomer};
 use jurat_pbft::{ChangeError, CouncilError};
 use jurat_server::{
     Config,
@@ -20,6 +21,10 @@ use crate::{Failure, client::Client, names, output::Output, status};
 /// Number of newcomers in an invitation.
 pub(super) const NEWCOMERS: usize = 3;
 const POLL: Duration = Duration::from_millis(200);
+/// Time that a newcomer gets to tell its status.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// Time for which a newcomer must have nothing to copy. It looks for missing dates only now and then.
+const QUIET: Duration = Duration::from_secs(1);
 
 /// The reason why a solo log takes no single newcomer, with the way on.
 pub(super) const THREE_AT_ONCE: &str = "a solo log takes three newcomers at once, since a council of two or three would \
@@ -112,7 +117,8 @@ pub(super) fn warn_of_consequences(change: &CouncilChange, history: &CouncilHist
     }
 }
 
-/// Waits until all newcomers vote and the council has certified an entry, and prints the work that remains.
+/// Waits until all newcomers vote and have the dates, and the council has certified an entry. Prints the work that
+/// remains.
 pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: Duration, output: Output) {
     let Some(step) = history.growth() else { return };
     let began = Instant::now();
@@ -135,13 +141,53 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
         tokio::time::sleep(POLL).await;
     }
 
-    output.say(
-        "note: keep the founder running until no newcomer's 'jurat status' says that it is copying dates",
-    );
+    let lacking = await_dates(step, limit.saturating_sub(began.elapsed())).await;
+    if lacking.is_empty() {
+        output.say("all newcomers have the dates of the solo log");
+    }
+    for Newcomer { name, .. } in lacking {
+        output.complain(&format!(
+            "warning: {name} may lack the dates of the last entries: keep the founder running while 'jurat status' \
+             there says that it is copying"
+        ));
+    }
     output.say(
         "note: each newcomer can vote; to propose as well, it registers a federation with a spare admin key:",
     );
     for newcomer in step.change.newcomers() {
         output.say(&format!("  {}", registration_of(newcomer.name.as_str(), "DIR")));
     }
+}
+
+/// Waits until the newcomers have the dates of the solo log, since only the founder may have those of its last entries.
+/// Returns the newcomers that don't answer, or still copy at the time limit.
+async fn await_dates(step: &EpochStep, limit: Duration) -> Vec<&Newcomer> {
+    let began = Instant::now();
+    let (mut busy_at, mut silent) = (began, Vec::new());
+    loop {
+        let mut busy = Vec::new();
+        for newcomer in step.change.newcomers() {
+            if silent.contains(&newcomer) {
+                continue;
+            }
+            match status_of(newcomer).await {
+                None => silent.push(newcomer),
+                Some(node)
+                    if node.status.certified_size > step.size.value() && node.recovery.copying.is_none() => {}
+                Some(_) => busy.push(newcomer),
+            }
+        }
+
+        if !busy.is_empty() {
+            busy_at = Instant::now();
+        }
+        if busy_at.elapsed() >= QUIET || (!busy.is_empty() && began.elapsed() >= limit) {
+            return [silent, busy].concat();
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+async fn status_of(newcomer: &Newcomer) -> Option<NodeStatus> {
+    status::fetch_whole(&Client::new(&newcomer.http.to_string(), PATIENCE).ok()?).await.ok()
 }
