@@ -2,10 +2,13 @@
 
 pub(crate) mod earlier;
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::RwLock,
+};
 
 use jurat_client::internal::{escape, origin_of};
-use jurat_photo::{Error, Format, MAX_FILE_BYTES, Picture};
+use jurat_photo::{Error, Format, MAX_FILE_BYTES, MAX_PIXELS, Picture, internal::held_pixels};
 use jurat_verify::internal::MAX_RENDITIONS;
 use serde::Serialize;
 
@@ -13,6 +16,8 @@ use crate::{Claim, Digest, Failure, Warning, files, names::shown};
 
 /// Number of bytes that tell the format of a picture.
 const START_BYTES: usize = 64;
+/// Maximum number of photos of a batch that are decoded at a time.
+pub(crate) const MAX_DECODERS: usize = 4;
 
 /// The other sizes of a photo, and the address at which you serve them. Give it to [`Claim::photo`].
 #[derive(Debug, Clone, Default)]
@@ -221,10 +226,23 @@ impl<'a> Decoded<'a> {
                 Ok(Self {
                     path,
                     digest: Digest::of(&content),
-                    picture: Ok(Picture::decode(&content).map_err(refused)?),
+                    picture: Ok(decode_in_turn(&content).map_err(refused)?),
                 })
             }
         }
+    }
+}
+
+/// Decodes a large picture only while no other is decoded, so that a batch needs no more memory than the largest picture.
+fn decode_in_turn(content: &[u8]) -> Result<Picture, Error> {
+    static MEMORY: RwLock<()> = RwLock::new(());
+    // A poisoned lock is held all the same.
+    if held_pixels(content) > MAX_PIXELS / MAX_DECODERS as u64 {
+        let _alone = MEMORY.write();
+        Picture::decode(content)
+    } else {
+        let _shared = MEMORY.read();
+        Picture::decode(content)
     }
 }
 

@@ -68,7 +68,8 @@ pub enum Warning {
 
     /// This file of a photo gets a public address, and has a GPS position.
     #[error(
-        "{} has a GPS position, which anyone can read at its address: serve and attest a copy without it",
+        "{} has a GPS position, which anyone can read if you serve it at its address: keep this file off your server, \
+         or take it down",
         shown(.0)
     )]
     Position(PathBuf),

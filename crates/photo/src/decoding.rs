@@ -29,7 +29,7 @@ impl Picture {
     ///
     /// The picture is turned as its EXIF data says, and colour profiles are ignored. The size is checked before any
     /// pixel is decoded. Ordinary JPEG and PNG files are read row by row. Progressive JPEG, interlaced PNG and
-    /// WebP need up to 8 bytes of memory for each pixel.
+    /// WebP are held whole, which takes about 12 bytes a pixel for a JPEG with full colour.
     pub fn decode(file: &[u8]) -> Result<Self, Error> {
         let headers = Headers::read(file)?;
         let format = headers.format;

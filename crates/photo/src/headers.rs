@@ -13,11 +13,19 @@ pub(crate) struct Headers {
     pub height: u32,
     pub orientation: Option<u16>,
     pub has_position: bool,
+    /// Number of passes through the pixels. With more than one, a decoder has to hold them all.
+    passes: usize,
 }
 
 /// Returns the number of pixels that decoding a file would yield.
 pub fn announced_pixels(file: &[u8]) -> Result<u64, Error> {
     Headers::read(file).map(|headers| headers.pixels())
+}
+
+/// Returns the number of pixels that decoding a file would hold in memory. That is 0 if it is read row by row, or refused.
+pub fn held_pixels(file: &[u8]) -> u64 {
+    let is_held = |headers: &Headers| headers.passes > 1 || headers.format == Format::WebP;
+    Headers::read(file).ok().filter(is_held).map_or(0, |headers| headers.pixels())
 }
 
 impl Headers {
@@ -29,7 +37,8 @@ impl Headers {
         if file.len() as u64 > MAX_FILE_BYTES {
             return Err(Error::FileTooLarge);
         }
-        let mut headers = Self { format, width: 0, height: 0, orientation: None, has_position: false };
+        let mut headers =
+            Self { format, width: 0, height: 0, orientation: None, has_position: false, passes: 0 };
         // No file holds more pixels in a byte: JPEG needs a bit for each block, and PNG's compression ends at 1 : 1032.
         let (is_complete, pixels_per_byte) = match format {
             Format::Jpeg => (headers.walk_jpeg(file).is_some(), 8 * 64),
@@ -80,6 +89,7 @@ impl Headers {
                 0xc0..=0xc3 | 0xc5..=0xc7 | 0xc9..=0xcb | 0xcd..=0xcf => {
                     self.note_size(big_endian(body.get(3..5)?), big_endian(body.get(1..3)?))?;
                 }
+                0xda => self.passes += 1,
                 0xe1 if body.starts_with(b"Exif\0\0") => self.note_exif(body),
                 0xe1 => self.has_position |= names_a_position(body),
                 _ => {}
@@ -94,7 +104,10 @@ impl Headers {
         loop {
             let body = rest.get(8..)?.get(..big_endian(&rest[..4]) as usize)?;
             match &rest[4..8] {
-                b"IHDR" => self.note_size(big_endian(body.get(..4)?), big_endian(body.get(4..8)?))?,
+                b"IHDR" => {
+                    self.note_size(big_endian(body.get(..4)?), big_endian(body.get(4..8)?))?;
+                    self.passes += if body.get(12) == Some(&1) { 7 } else { 1 };
+                }
                 b"eXIf" => self.note_exif(body),
                 b"iTXt" | b"tEXt" => self.has_position |= names_a_position(body),
                 b"IEND" => return Some(()),

@@ -49,10 +49,10 @@ pub use picture::{MAX_FILE_BYTES, MAX_PIXELS, Picture};
 pub use row::{Row, Rows, Shape};
 pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};
 
-/// Items for the workspace's tests. They may change in any release.
+/// Items for the workspace's other crates and tests. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::drawing::Drawing;
     #[cfg(feature = "decode")]
-    pub use crate::headers::announced_pixels;
+    pub use crate::headers::{announced_pixels, held_pixels};
 }

@@ -16,14 +16,12 @@ use crate::{
     Claim, Digest, Failure, Photo, Signer, Warning, checksums,
     event::Reporter,
     names,
-    photo::{Described, earlier::EarlierPhotos, format_of},
+    photo::{Described, MAX_DECODERS, earlier::EarlierPhotos, format_of},
     place::Place,
 };
 
 /// Number of photos in a round. Each takes far longer than a file that is only hashed.
 const PHOTOS_AT_ONCE: usize = 64;
-/// Maximum number of photos that are decoded at a time. The largest take half a gigabyte each.
-const MAX_DECODERS: usize = 4;
 
 /// Leaves out the files in folders that are not pictures, and refuses a request that doesn't fit photos.
 pub(super) fn select(photo: &Photo, request: &Files, selection: &mut Selection) -> Result<(), Failure> {

@@ -1,7 +1,10 @@
 //! Decoding files, and refusing them.
 
 use super::cases;
-use crate::{Error, Format, Picture, internal::Drawing};
+use crate::{
+    Error, Format, Picture,
+    internal::{Drawing, held_pixels},
+};
 
 fn sample(name: &str) -> Vec<u8> {
     std::fs::read(format!("{}/samples/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
@@ -38,6 +41,16 @@ fn every_orientation_gives_the_hash_of_the_upright_picture() {
         let exif = [b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0", &[orientation, 0, 0, 0][..]].concat();
         let picture = Picture::decode(&stored.png_with(&[(*b"eXIf", &exif)])).unwrap();
         assert_eq!((picture.width(), picture.hash()), (96, drawing().picture().hash()), "{orientation}");
+    }
+}
+
+#[test]
+fn the_headers_tell_which_files_are_held_in_memory() {
+    for name in ["progressive.jpg", "interlaced-16.png", "lossy.webp"] {
+        assert_eq!(held_pixels(&sample(name)), 96 * 64, "{name}");
+    }
+    for file in [sample("baseline.jpg"), drawing().png(), b"words".to_vec()] {
+        assert_eq!(held_pixels(&file), 0);
     }
 }
 
