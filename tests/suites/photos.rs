@@ -280,6 +280,73 @@ fn a_hit_has_the_fate_and_the_files_of_its_own_statements() {
 }
 
 #[test]
+fn a_reader_without_pins_sees_a_colleagues_finding_and_a_thief_borrows_no_standing() {
+    let desk = Desk::with_key();
+    let admin = "--as fed:lab --key lab";
+    for (name, seed) in [("a", 1), ("b", 2), ("fake", 3)] {
+        desk.draw(name, seed);
+    }
+    for name in ["mia", "ana"] {
+        let made = desk.run(&format!("keygen --name {name} -o {name}.key"));
+        desk.write(&format!("{name}.pub"), &made.success().stdout);
+        desk.run(&format!("federation enrol fed:lab --key {name}.key")).success();
+        desk.run(&format!("federation add-attestors {name}.enrol {admin}")).success();
+    }
+    desk.run("attest --photo a.png --rendition a-s.png --key mia.key").success();
+    desk.run("attest a-s.png --finding staged --key ana.key").success();
+    let unpinned =
+        desk.run_as("nobody/config.toml", &format!("find --similar a.png --json --node {}", desk.url));
+    assert_eq!(unpinned.json()["outcome"], "disputed");
+
+    // The original isn't decoded, so the thief can give it the hash of another picture.
+    desk.write("b.tiff", b"II*\0 an original that nothing here decodes");
+    desk.run("attest --photo b.tiff --rendition b.png --key ana.key").success();
+    desk.run("attest --photo b.tiff --rendition fake.png --key mia.key").success();
+    desk.run(&format!("federation revoke-key mia.pub --stolen-since 2020-01-01 {admin}")).success();
+    assert_eq!(desk.similar("b-s.png --federation fed:lab")[0]["outcome"], "trusted");
+    assert_eq!(desk.similar("fake-s.png --federation fed:lab")[0]["outcome"], "stolen");
+}
+
+#[test]
+fn a_close_up_refutes_no_copy_and_every_caption_keeps_it() {
+    let desk = Desk::with_key();
+    desk.draw("a", 6);
+    // It has the photo's shape and is tried first, but shows too little to confirm the copy.
+    desk.write("close.png", Drawing::new(6, 1800, 1200).crop(area(0.64, 0.64, 1.0, 1.0)).png());
+    desk.run("attest --photo a.png --rendition close.png").success();
+    let found = &desk.similar("a-s.png --files-from .")[0];
+    assert!(found["comparison"]["file"].as_str().unwrap().ends_with("a.png"), "{found}");
+
+    desk.refuses("attest a.png --caption later --print-dsse", 3, "several sizes");
+    let attester =
+        Attester::new(Signer::open(desk.at("desk.key")).unwrap(), Council::unpinned(&desk.url).unwrap());
+    let content = fs::read(desk.at("a.png")).unwrap();
+    let _corrected = attester.attest_bytes("a.png", &content, &Claim::caption("later")).unwrap();
+    desk.run("withdraw a.png.jurat --reason corrected").success();
+    assert_eq!(desk.outcome("close.png --online"), "trusted");
+}
+
+#[test]
+fn lists_that_cannot_be_written_hold_up_no_checkpoint_and_catch_up_with_it() {
+    let desk = Desk::with_key();
+    desk.draw("a", 1);
+    desk.run("attest a-s.png").success();
+    desk.until_published();
+    desk.write("public/photos", "a file in the place of the folder");
+    desk.run("attest --photo a.png").success();
+    desk.until_published();
+
+    fs::remove_file(desk.at("public/photos")).unwrap();
+    let is_covered = || {
+        let signers = fs::read(desk.at("public/photos/signers")).unwrap_or_default();
+        serde_json::from_slice::<Value>(&signers).is_ok_and(|signers| signers["log_size"] == desk.size())
+    };
+    until_true("the lists to be published", is_covered);
+    desk.run("attest a-s.png --caption later").success();
+    until_true("the lists to cover an entry without a photo", is_covered);
+}
+
+#[test]
 fn mistakes_are_refused_before_anything_is_logged() {
     let desk = Desk::with_key();
     for (name, seed) in [("a", 1), ("b", 2), ("secret", 3), ("archive/c", 4)] {
@@ -392,6 +459,10 @@ fn every_source_lists_the_searched_signers_until_an_entry_is_hidden() {
     desk.node.take().unwrap().kill();
     fs::remove_dir_all(desk.at("public/photos")).unwrap();
     assert_eq!(indexes(&desk, &format!("{both} --log public")), [old.clone(), own.clone()]);
+    // Lists that end before the checkpoint don't pass as whole.
+    desk.write("public/photos/signers", r#"{"log_size":1,"published":true,"signers":[]}"#);
+    assert_eq!(indexes(&desk, &format!("{both} --log public")), [old.clone(), own.clone()]);
+    fs::remove_dir_all(desk.at("public/photos")).unwrap();
     desk.node = Some(desk.start("lab", &desk.ports));
     until_true("the lists to be published", || desk.at("public/photos/signers").exists());
 

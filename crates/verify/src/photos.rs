@@ -79,9 +79,9 @@ impl PhotoSource {
         match lists::signers(&*self.source)? {
             Some(hints) => lists::read(&*self.source, &self.keys(&hints), hints.published, visit),
             None if self.may_replay => self.scan_entries(visit),
-            None => {
-                Err(Failure::unreachable("it serves no lists of photos, as nodes of earlier releases don't"))
-            }
+            None => Err(Failure::unreachable(
+                "it serves no complete lists of photos: ask another node, or read its whole log",
+            )),
         }
     }
 
@@ -99,7 +99,7 @@ impl PhotoSource {
         hinted.chain(verifier.pinned_keys().iter().copied()).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// Makes the rows from the entries, for a copy of a log that has no lists.
+    /// Makes the rows from the entries, for a copy of a log whose lists are missing or behind.
     fn scan_entries(&mut self, visit: &mut dyn FnMut(Rows<'_>)) -> Result<usize, Failure> {
         let (verifier, _, lookup) = self.open()?;
         let mut count = 0;

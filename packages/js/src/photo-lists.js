@@ -32,15 +32,13 @@ const MAX_FILES = 20_000;
 const NO_SUBJECT = "0".repeat(64);
 
 /**
- * Returns the rows of all signers whom the reader searches, end to end.
+ * Returns the rows of all signers whom the reader searches, end to end, and whether the lists cover the whole log.
  * @param {Source} source
  * @param {Demands} demands
  * @param {(rows: number) => void} [onProgress]
  */
 export async function fetchRows(source, demands, onProgress) {
-  const hints = await source.file("photos/signers");
-  if (!hints) return new Uint8Array();
-  const { signers, published } = objectIn(hints);
+  const { signers, published, isWhole } = await hintsOf(source);
   const keys = searchedKeys(itemsOf(signers), demands);
   if (keys.length > MAX_KEYS) throw unusable(`more than ${MAX_KEYS} keys have photos; pin those that you trust`);
 
@@ -53,7 +51,25 @@ export async function fetchRows(source, demands, onProgress) {
     pages.push(page);
     onProgress?.(rows);
   }
-  return concat(...pages);
+  return { rows: concat(...pages), isWhole };
+}
+
+/** Reads a source's hints about signers. A node refuses to answer while its lists are behind. @param {Source} source */
+async function hintsOf(source) {
+  const read = async () => {
+    const hints = await source.file("photos/signers");
+    if (!hints) throw unusable("the log has no lists of photos");
+    const { signers, published, log_size: covered } = objectIn(hints);
+    return { signers, published, covered: Number(covered) };
+  };
+  const first = await read();
+  if (!first.published) return { ...first, isWhole: true };
+
+  // The size is not verified, since a source can leave photos out anyway.
+  const size = Number(fromUtf8(bodyOf(await source.request("checkpoint")))?.split("\n")[1]);
+  // The publisher may have finished a round between the two requests.
+  const hints = first.covered >= size ? first : await read();
+  return { ...hints, isWhole: hints.covered >= size };
 }
 
 /** A reader who pins nobody searches the seated and admitted federations. @param {Demands} demands */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { appendFileSync, existsSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -110,13 +110,14 @@ describe("photos", { skip }, () => {
       [{ federations: ["fed:lab"] }, "trusted"],
       [{ attestors: [enrolled.vkey] }, "trusted"],
     ]) {
-      assert.deepEqual(rowsIn(await fetchRows(new Source(log.url), demands)), [row]);
+      assert.deepEqual(rowsIn((await fetchRows(new Source(log.url), demands)).rows), [row]);
       assert.equal((await hit(log.url, row, demands)).ruling.outcome, outcome);
       assert.equal(await hit(log.url, forged, demands), null);
     }
     assert.equal(await hit(log.url, { index, pdq: "00".repeat(32) }, {}), null);
 
-    assert.deepEqual(rowsIn(await fetchRows(new Source(published), {})), [row]);
+    const { rows, isWhole } = await fetchRows(new Source(published), {});
+    assert.deepEqual([rowsIn(rows), isWhole], [[row], true]);
     assert.equal(await hit(published, forged, {}), null);
     const found = await hit(published, row, { attestors: [enrolled.vkey] });
     assert.equal(found.ruling.outcome, "unchecked");
@@ -124,5 +125,11 @@ describe("photos", { skip }, () => {
       filesToCompare(found.photo).map(({ width }) => width),
       [750, 900, 300, 700],
     );
+
+    await assert.rejects(fetchRows(new Source(`${published}/nothing`), {}), /no lists of photos/);
+    mkdirSync(log.path("public/behind/photos"), { recursive: true });
+    log.write("public/behind/checkpoint", log.read("public/checkpoint"));
+    log.write("public/behind/photos/signers", JSON.stringify({ log_size: 1, published: true, signers: [] }));
+    assert.equal((await fetchRows(new Source(`${published}/behind`), {})).isWhole, false);
   });
 });

@@ -397,9 +397,9 @@ test("a finding about one size disputes another, also in a pack", async () => {
   await page.locator("#document").setInputFiles(files.map(council.path));
   await expectVerdict(page, "disputed", /Disputed by The Agency/, /another size of the same photo/);
 
-  // A pack keeps what concerns only its other sizes in this file.
+  // A pack keeps what concerns only its other sizes in this file, whose long lines an archive may fold.
   const linked = `Jurat-Linked: receipts/9.jurat:${council.read("generated.jurat").toString("base64")}\n`;
-  council.write("bag-info.txt", linked);
+  council.write("bag-info.txt", linked.replace(/.{70}/g, "$&\r\n "));
   await page.locator("#document").setInputFiles([files[0], files[1], "bag-info.txt"].map(council.path));
   assert.equal(await page.locator('[data-path="abroad-small.png"]').getAttribute("data-outcome"), "disputed");
 });

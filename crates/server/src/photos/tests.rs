@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use jurat_crypto::{Digest, NetworkId};
+use jurat_crypto::{Digest, NetworkId, Vkey};
 use jurat_log::UnixMillis;
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
@@ -24,10 +24,10 @@ fn is_desks(index: u64) -> bool {
     index < PHOTO_PAGE_ROWS as u64 + 1 || index == SIZE - 1
 }
 
-fn log_of(entry: impl Fn(u64) -> Vec<u8>) -> LogStore {
+fn log_of(size: u64, entry: impl Fn(u64) -> Vec<u8>) -> LogStore {
     let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), NetworkId(Digest::of(b""))).unwrap();
     let (mut log, _) = LogStore::open(&dir).unwrap();
-    let entries = (0..SIZE).map(|index| LogEntry::new(entry(index)).unwrap()).collect();
+    let entries = (0..size).map(|index| LogEntry::new(entry(index)).unwrap()).collect();
     log.append(Batch { sequence: 1, time: UnixMillis(1), record: Arc::from(*b"record"), entries }).unwrap();
     log
 }
@@ -55,7 +55,7 @@ fn indexes(lists: &PhotoLists, keys: &[KeyBytes], from: u64) -> Vec<u64> {
 #[test]
 fn the_lists_follow_from_the_log_whatever_their_files_say() {
     let data = tempfile::tempdir().unwrap();
-    let log = log_of(|index| match index {
+    let log = log_of(SIZE, |index| match index {
         _ if is_desks(index) => photo(DESK, index),
         20_000 => photo(STRANGER, index),
         _ => index.to_be_bytes().into(),
@@ -78,6 +78,42 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
     assert!(Run::load(&lists.dir, 0, &log.reader()).is_none());
     lists.save(0);
 
-    let other = log_of(|index| index.to_be_bytes().into());
+    let other = log_of(SIZE, |index| index.to_be_bytes().into());
     assert_eq!(built(&other, data.path()).0.count(), 0);
+}
+
+#[test]
+fn a_copy_under_another_name_gets_no_row() {
+    let vkey: Vkey =
+        "paper.example/desk+a8104e16+ATSCghaoXkJqRazMqO2GcagShzwBTUR2slArkK0y0TOy".parse().unwrap();
+    let annotations = serde_json::json!({"pdq": "5a".repeat(32), "width": 3, "height": 2});
+    let subject = serde_json::json!({"digest": {"sha256": "00".repeat(32)}, "annotations": annotations});
+    let payload = serde_json::json!({"subject": [subject], "predicate": {"attestor": vkey.to_string()}});
+    let has_row = |name: &str| {
+        let head = [1, 1, u8::try_from(name.len()).unwrap()];
+        let signed = [&[1][..], vkey.key().as_bytes(), &[0; 64], &[1, b't']].concat();
+        row_of(0, &[&head[..], name.as_bytes(), &signed, payload.to_string().as_bytes()].concat()).is_some()
+    };
+    assert!(has_row("paper.example/desk") && !has_row("another"));
+}
+
+#[test]
+fn strangers_push_no_admitted_signer_out_of_the_hints() {
+    let key = |number: u64| KeyBytes(*Digest::of(&number.to_be_bytes()).as_bytes());
+    let id = |name: &str| serde_json::from_value::<FederationId>(name.into()).unwrap();
+    let last = MAX_SIGNERS as u64;
+    let (data, log) = (tempfile::tempdir().unwrap(), log_of(last + 1, |index| photo(key(index), index)));
+    let lists = PhotoLists::new(log.reader(), data.path());
+    while lists.has_news() {
+        lists.step().unwrap();
+    }
+    for index in 0..=last {
+        let federation = id(if index == last { "fed:paper" } else { "fed:stranger" });
+        let attestor = Attestor { federation, enrolled: Some(index), replaced_by: None };
+        lists.write().attestors.insert(key(index), attestor);
+    }
+    lists.write().admitted.insert(id("fed:paper"));
+
+    let signers = lists.signers().signers;
+    assert_eq!((signers.len(), &signers[0].key), (MAX_SIGNERS, &key(last).to_string()));
 }

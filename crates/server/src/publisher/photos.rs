@@ -79,8 +79,8 @@ impl Source {
             return Ok(());
         }
         let next = PhotoSigners { log_size: reached, published: true, ..current };
-        let has_news = room < LISTS_AT_ONCE || next.signers != there.signers;
-        if has_news && read_signers(writer)?.log_size <= reached {
+        // Readers compare its size with the checkpoint's, so it is written even if no photo was added.
+        if next != there && read_signers(writer)?.log_size <= reached {
             writer.put_page(PhotoSigners::PATH, serde_json::json!(next).to_string().into_bytes())?;
         }
         self.photos.there = Some(next);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoSigners};
-use jurat_log::LOOKUP_RUN;
+use jurat_log::{Checkpoint, LOOKUP_RUN, MAX_NOTE_BYTES, Note};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
 
@@ -16,8 +16,33 @@ const MAX_REQUESTS: usize = 100_000;
 /// Maximum number of rows from one source.
 const MAX_ROWS: usize = 100_000_000;
 
-/// Returns the source's hints about signers, or `None` if it has no lists.
+/// Returns the source's hints about signers, or `None` if it has no lists that reach its checkpoint.
 pub(super) fn signers(source: &dyn Source) -> Result<Option<PhotoSigners>, Failure> {
+    let hints = read_signers(source)?;
+    // A node refuses to answer while its lists are behind.
+    if !hints.as_ref().is_some_and(|hints| hints.published) {
+        return Ok(hints);
+    }
+    let size = claimed_size(source)?;
+    let is_whole = |hints: &PhotoSigners| hints.log_size >= size;
+    match hints.filter(is_whole) {
+        Some(hints) => Ok(Some(hints)),
+        // The publisher may have finished a round between the two requests.
+        None => Ok(read_signers(source)?.filter(is_whole)),
+    }
+}
+
+/// Returns the size of the source's checkpoint. It is not verified, since a source can leave photos out anyway.
+fn claimed_size(source: &dyn Source) -> Result<u64, Failure> {
+    let note = source.get("checkpoint", MAX_NOTE_BYTES)?.and_then(|bytes| Note::parse(&bytes).ok());
+    let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
+    Ok(checkpoint
+        .ok_or_else(|| Failure::unreachable("it has no checkpoint that can be read"))?
+        .size()
+        .value())
+}
+
+fn read_signers(source: &dyn Source) -> Result<Option<PhotoSigners>, Failure> {
     let json = source.get(PhotoSigners::PATH, MAX_FILE_BYTES)?;
     json.map(|json| serde_json::from_slice(&json).map_err(nonsense)).transpose()
 }

@@ -37,7 +37,7 @@ import { Sources } from "../verify/sources.js";
  * @property {Node} [obstacle] Why it couldn't be compared.
  */
 /** @typedef {Proven & Look & { isClose: boolean }} Candidate */
-/** @typedef {{ url: URL, rows?: Uint8Array, reason?: string }} List One source's answer, or why there is none. */
+/** @typedef {{ url: URL, rows?: Uint8Array, isWhole?: boolean, reason?: string }} List One source's answer, or why there is none. */
 /**
  * @typedef {object} Findings They grow while the search runs.
  * @property {List[]} lists
@@ -181,11 +181,10 @@ export class Finder {
   async load(source) {
     const url = source.address;
     try {
-      const rows = this.rows.get(url) ?? (await fetchRows(source, demands()));
-      // A source without lists must not pass for one without photos.
-      if (rows.length === 0 && !(await source.file("photos/signers"))) throw unusable("the log has no lists of photos");
-      this.rows.set(url, rows);
-      return { url, rows };
+      const kept = this.rows.get(url);
+      const { rows, isWhole } = kept ? { rows: kept, isWhole: true } : await fetchRows(source, demands());
+      if (isWhole) this.rows.set(url, rows);
+      return { url, rows, isWhole };
     } catch (error) {
       return { url, reason: source.signal?.aborted ? "the log can't be reached in time" : messageOf(error) };
     }

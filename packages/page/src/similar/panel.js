@@ -131,11 +131,13 @@ export class Panel {
     if (!isFinal) return cards;
 
     const failed = lists.filter(({ rows }) => !rows);
+    const behind = lists.filter(({ rows, isWhole }) => rows && !isWhole);
     const warnings = [
       ...failed.map(describeFailure),
+      ...behind.map(({ url }) => notice(say("similar.behind", { host: url.host }))),
       unproven > 0 && notice(say("similar.unproven", { count: unproven })),
       leftOut > 0 && notice(say("similar.leftOut", { count: leftOut })),
-      failed.length + unproven > 0 && action("button.searchAgain", () => this.search(this.frame)),
+      failed.length + behind.length + unproven > 0 && action("button.searchAgain", () => this.search(this.frame)),
     ];
     if (failed.length === lists.length) return [summary("similar.failed", ...warnings)];
 

@@ -89,7 +89,9 @@ export async function linkedReceipts(chosen) {
   const receipts = [];
   for (const { file } of chosen.filter(({ path }) => baseName(path) === "bag-info.txt")) {
     const text = new TextDecoder().decode(await beginning(file, BAG_INFO_BYTES).catch(() => undefined));
-    for (const [, base64] of text.matchAll(/^Jurat-Linked: .*:([\w+/=]+)\r?$/gm)) {
+    // An archive may have folded long lines (RFC 8493, section 2.2.2).
+    const unfolded = text.split(/[\r\n]+/).map((line) => (/^[ \t]/.test(line) ? line.trim() : `\n${line.trim()}`));
+    for (const [, base64] of unfolded.join("").matchAll(/^Jurat-Linked:.*:([\w+/=]+)$/gm)) {
       receipts.push(describe(fromBase64(base64) ?? new Uint8Array()));
     }
   }
