@@ -56,10 +56,10 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
     photo: bool,
     /// Another size of the photo, which shares its statement; repeat it for up to 16
-    #[arg(long, value_name = "FILE", requires = "photo")]
+    #[arg(long, value_name = "FILE", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     rendition: Vec<PathBuf>,
     /// The folder in which you serve the photo's files under their names, so that readers can compare their copies
-    #[arg(long, value_name = "PREFIX", requires = "photo")]
+    #[arg(long, value_name = "PREFIX", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     url: Option<String>,
     /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]

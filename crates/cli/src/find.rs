@@ -79,16 +79,16 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     size: Option<u64>,
     /// List the photos of trusted signers that the picture in FILE resembles, earliest first
-    #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = ["follow", "position", "since", "until"])]
+    #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     similar: bool,
     /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory
-    #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow")]
+    #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     files_from: Vec<OsString>,
     /// With --similar: search this vkey, or the one in a file [default: your settings, or else the council's federations]
-    #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow")]
+    #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     attestor: Vec<OsString>,
     /// With --similar: search the attestors of this federation
-    #[arg(long, value_name = "ID", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with = "follow", value_parser = federation_id)]
+    #[arg(long, value_name = "ID", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS, value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// The logs and signers that a search for photos relies on, which are those of `jurat verify`.
     #[arg(skip)]
@@ -97,6 +97,8 @@ pub(super) struct Arguments {
 
 const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
 const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
+/// Flags that select entries by when they are logged, which a search for photos doesn't do.
+const MOMENT_FLAGS: [&str; 4] = ["follow", "position", "since", "until"];
 const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<SystemTime, String> {
