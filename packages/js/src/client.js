@@ -214,6 +214,10 @@ class Writer {
   async latestPhoto(sha256) {
     // Another log must not learn the digest.
     await this.checkLog();
+    // An empty log has no photos, and answers a request for a proof with an error.
+    const checkpoint = await this.source.file("checkpoint");
+    if (checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0") return undefined;
+
     const { standing, list } = await this.plainStatements(sha256);
     const latest = standing.filter(({ attestation }) => photoIn(attestation)).pop();
     if (!latest && list?.proof && !list.complete)
