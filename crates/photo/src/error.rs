@@ -32,7 +32,7 @@ pub enum Error {
     Damaged {
         /// The format that the file begins with.
         format: Format,
-        /// What is wrong.
+        /// The damage that was found.
         reason: String,
     },
     /// The pixels are missing, or don't fit the width and height.

@@ -223,7 +223,7 @@ fn axis(from: f64, length: f64, used: Used) -> Axis {
         add_scaled(&mut axis[lower + 1], &cosines, kept * share);
         add_scaled(&mut faded, &cosines, 1.0 - kept);
     }
-    // What fades becomes the mean of the line.
+    // Outside the copy, pixels fade to the mean of the line.
     for pixel in &mut axis[first..=last] {
         add_scaled(pixel, &faded, 1.0 / (last + 1 - first) as f32);
     }

@@ -6,7 +6,7 @@ use crate::{
     picture::check_size,
 };
 
-/// What a file says about itself.
+/// The properties that a picture file's headers declare.
 pub(crate) struct Headers {
     pub format: Format,
     pub width: u32,

@@ -44,7 +44,7 @@ pub struct Verdict {
     /// True if the answers are those of the file's pack.
     is_by_pack: bool,
     as_of: Option<UnixMillis>,
-    /// Who vouches for the deciding statement, if it is from a solo log that has grown, and has no receipt at hand.
+    /// The backers of the deciding statement, if it dates from before a solo log grew and has no receipt at hand.
     early: Option<Early>,
 }
 

@@ -1,4 +1,4 @@
-//! The same logs and signers for a search for photos, which has no receipt to say which log is meant.
+//! Choosing the logs and signers for a photo search, which has no receipt that names a log.
 
 use std::{ffi::OsString, path::PathBuf};
 
