@@ -132,7 +132,15 @@ fn an_invitation_waits_for_all_three_through_kills_until_it_is_called_off() {
     scene.assert_refused("council sign press/press.change lab", "three newcomers at once");
     scene.assert_refused(&scene.submission(1), "is not signed");
     scene.sign();
-    scene.assert_refused(&scene.submission(1), "start it with 'jurat run'");
+    // The command names the newcomer that is furthest behind, which may be any until the other two have reported.
+    until("the absent newcomer to be named", || {
+        let refused = scene.run(&scene.submission(1));
+        assert_ne!(refused.code, Some(0), "{refused:?}");
+        let is_named = ["archive, which doesn't answer", "start it with 'jurat run'"]
+            .iter()
+            .all(|words| refused.stderr.contains(words));
+        if is_named { Ok(()) } else { Err(format!("{refused:?}")) }
+    });
 
     for name in ["lab", "press"] {
         scene.kill(name);
@@ -176,7 +184,10 @@ fn an_old_copy_of_the_solo_log_stops_and_rejoins_as_a_member() {
 
     scene.run(&format!("council rejoin lab --council {}", scene.url("press"))).success();
     scene.start("lab");
-    scene.until_status("lab", |status| status["epoch"] == 2);
+    // Without the court, each of the other three is needed.
+    for name in NODES {
+        scene.until_status(name, |status| status["epoch"] == 2 && status["role"] == "member");
+    }
     scene.kill("court");
     scene.attest("afterwards", "lab");
 }

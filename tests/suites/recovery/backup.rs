@@ -308,6 +308,8 @@ fn a_signal_leaves_nothing_of_a_backup() {
     solo.run(0);
     solo.until_answers(0);
     attest(&solo, 0, "first");
+    // A backup of a log without stored entries asks the node nothing, and ends at once.
+    until_stored(&solo, "1");
     let before = names(solo.dir());
 
     for signal in [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT] {
