@@ -108,6 +108,20 @@ impl Desk {
         http(&self.ports).get("/status").unwrap().json()["log_size"].as_u64().unwrap()
     }
 
+    /// Waits until the node's directory has all entries, which it gets seconds after their receipts.
+    fn until_stored(&self) {
+        let stored =
+            || fs::read_to_string(self.at("lab/data/log/checkpoint")).ok()?.lines().nth(1)?.parse().ok();
+        until_true("the log to be stored", || stored() == Some(self.size()));
+    }
+
+    fn until_lists_are_published(&self) {
+        until_true("the published lists to cover the log", || {
+            let signers = fs::read(self.at("public/photos/signers")).unwrap_or_default();
+            serde_json::from_slice::<Value>(&signers).is_ok_and(|signers| signers["log_size"] == self.size())
+        });
+    }
+
     fn until_published(&self) {
         let published =
             || http(&self.ports).get("/status").unwrap().json()["publishing"]["log_size"].as_u64();
@@ -217,6 +231,7 @@ fn all_sizes_share_one_fate() {
     desk.run("attest --photo a.png --rendition a-t.png --key stranger.key -o elsewhere/").success();
     desk.run("attest a.png --finding staged -o finding.jurat").success();
     desk.run("pack a-s.png -o after.zip").success();
+    desk.until_stored();
     for what in ["a-s.png --online", "a-s.png --registry lab", "--pack after.zip"] {
         assert_eq!(desk.outcome(what), "disputed", "{what}");
     }
@@ -337,13 +352,9 @@ fn lists_that_cannot_be_written_hold_up_no_checkpoint_and_catch_up_with_it() {
     desk.until_published();
 
     fs::remove_file(desk.at("public/photos")).unwrap();
-    let is_covered = || {
-        let signers = fs::read(desk.at("public/photos/signers")).unwrap_or_default();
-        serde_json::from_slice::<Value>(&signers).is_ok_and(|signers| signers["log_size"] == desk.size())
-    };
-    until_true("the lists to be published", is_covered);
+    desk.until_lists_are_published();
     desk.run("attest a-s.png --caption later").success();
-    until_true("the lists to cover an entry without a photo", is_covered);
+    desk.until_lists_are_published();
 }
 
 #[test]
@@ -464,7 +475,7 @@ fn every_source_lists_the_searched_signers_until_an_entry_is_hidden() {
     assert_eq!(indexes(&desk, &format!("{both} --log public")), [old.clone(), own.clone()]);
     fs::remove_dir_all(desk.at("public/photos")).unwrap();
     desk.node = Some(desk.start("lab", &desk.ports));
-    until_true("the lists to be published", || desk.at("public/photos/signers").exists());
+    desk.until_lists_are_published();
 
     let ports = Ports::reserve();
     desk.run(&format!(

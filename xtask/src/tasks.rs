@@ -357,7 +357,8 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     let measuring = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["--commit"] => {
             // The quick form of `log` leaves out the growth of a tree.
-            let quick = measure(&words("--quick attest bulletin clients consensus gossip publish trust"))?;
+            let quick =
+                measure(&words("--quick attest bulletin clients consensus gossip photos publish trust"))?;
             [quick, measure(&words("log"))?].concat()
         }
         ["--commit", "scale"] => measure(&words("scale"))?,
