@@ -244,8 +244,9 @@ fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<C
 
 fn describe(saved: &Saved) -> String {
     let entries = match saved.log_size {
-        Some(0) => ", without entries, since none were stored yet: make another once the log has some".into(),
-        Some(size) => format!(", with the {size} entries that were stored by then"),
+        Some(0) => ", without entries: make another once the log has some".into(),
+        Some(1) => ", with 1 entry".into(),
+        Some(size) => format!(", with {size} entries"),
         None => String::new(),
     };
     let key = match (saved.sealed, saved.key_checked) {

@@ -14,7 +14,10 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     internal::{Line, Next, SendError, Servers, without_passwords},
-    outgoing::{Outgoing, OutgoingConfig, impostor::is_foreign_content},
+    outgoing::{
+        Outgoing, OutgoingConfig,
+        impostor::{is_foreign_content, is_web_page},
+    },
 };
 
 pub use error::{ClientError, Problem};
@@ -345,6 +348,9 @@ impl Answer {
                 StatusCode::UNAUTHORIZED => {
                     "it needs the right password, as USER:PASSWORD@ before the host in its URL".into()
                 }
+                _ if is_web_page(&self.body) => {
+                    "this web page comes from a proxy, or from a server that is no node".into()
+                }
                 _ => String::from_utf8_lossy(&self.body).chars().take(200).collect(),
             },
             field: None,
@@ -415,6 +421,17 @@ mod tests {
             let answer = client.get(path).await.unwrap();
             assert_eq!(answer.body != body, gives_way, "{body}");
             assert_eq!(client.to_string() == node, gives_way, "{body}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_web_page_is_named_and_not_quoted() {
+        for (body, detail) in [("<!DOCTYPE HTML>\n<html>", "this web page"), ("no such page", "no such page")]
+        {
+            let client =
+                Client::new(&answering("404 Not Found", body).await, Duration::from_mins(1)).unwrap();
+            let problem = client.get("/status").await.unwrap().problem();
+            assert!(problem.detail.starts_with(detail), "{problem:?}");
         }
     }
 

@@ -96,7 +96,6 @@ fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
     fs::write(dir.join("node.toml"), config.replace("\"node.key\"", "'../../elsewhere.key'")).unwrap();
     start(&solo, 0);
     attest(&solo, 0, "first");
-    until_stored(&solo, "1");
     assert_eq!(run(&solo, "backup council/node-1 saved --json").success().json()["log_size"], 1);
     assert_eq!(fs::read_to_string(solo.dir().join("saved/node.toml")).unwrap(), config);
 
@@ -137,8 +136,8 @@ fn a_restored_solo_log_keeps_its_dates_and_takes_a_successor() {
     let route = format!("/api/v1/receipts/{}", entry["leaf_hash"].as_str().unwrap());
     let receipt = solo.http(0).get(&route).unwrap().json();
     assert_eq!(receipt["log_size"], 1);
-    until_stored(&solo, "3");
-    assert_eq!(run(&solo, "backup council/node-1 saved").success().stderr, "");
+    let saved = run(&solo, "backup council/node-1 saved");
+    assert!(saved.success().stderr.is_empty() && saved.stdout.contains("with 3 entries"), "{saved:?}");
 
     copy(&solo.dir().join("saved"), &solo.dir().join("trial"));
     assert_refused(&solo, "council rejoin trial", "node-1 is running");
@@ -248,6 +247,7 @@ fn a_key_is_sealed_and_its_passphrase_changed() {
     assert_refused(&solo, "passphrase council/node-1", "--new-passphrase-file");
     run(&solo, "passphrase council/node-1 --new-passphrase-file one").success();
     assert_refused(&solo, "run council/node-1 --check", "passphrase");
+    assert!(run(&solo, "doctor council/node-1").stdout.contains("give --passphrase-file"));
 
     symlink("council/node-1/node.key", solo.dir().join("link")).unwrap();
     assert_refused(&solo, "passphrase link --passphrase-file two --new-passphrase-file two", "passphrase");

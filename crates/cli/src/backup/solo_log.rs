@@ -1,10 +1,10 @@
 //! The copy of a solo log, which no other member has: its tiles, and the batches that they lack.
 
-use std::{fs::File, io::BufWriter, path::Path, sync::Arc, time::Duration};
+use std::{fs::File, io::BufWriter, path::Path, sync::Arc, thread, time::Duration};
 
 use jurat_crypto::NetworkId;
 use jurat_server::{
-    Config,
+    Config, Status,
     internal::{BatchFile, DiskSpace, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches},
 };
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
@@ -15,8 +15,12 @@ use crate::{
     owner, status,
 };
 
-/// Time limit for the answer of a node that should be stopped.
+/// Time limit for the status of a node, which may be stopped.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Number of looks for entries that the node has not stored yet. A busy node stores its log every 10 seconds.
+const LOOKS: u32 = 150;
+/// Time between two looks.
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// A solo log that is being backed up.
 pub(super) struct SoloLog<'a> {
@@ -27,7 +31,7 @@ pub(super) struct SoloLog<'a> {
 }
 
 impl SoloLog<'_> {
-    /// Copies the log as far as it is stored.
+    /// Copies the log, with every entry for which the running node has given a receipt.
     pub(super) fn copy(&self, tiles: &Path, output: Output) -> Result<(), Failure> {
         let data = &self.config.data;
         if !data.join("format").exists() {
@@ -38,6 +42,8 @@ impl SoloLog<'_> {
         }
         if self.open_if_stopped()?.is_some() {
             self.refuse_abandoned_data()?;
+        } else {
+            self.await_stored()?;
         }
         if !data.join("log/checkpoint").exists() {
             return Ok(());
@@ -71,13 +77,31 @@ impl SoloLog<'_> {
         }
     }
 
+    /// Returns the node's status, unless it doesn't answer.
+    fn status(&self) -> Result<Option<Status>, Failure> {
+        let client = Client::new(&local_url(self.config), PROBE_TIMEOUT)?.alone();
+        let status = crate::runtime()?.block_on(status::fetch(&client)).ok();
+        Ok(status.filter(|status| status.network == Some(self.network.to_string())))
+    }
+
+    /// Waits until the tiles have the entries that the node has certified so far. If they don't come, an older backup is
+    /// better than none.
+    fn await_stored(&self) -> Result<(), Failure> {
+        let certified = self.status()?.map_or(0, |status| status.certified_size);
+        let tiles = LogArguments::latest_of(self.config.data.join("log"));
+        for _ in 0..LOOKS {
+            if tiles.open(None).map_or(0, |log| log.size().value()) >= certified {
+                break;
+            }
+            self.interruption.check()?;
+            thread::sleep(PAUSE);
+        }
+        Ok(())
+    }
+
     /// Fails if the node answers although nobody uses this data. It then has other data, from a flag or a variable.
     fn refuse_abandoned_data(&self) -> Result<(), Failure> {
-        let client = Client::new(&local_url(self.config), PROBE_TIMEOUT)?.alone();
-        let status = crate::runtime()?.block_on(status::fetch(&client));
-        if status.is_ok_and(|status| status.network == Some(self.network.to_string()))
-            && self.open_if_stopped()?.is_some()
-        {
+        if self.status()?.is_some() && self.open_if_stopped()?.is_some() {
             return Err(Failure::Unreachable(format!(
                 "the node runs, but not with the data in {}: set JURAT_DATA to the place that 'jurat run' was given",
                 names::shown(&self.config.data)

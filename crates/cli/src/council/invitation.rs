@@ -21,8 +21,8 @@ use crate::{Failure, client::Client, names, output::Output, status};
 /// Number of newcomers in an invitation.
 pub(super) const NEWCOMERS: usize = 3;
 const POLL: Duration = Duration::from_millis(200);
-/// Time that a newcomer gets to tell its status.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// Time that a newcomer gets to tell its status. It is busy with its copy, and so may be slow.
+const PATIENCE: Duration = Duration::from_secs(10);
 /// Time for which a newcomer must have nothing to copy. It looks for missing dates only now and then.
 const QUIET: Duration = Duration::from_secs(1);
 

@@ -136,7 +136,8 @@ fn prekey(
         .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))?;
     if signed.owner() != to {
         return Err(Failure::False(format!(
-            "the address is mistyped, or its guest has been away for too long. Whoever runs {} has another address, {}; nothing was sent",
+            "this is not the recipient's node, the address is mistyped, or its guest has been away for too long. \
+             Whoever runs {} has another address, {}; nothing was sent",
             without_passwords(url),
             HEXLOWER.encode(signed.owner().as_bytes())
         )));

@@ -119,6 +119,11 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Find
     };
     match found {
         Ok(found) => Finding::ok("configuration", found),
+        Err(error) if passphrase.is_none() && key_file::is_sealed(&config.key) => Finding::wrong(
+            "configuration",
+            error,
+            "give --passphrase-file, or set JURAT_PASSPHRASE; without it, the node's data is not checked",
+        ),
         // The error already says what to do.
         Err(error) => Finding::wrong("configuration", error, "'jurat run --check' reads it again"),
     }
@@ -227,7 +232,7 @@ fn disk(config: &Config) -> Finding {
 fn process(config: &Config, status: Option<&Status>) -> Finding {
     match status {
         Some(status) if status.name == config.name.as_str() => {
-            Finding::ok("process", format!("runs for {} s, as {}", status.uptime, status.role))
+            Finding::ok("process", format!("has run for {} s, as {}", status.uptime, status.role))
         }
         Some(status) => Finding::wrong(
             "process",
