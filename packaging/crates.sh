@@ -2,10 +2,7 @@
 # Packs every crate for a registry, and compiles each one from the packed files alone, with and without its default
 # features. Then compiles programs outside the workspace: the first example of each README, with the dependencies
 # that the README shows, and tests/outside.
-# usage: packaging/crates.sh TARGET_DIRECTORY [--quick]
-#
-# With --quick, the libraries of other projects have all the features that the program gives them, and so are compiled
-# only once. That doesn't find a crate which forgets to ask for one of those features.
+# usage: packaging/crates.sh TARGET_DIRECTORY
 #
 # `cargo package` can verify by itself, but it caches the packed crates by version. With a version that stays the same,
 # it compiles a crate against the dependencies of an earlier run.
@@ -24,15 +21,6 @@ touch "$out/macros/src/lib.rs"
     printf '[package]\nname = "macros"\nedition = "2024"\n\n[dependencies]\n'
     cargo tree --package jurat --edges normal --prefix none |
         sed -n 's/^\([^ ]*\) v\([^ ]*\) (proc-macro).*/\1 = { version = "=\2", default-features = false }/p' | sort -u
-    if [ "${2-}" = --quick ]; then
-        # The names are numbers, since some libraries come in two versions.
-        cargo tree --package jurat --edges normal,no-proc-macro --prefix none --format '{p} {f}' |
-            sed -e '/^jurat/d' -e 's/ (\*)$//' | sort -u | awk '{
-                gsub(/[^,]+/, "\"&\"", $3)
-                sub(/\+.*/, "", $2)
-                printf "library%d = { package = \"%s\", version = \"=%s\", default-features = false, features = [%s] }\n", NR, $1, substr($2, 2), $3
-            }'
-    fi
 } >"$out/macros/Cargo.toml"
 
 cp Cargo.lock "$out"

@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Together these are `.ci/run` and `items`.
+  # Together these are `.ci/run`, `items` and `full crates`.
   ci:
     name: ${{ matrix.task }}
     runs-on: ubuntu-latest
@@ -25,6 +25,7 @@ jobs:
           - ci packages
           - ci fuzz
           - items
+          - full crates
     env:
       CARGO_INCREMENTAL: 0
     container:

@@ -8,7 +8,7 @@ use crate::{
     steps::Step,
     tasks::{
         build_program, build_tests, chaos, install, integration, none, package, packages, peers, step,
-        target_dir, tests_of, tests_with_peers, with_binary,
+        tests_of, tests_with_peers, with_binary,
     },
     tools::{CARGO_FUZZ, CXX, cargo_deny},
 };
@@ -69,7 +69,7 @@ fn test_packages(packages: &BTreeSet<Package>) -> Vec<Step> {
     if !published.is_empty() {
         let crates = format!("{SAME_FEATURES} {}", selection::arguments(published));
         steps.extend([
-            Step::new("tests", tests_of(&format!("quick,integration -- {crates}"))),
+            Step::new("tests", tests_of(&format!("quick,sweeps,integration -- {crates}"))),
             step("examples", &format!("cargo test {crates} --doc --no-fail-fast")),
         ]);
     }
@@ -95,10 +95,8 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
         // Advisories change independently of the project, and checking them needs the network. So `cargo deny
         // check advisories` is left to people and nightly jobs.
         steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
-        let benchmarks =
-            step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings");
-        let crates = step("crates", &format!("packaging/crates.sh {} --quick", target_dir().display()));
-        steps.extend([benchmarks, crates].map(Step::in_background));
+        let benchmarks = "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings";
+        steps.push(step("benchmarks", benchmarks).in_background());
     }
     if is_wanted("fuzz") {
         steps.extend(install(&[CXX, CARGO_FUZZ]));

@@ -24,7 +24,7 @@ const PARTS: [(&str, Part); 13] = [
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
     ("crates", || Ok(vec![single_crates()])),
-    ("properties", || Ok(vec![Step::new("properties", tests_of("quick"))])),
+    ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),
     ("interop", slow_interop),
     ("release", release),
     ("platforms", || platforms(&[])),

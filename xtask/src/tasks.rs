@@ -78,7 +78,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "test-programs",
         arguments: "GROUPS [NAME] [-- CARGO'S SELECTION]",
-        about: "groups of tests (quick, integration, overlays, upgrade, histories), or those in them that begin with NAME",
+        about: "groups of tests (quick, sweeps, integration, overlays, upgrade, histories), or those in them that begin with NAME",
         run: Run::Here(test_programs::run),
     },
     Task {
@@ -259,22 +259,25 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
     let mut steps = install(&[CHROMIUM]);
     steps.extend(install_packages());
-    steps.extend([
-        step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
+    steps.push(step("npm packages", "npm ci --prefix packages --no-audit --no-fund"));
+    // These need no ports and have no deadlines, so they use the time in which the browser waits.
+    let alter = format!("{python} packages/receipts/alter.py {} {cases}", binary().display());
+    let computing = [
         step("pages as built", "node packages/page/build.js --check"),
         step("JavaScript lints", "npm --prefix packages run lint"),
         step("JavaScript types", "npm --prefix packages run types"),
         step("Python lints", &format!("{python} -m ruff check .")),
         step("Python format", &format!("{python} -m ruff format --check .")),
         step("Python types", &format!("{python} -m mypy")),
-        step(
-            "altered receipts",
-            &format!("{python} packages/receipts/alter.py {} {cases}", binary().display()),
-        ),
-        with_cases("JavaScript", "npm --prefix packages test --workspace js"),
-        with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
-        with_cases("browser", "npm --prefix packages test --workspace page"),
+        step("altered receipts", &alter),
+    ];
+    steps.extend(computing.map(Step::in_background));
+    steps.extend([
+        Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
+        // A step on one core waits for the background, and so for the altered receipts.
+        with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
+        with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
     ]);
     Ok(steps)
 }

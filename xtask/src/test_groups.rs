@@ -5,6 +5,8 @@
 pub(crate) enum Group {
     /// Unit and property tests, the kept seeds, and one council of real processes.
     Quick,
+    /// Sweeps over every step or situation, which compute for minutes. They run with their own crate, and in `full`.
+    Sweeps,
     /// Suites with real processes.
     Integration,
     /// Tests that wait minutes for Tor or Reticulum.
@@ -22,6 +24,11 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("histories", "every_planted_bug", Group::Histories),
     ("histories", "the_same_seed", Group::Histories),
     ("histories", "drawn_councils", Group::Histories),
+    ("disk", "faults::a_fault_while_recovering", Group::Sweeps),
+    ("disk", "faults::a_full_disk_breaks", Group::Sweeps),
+    ("disk", "faults::a_step_that_fails", Group::Sweeps),
+    ("gossip", "spreading::hardly_a_body", Group::Sweeps),
+    ("gossip", "spreading::everything_is_delivered", Group::Sweeps),
     ("suites", "council::files_attested_through_any_node_verify", Group::Quick),
     ("suites", "fuzz_corpus::", Group::Quick),
     ("suites", "interop::tor::", Group::Overlays),
@@ -39,6 +46,7 @@ impl Group {
     pub(crate) fn named(name: &str) -> Option<Self> {
         match name {
             "quick" => Some(Self::Quick),
+            "sweeps" => Some(Self::Sweeps),
             "integration" => Some(Self::Integration),
             "overlays" => Some(Self::Overlays),
             "upgrade" => Some(Self::Upgrade),
@@ -56,6 +64,7 @@ impl Group {
     /// Returns the task that runs this group, if a run of `other` should name these tests as skipped.
     pub(crate) fn left_out_by(self, other: Self) -> Option<&'static str> {
         match (self, other) {
+            (Self::Sweeps, Self::Quick) => Some("full properties"),
             (Self::Histories, Self::Quick) => Some("full histories"),
             (Self::Overlays, Self::Integration) => Some("interop"),
             (Self::Upgrade, Self::Integration) => Some("upgrade"),

@@ -144,7 +144,7 @@ fn build_all() -> Result<Vec<Program>, String> {
 fn select(mut programs: Vec<Program>, groups: &[Group], start: &str) -> Result<Vec<Program>, String> {
     for Program { name, tests, .. } in &mut programs {
         tests.retain(|test| test.starts_with(start));
-        for test in &*tests {
+        for test in tests.iter().filter(|test| !groups.contains(&Group::of(name, test))) {
             if let Some(task) = groups.iter().find_map(|group| Group::of(name, test).left_out_by(*group)) {
                 let reason = format!("`cargo xtask {task}` runs it");
                 skips::report(test, &reason)
