@@ -104,7 +104,7 @@ pub(super) struct Arguments {
     #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
     mail_from_anybody: Option<usize>,
     /// Cost of such a message without congestion: zero bits or attempts, as the network counts [default:
-    /// a few seconds of one processor]
+    /// several seconds of one processor]
     #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
     mail_effort: Option<u32>,
     /// Maximum size of a file in a message, post or answer, in MiB

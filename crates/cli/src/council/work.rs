@@ -26,7 +26,7 @@ pub(super) struct WorkArguments {
     /// Cost of a bulletin without congestion [default: 7 zero bits, or 128]
     #[arg(long, value_name = "EFFORT")]
     bulletin_effort: Option<u32>,
-    /// Minimum cost of a message; nodes ask for a few seconds of one processor unless their owners set
+    /// Minimum cost of a message; nodes ask for several seconds of one processor unless their owners set
     /// mail.effort [default: 1 zero bit, or 2]
     #[arg(long, value_name = "EFFORT")]
     message_effort: Option<u32>,
