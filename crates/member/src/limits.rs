@@ -15,7 +15,7 @@ pub struct Limits {
     pub cosign_grace: u64,
     /// Interval at which members compare their clocks, and send overdue messages again.
     pub housekeeping: u64,
-    /// Minimum time between two repeats of entries, or of a request for one.
+    /// Minimum time between two regular repeats of entries, or of a request for one.
     pub overdue: u64,
     /// Time for which an entry may be in transit before it is requested, or sent again to a council that stands still.
     pub fetch_delay: u64,

@@ -190,6 +190,8 @@ pub struct Core<L> {
     next_housekeeping: u64,
     /// Earliest time of the next search for entries to repeat.
     next_repeat: u64,
+    /// Time of the last regular repeat of entries. These are at least a timeout apart.
+    repeated_at: Option<u64>,
     refresh: refresh::Refresh,
     pub(super) rejoin: rejoin::Return,
     pub(super) roll: roll_call::Roll,
@@ -256,6 +258,7 @@ impl<L: Ledger> Core<L> {
             versions: BTreeMap::new(),
             next_housekeeping: 0,
             next_repeat: 0,
+            repeated_at: None,
             refresh: refresh::Refresh::default(),
             rejoin: rejoin::Return::new(&keys.seed),
             roll: roll_call::Roll::default(),

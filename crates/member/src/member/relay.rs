@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::{Core, entries::in_frames};
 use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
 
-/// Approximate size of the entries that are repeated in one timeout, in bytes.
+/// Approximate size of the entries in one regular repeat, in bytes.
 const REPEATED_BYTES: usize = 64 << 10;
 /// Size in bytes above which a client's entry is repeated only after a term. If the council stalls sooner, it is
 /// probably waiting for the original to cross a thin line.
@@ -60,15 +60,17 @@ impl<L: Ledger> Core<L> {
         }
 
         let in_transit = self.limits.fetch_delay;
-        let mut overdue = self.pool.overdue(
-            self.replica.term_length(),
-            now,
-            REPEATED_BYTES,
-            self.own_account(),
-            usize::MAX,
-        );
+        let since_repeat = self.repeated_at.map_or(u64::MAX, |at| now.saturating_sub(at));
+        let is_regular = since_repeat >= self.limits.overdue;
+        let mut overdue = Vec::new();
+        if is_regular {
+            let term = self.replica.term_length();
+            overdue = self.pool.overdue(term, now, REPEATED_BYTES, self.own_account(), usize::MAX);
+        }
         // Otherwise an entry that only this member holds would end views for lack of progress, and double the timeout.
-        if overdue.is_empty() && self.replica.stall_at(now) >= in_transit {
+        // A stall that began after the last repeat can't wait for the next: that would be executed just too late.
+        let stall = self.replica.stall_at(now);
+        if overdue.is_empty() && stall >= in_transit && (is_regular || stall < since_repeat) {
             overdue = self.pool.overdue(in_transit, now, 0, self.own_account(), BULKY);
         }
         if overdue.is_empty() {
@@ -76,7 +78,10 @@ impl<L: Ledger> Core<L> {
             return;
         }
 
-        self.next_repeat = now.saturating_add(self.limits.overdue);
+        self.next_repeat = now.saturating_add(in_transit.min(self.limits.overdue));
+        if is_regular {
+            self.repeated_at = Some(now);
+        }
         let knows_primary = !self.replica.is_retired() && !self.replica.is_left_out();
         // No copy is under way if the entry's sender has no link, so the primary gets that one even over a slow link.
         let sender = self.pool.account_of(&overdue[0].0).filter(|account| *account != self.own_account());
