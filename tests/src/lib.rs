@@ -43,4 +43,4 @@ pub use process::{Finished, Node, Process, binary, command, finish, jurat, jurat
 pub use relay::Relay;
 pub use skipping::skip;
 pub use tiled_log::{ATTESTED, TILED_ORIGIN, TiledLog, tiled_policy};
-pub use wait::{PATIENCE, until, until_true};
+pub use wait::{PATIENCE, until, until_stored, until_true};

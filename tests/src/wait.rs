@@ -1,6 +1,8 @@
 //! Waits for conditions, with a deadline. No suite waits for a fixed time.
 
 use std::{
+    fs,
+    path::Path,
     thread,
     time::{Duration, Instant},
 };
@@ -41,4 +43,11 @@ pub(crate) fn until_within<T>(
 #[track_caller]
 pub fn until_true(what: &str, mut look: impl FnMut() -> bool) {
     until(what, || if look() { Ok(()) } else { Err("it is not so".into()) });
+}
+
+/// Waits until a node's directory has a log of this size. The directory is seconds behind the node's receipts.
+#[track_caller]
+pub fn until_stored(node: &Path, size: u64) {
+    let stored = || fs::read_to_string(node.join("data/log/checkpoint")).ok()?.lines().nth(1)?.parse().ok();
+    until_true("the log to be stored", || stored() == Some(size));
 }

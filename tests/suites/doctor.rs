@@ -240,7 +240,7 @@ fn a_fork_can_not_be_overlooked() {
     assert!(http.get("/metrics").unwrap().text().contains("jurat_mirror_forks{log=\"log.example/other\"} 1"));
     let status = jurat(["status", "--node", alone.made["http"].as_str().unwrap()]);
     assert!(status.success().stdout.contains("ALARM"), "{status:?}");
-    assert_wrong(&doctor(&dir), "evidence", "1 files");
+    assert_wrong(&doctor(&dir), "evidence", "1 file that proves");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use std::{
 
 use jurat_attest::{Attester, Claim, Council, Failure, Photo, Signer, Warning};
 use jurat_photo::{Area, internal::Drawing};
-use jurat_tests::{Finished, Http, Node, Ports, binary, command, finish, path, until_true};
+use jurat_tests::{Finished, Http, Node, Ports, binary, command, finish, path, until_stored, until_true};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -106,13 +106,6 @@ impl Desk {
 
     fn size(&self) -> u64 {
         http(&self.ports).get("/status").unwrap().json()["log_size"].as_u64().unwrap()
-    }
-
-    /// Waits until the node's directory has all entries, which it gets seconds after their receipts.
-    fn until_stored(&self) {
-        let stored =
-            || fs::read_to_string(self.at("lab/data/log/checkpoint")).ok()?.lines().nth(1)?.parse().ok();
-        until_true("the log to be stored", || stored() == Some(self.size()));
     }
 
     fn until_lists_are_published(&self) {
@@ -231,7 +224,7 @@ fn all_sizes_share_one_fate() {
     desk.run("attest --photo a.png --rendition a-t.png --key stranger.key -o elsewhere/").success();
     desk.run("attest a.png --finding staged -o finding.jurat").success();
     desk.run("pack a-s.png -o after.zip").success();
-    desk.until_stored();
+    until_stored(&desk.at("lab"), desk.size());
     for what in ["a-s.png --online", "a-s.png --registry lab", "--pack after.zip"] {
         assert_eq!(desk.outcome(what), "disputed", "{what}");
     }

@@ -1,6 +1,7 @@
 //! Types for the other crates of this workspace. Their JSON is stable, but their Rust names may change.
 
 mod collusion;
+pub mod counts;
 mod photos;
 mod records;
 mod redactions;

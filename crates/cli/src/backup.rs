@@ -17,6 +17,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
@@ -245,8 +246,7 @@ fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<C
 fn describe(saved: &Saved) -> String {
     let entries = match saved.log_size {
         Some(0) => ", without entries: make another once the log has some".into(),
-        Some(1) => ", with 1 entry".into(),
-        Some(size) => format!(", with {size} entries"),
+        Some(size) => format!(", with {}", counts::entries(size)),
         None => String::new(),
     };
     let key = match (saved.sealed, saved.key_checked) {

@@ -1,7 +1,7 @@
 //! `jurat collusion`
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::WholeCollusionReport;
+use jurat_api::internal::{WholeCollusionReport, counts};
 use jurat_client::registry_json::{
     AsOf, CollusionReport, PartnerReport, Query, ReciprocityReport, RiskAnswer,
 };
@@ -80,15 +80,19 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 
 fn describe(report: &AsOf<WholeCollusionReport>) -> String {
     let CollusionReport { federations, window_days, health, rings } = &report.answer.report;
-    let mut text =
-        format!("{health}: {federations} federations over {window_days} days, {} rings", rings.len());
+    let mut text = format!(
+        "{health}: {} over {}, {}",
+        counts::counted(federations, "federation", "federations"),
+        counts::counted(window_days, "day", "days"),
+        counts::counted(rings.len(), "ring", "rings")
+    );
     for pair @ (one, other) in rings {
         text += &format!("\n  {one} and {other} flag each other");
         if report.answer.behind_strangers.contains(pair) {
             text += " if the strangers in their deals are ignored; their proposals are not refused";
         }
     }
-    text + &format!("\nas of {} entries, {}", report.log_size, report.time)
+    text + &format!("\nas of {}, {}", counts::entries(report.log_size), report.time)
 }
 
 fn describe_partners(report: &ReciprocityReport) -> String {

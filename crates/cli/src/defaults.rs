@@ -81,7 +81,8 @@ impl Defaults {
             Err(failure) => failure,
         };
         match typed.path.as_str() {
-            "verify" if !typed.asks_for_help() => {
+            _ if typed.only_describes() => {}
+            "verify" => {
                 let reason = names::printable(&without_values(failure.message()));
                 let advice = "nothing was verified: mend your settings, or do without them with JURAT_CONFIG=/dev/null";
                 return Err(clap::Error::raw(ErrorKind::Io, format!("{reason}\n{advice}\n")));

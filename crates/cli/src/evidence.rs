@@ -12,6 +12,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use jurat_api::internal::counts;
 use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_pbft::Evidence;
@@ -251,10 +252,10 @@ fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
     let is_one = |there: &[u8]| ForkEvidence::parse(there).is_ok();
     files::write_result(&arguments.out, evidence.to_string().as_bytes(), "evidence of a fork", is_one)?;
     output.say(&format!(
-        "{}: {} shows two roots for {} entries; 'jurat evidence verify' says who signed both",
+        "{}: {} shows two roots for {}; 'jurat evidence verify' says who signed both",
         names::shown(&arguments.out),
         evidence.smaller().origin(),
-        evidence.smaller().size()
+        counts::entries(evidence.smaller().size())
     ));
     Ok(())
 }

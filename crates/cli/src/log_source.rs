@@ -6,6 +6,8 @@ use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     sync::Arc,
+    thread,
+    time::Duration,
 };
 
 use clap::Args;
@@ -26,6 +28,11 @@ use crate::{
     output::Output,
     signers::{self, SignerArguments},
 };
+
+/// Number of looks for entries that a node has not stored yet. A busy node stores its log every 10 seconds.
+const LOOKS: u32 = 150;
+/// Time between two looks.
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// Arguments that select a log, and how much of it.
 #[derive(Debug, Args)]
@@ -98,6 +105,22 @@ impl LogArguments {
         };
         anchor.map(|anchor| anchor.endorse(&note)).transpose()?;
         OpenedLog::new(source, &latest, note)
+    }
+
+    /// Gives a running node some seconds to store a log of this size. It is no failure if the entries don't come.
+    pub(crate) fn await_size(
+        &self,
+        size: u64,
+        may_go_on: impl Fn() -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        for _ in 0..LOOKS {
+            if self.open(None).map_or(0, |log| log.size().value()) >= size {
+                break;
+            }
+            may_go_on()?;
+            thread::sleep(PAUSE);
+        }
+        Ok(())
     }
 
     /// Opens the log. The named policy or council must accept its checkpoint.

@@ -8,6 +8,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use jurat_api::internal::counts;
 use jurat_client::{
     internal::without_passwords,
     outgoing::{Outgoing, OutgoingConfig},
@@ -497,7 +498,7 @@ fn describe(shown: &Shown) -> String {
         text += &format!("\n  source    {source}");
     }
     match (&shown.log_size, &shown.root) {
-        (Some(size), Some(root)) => text += &format!("\n  verified  {size} entries, root {root}"),
+        (Some(size), Some(root)) => text += &format!("\n  verified  {}, root {root}", counts::entries(size)),
         _ => text += "\n  verified  nothing yet",
     }
     text += &describe_age(shown.unchanged_since.as_deref());
@@ -513,7 +514,7 @@ fn describe(shown: &Shown) -> String {
 
 fn describe_synced(log: &LogShown) -> String {
     let mut text = match log.log_size {
-        Some(size) => format!("{}: {size} entries", log.origin),
+        Some(size) => format!("{}: {}", log.origin, counts::entries(size)),
         None => format!("{}: nothing yet", log.origin),
     };
     if let Some(error) = &log.error {

@@ -8,6 +8,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum};
+use jurat_api::internal::counts;
 use jurat_client::{
     internal::{check_private_url, without_passwords},
     time::rfc3339,
@@ -436,7 +437,7 @@ impl Shown {
             text += &format!("\n  last success  {time}");
         }
         if let Some(lag) = self.lag {
-            text += &format!("\n  lag           {lag} entries");
+            text += &format!("\n  lag           {}", counts::entries(lag));
         }
         if let Some(error) = &self.last_error {
             text += &format!("\n  last error    {error} ({} in a row)", self.failures);

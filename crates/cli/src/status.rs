@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::{NodeStatus, Trouble, Urgency};
+use jurat_api::internal::{NodeStatus, Trouble, Urgency, counts};
 use jurat_server::{
     Config, FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status,
     internal::problems_of_status,
@@ -103,14 +103,14 @@ fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
         return describe_follower(status, following);
     }
     let mut text = format!(
-        "{} ({}) of {}, version {}{}\n  log        {} entries, {} certified, {} waiting\n  root       {}\n  \
+        "{} ({}) of {}, version {}{}\n  log        {}, {} certified, {} waiting\n  root       {}\n  \
          consensus  epoch {}, view {}{}, sequence {} (watermarks {} and {}), primary {}\n",
         status.name,
         status.role,
         status.origin,
         describe_version(status),
         status.network.as_ref().map_or_else(String::new, |network| format!("\n  network    {network}")),
-        status.log_size,
+        counts::entries(status.log_size),
         status.certified_size,
         status.waiting_entries,
         status.root,
@@ -203,7 +203,7 @@ fn describe_member(member: &MemberStatus) -> String {
 }
 
 fn describe_publishing(publishing: &PublishingStatus) -> String {
-    let size = publishing.log_size.map_or("nothing yet".into(), |size| format!("{size} entries"));
+    let size = publishing.log_size.map_or("nothing yet".into(), counts::entries);
     format!("\n  published  {size} at {}", publishing.to)
 }
 
@@ -211,17 +211,22 @@ fn describe_follower(status: &Status, following: &FollowingStatus) -> String {
     let lag = match following.lag {
         None => "no source has answered yet".into(),
         Some(0) => "up to date".into(),
-        Some(lag) => format!("{lag} entries behind"),
+        Some(lag) => format!("{} behind", counts::entries(lag)),
     };
     let verified = following.last_success.as_deref().unwrap_or("never since the start");
     let mut text = format!(
-        "{} (follower) of {}, version {}\n  log        {} entries, {} certified, {lag}\n  root       {}\n  verified   {verified}",
-        status.name, status.origin, status.version, status.log_size, status.certified_size, status.root
+        "{} (follower) of {}, version {}\n  log        {}, {} certified, {lag}\n  root       {}\n  verified   {verified}",
+        status.name,
+        status.origin,
+        status.version,
+        counts::entries(status.log_size),
+        status.certified_size,
+        status.root
     );
     for source in &following.sources {
         let found = match (&source.last_error, source.log_size) {
             (Some(error), _) => error.clone(),
-            (None, Some(size)) => format!("{size} entries"),
+            (None, Some(size)) => counts::entries(size),
             (None, None) => "not asked yet".into(),
         };
         text += &format!("\n  source     {}: {found}", source.source);

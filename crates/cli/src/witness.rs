@@ -5,6 +5,7 @@ mod ask;
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand};
+use jurat_api::internal::counts;
 use jurat_client::time::rfc3339_seconds;
 use jurat_log::{Checkpoint, Cosignature, Note, Origin, internal::LogKey};
 use jurat_server::Config;
@@ -199,7 +200,7 @@ fn describe(shown: &Shown) -> String {
     }
     match (&shown.log_size, &shown.root, &shown.time) {
         (Some(size), Some(root), Some(time)) => {
-            text += &format!("\n  cosigned  {size} entries, root {root}, at {time}");
+            text += &format!("\n  cosigned  {}, root {root}, at {time}", counts::entries(size));
         }
         _ => text += "\n  cosigned  nothing yet",
     }

@@ -8,6 +8,10 @@ use jurat_store::{BulletinStore, Journal, LogStore, MirrorDir, StdFs};
 
 use super::Config;
 
+/// The end of the advice about a file of the mail. A start destroys keys and attachments that only the file needed.
+const UNLESS_STARTED: &str = "before the node starts. Once it has started, that is too late: have the node removed from its \
+    gates and invited again; the log is not affected";
+
 /// A description of missing or damaged data, with advice.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Loss {
@@ -57,9 +61,8 @@ pub fn losses(config: &Config) -> Vec<Loss> {
         }));
         if BulletinStore::is_outdated(data) {
             losses.push(Loss::Messages(format!(
-                "{} is an old one, without the latest messages and states of gates: put the current file back before \
-                 the node starts. Without it, have the node removed from its gates and invited again; the log is not \
-                 affected",
+                "{} is an old one, without the latest messages and states of gates: put the current file back \
+                 {UNLESS_STARTED}",
                 data.join("bulletins.redb").display()
             )));
         }
@@ -73,8 +76,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
         };
         losses.extend(lost.map(|(name, content)| {
             Loss::Messages(format!(
-                "{} is missing, and with it {content}: put it back before the node starts. Without it, have the node \
-                 removed from its gates and invited again; the log is not affected",
+                "{} is missing, and with it {content}: put it back {UNLESS_STARTED}",
                 data.join(name).display()
             ))
         }));

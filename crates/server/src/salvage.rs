@@ -13,6 +13,7 @@ use std::{
 };
 
 pub use import::LogCopy;
+use jurat_api::internal::counts;
 use jurat_crypto::{Digest, NetworkId, Vkey};
 use jurat_engine::{Clock, StoredLedger};
 use jurat_log::{Checkpoint, TreeSize};
@@ -212,8 +213,8 @@ fn check_contains(log: &StoredLedger, trees: impl Iterator<Item = (u64, Digest)>
     let missed = trees.filter(|(size, root)| root_at(*size) != Some(*root)).map(|(size, _)| size).max();
     let Some(missed) = missed else { return Ok(()) };
     Err(RunError::Stopped(format!(
-        "the log has {} entries, and {}",
-        log.head().0,
+        "the log has {}, and {}",
+        counts::entries(log.head().0),
         Absence::Unrecoverable(missed)
     )))
 }

@@ -28,6 +28,9 @@ pub fn receipt_path(file: &Path) -> PathBuf {
 
 /// Returns the failure for a file that can't be read.
 pub fn unreadable(path: &Path, error: &io::Error) -> Failure {
+    if error.kind() == io::ErrorKind::NotFound && path.to_str().is_some_and(digests::is_mistyped_digest) {
+        return Failure::Unreachable(digests::not_file_or_digest(path));
+    }
     Failure::Unreachable(format!("can't read {}: {error}", path.display()))
 }
 

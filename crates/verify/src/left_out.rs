@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use jurat_api::internal::counts;
+
 use crate::names;
 
 /// Maximum number of skipped files that are listed by name.
@@ -32,8 +34,7 @@ impl LeftOut {
         }
         match self.receipts {
             0 => {}
-            1 => parts.push("1 receipt".into()),
-            receipts => parts.push(format!("{receipts} receipts")),
+            receipts => parts.push(counts::counted(receipts, "receipt", "receipts")),
         }
         (!parts.is_empty()).then(|| format!("left out: {}", parts.join(", ")))
     }

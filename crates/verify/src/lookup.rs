@@ -14,6 +14,7 @@ use std::{
 };
 
 use jurat_api::{
+    internal::counts,
     registry_json::{AsOf, KeyShown},
     time::rfc3339_seconds,
 };
@@ -164,9 +165,9 @@ impl Lookup {
         }
         (self.size() < receipt.size().value()).then(|| {
             format!(
-                "the log ends with {} entries, before the receipt with {}: bring the copy up to date, or name \
+                "the log ends with {}, before the receipt with {}: bring the copy up to date, or name \
                  another source",
-                self.size(),
+                counts::entries(self.size()),
                 receipt.size()
             )
         })

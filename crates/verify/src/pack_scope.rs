@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use jurat_api::internal::RedactedEntry;
+use jurat_api::internal::{RedactedEntry, counts};
 use serde::Serialize;
 
 use crate::{Failure, manifest::NOT_DISCOVERED, names};
@@ -61,7 +61,7 @@ impl fmt::Display for PackScope {
 
         let extent = if self.is_complete() { "complete" } else { "INCOMPLETE" };
         let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
-        write(extent, &format!("{as_of}when {} had {} entries", self.origin, self.log_size))?;
+        write(extent, &format!("{as_of}when {} had {}", self.origin, counts::entries(self.log_size)))?;
         if !self.has_keys {
             write("NOT SHOWN", "whether a key was stolen, or whose it is: the pack has no records of keys")?;
         }

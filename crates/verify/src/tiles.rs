@@ -5,6 +5,7 @@ mod layout;
 pub(crate) mod redactions;
 pub(crate) mod scan;
 
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, TILE_WIDTH,
@@ -134,10 +135,23 @@ impl OpenedLog {
 
     /// Checks that the log has at least `size` entries.
     pub fn size_within(&self, size: u64) -> Result<TreeSize, Failure> {
-        TreeSize::new(size)
-            .ok()
-            .filter(|size| *size <= self.size())
-            .ok_or_else(|| Failure::False(format!("the log has {} entries at this checkpoint", self.size())))
+        if let Some(size) = TreeSize::new(size).ok().filter(|size| *size <= self.size()) {
+            return Ok(size);
+        }
+
+        let has = format!("the log has {} at this checkpoint", counts::entries(self.size()));
+        if self.awaits_witnesses(size) {
+            return Err(Failure::Unreachable(format!(
+                "{has}; the node has more, and waits for its witnesses to cosign them: try again"
+            )));
+        }
+        Err(Failure::False(has))
+    }
+
+    /// Returns true if the source says that the council has certified a size that its served checkpoint doesn't reach.
+    fn awaits_witnesses(&self, size: u64) -> bool {
+        let certified = || parse(&self.source.clone().certified()?).ok();
+        self.reader.size().value() < size && certified().is_some_and(|later| size <= later.size().value())
     }
 
     /// Returns an entry, checked against the checkpoint.

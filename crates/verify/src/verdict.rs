@@ -15,7 +15,7 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_api::time::rfc3339_seconds;
+use jurat_api::{internal::counts, time::rfc3339_seconds};
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, UnixMillis};
 
@@ -140,8 +140,8 @@ impl Verifier {
         let Some(pack) = &case.pack else { return Ok(()) };
         if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
             return Err(Failure::Unreachable(format!(
-                "the log ends with {} entries, before the pack with {}: bring the copy up to date, or name another source",
-                lookup.size(),
+                "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",
+                counts::entries(lookup.size()),
                 pack.size()
             )));
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jurat_api::internal::counts;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     Attestation, Entry, Receipt, SearchTerm, Subject,
@@ -18,11 +19,6 @@ use crate::{
 
 /// The mark of a fact that a lying node could have invented.
 pub(crate) const NODES_WORD: &str = " (the node's word)";
-
-/// Returns a log's size in words.
-pub(crate) fn entries(size: u64) -> String {
-    if size == 1 { "1 entry".into() } else { format!("{size} entries") }
-}
 
 /// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
 #[derive(Debug)]
@@ -185,7 +181,7 @@ impl Withdrawal {
                 let as_of = self.as_of.as_ref().map(|time| format!(" as of {time},")).unwrap_or_default();
                 let text = format!(
                     "not withdrawn{as_of} when the log had {}",
-                    entries(self.log_size.unwrap_or_default())
+                    counts::entries(self.log_size.unwrap_or_default())
                 );
                 match self.ignored {
                     0 => text,

@@ -119,6 +119,9 @@ fn digests_stand_for_files_and_receipts_can_lie_elsewhere() {
     solo.attest("--checksums SUMS -o receipts").success();
     assert_eq!(solo.verify("--checksums SUMS --receipts receipts").success().json_lines().len(), 2);
     assert_eq!(solo.verify(&format!("sha256:{b} --receipts receipts")).success().json()["renamed"], false);
+    for mistyped in [solo.attest("sha256:abc"), solo.verify("SHA256:abc")] {
+        assert!((mistyped.stdout + &mistyped.stderr).contains("neither a file nor a SHA-256 digest"));
+    }
 
     solo.write("dist/a", "a");
     assert_eq!(solo.verify("dist --receipts receipts").json_lines()[1]["failed"], "file");

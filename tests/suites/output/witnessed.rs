@@ -47,7 +47,7 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
     let partner = format!("http://127.0.0.1:{}", ports.base());
     solo.run(&format!("council new ben --members 1 --origin ben.example/log --base-port {}", ports.base()))
         .success();
-    let _ben = Node::start(&[], &solo.path().join("ben/node-1"), &solo.path().join("ben.log"), |_| {});
+    let ben = Node::start(&[], &solo.path().join("ben/node-1"), &solo.path().join("ben.log"), |_| {});
     until_true("the witness", || solo.run(&format!("status --node {partner}")).code == Some(0));
 
     let own = solo.read("council/policy");
@@ -121,4 +121,14 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
         1,
         "beside --policy",
     );
+
+    // An entry that waits for the witness is not a missing one.
+    ben.stop();
+    solo.files("late");
+    let late = solo.run("attest late --key ana.key --node {node} --json").success().json()["index"]
+        .as_u64()
+        .unwrap();
+    let prove = |index: u64| solo.run(&format!("log prove {index} --log {{node}}"));
+    assert_says(&prove(late), 3, "waits for its witnesses");
+    assert_says(&prove(late + 1), 1, "there is no entry");
 }

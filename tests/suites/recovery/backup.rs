@@ -7,7 +7,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use jurat_tests::{Council, Node, Place, Ports, command, finish, until_true};
+use jurat_tests::{Council, Node, Place, Ports, command, finish, until_stored, until_true};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{assert_refused, attest, copy, run, start, until_epoch};
@@ -117,14 +117,6 @@ fn a_solo_log_never_starts_without_its_data_and_continues_from_its_backup() {
     run(&solo, "run restored --check").success();
 }
 
-/// Waits until a solo log's tiles have so many entries.
-fn until_stored(solo: &Council, size: &str) {
-    let checkpoint = solo.members()[0].dir.join("data/log/checkpoint");
-    until_true("the entries to be stored", || {
-        fs::read_to_string(&checkpoint).is_ok_and(|note| note.lines().nth(1) == Some(size))
-    });
-}
-
 #[test]
 fn a_restored_solo_log_keeps_its_dates_and_takes_a_successor() {
     let solo = Council::found_at(vec![Place::default()]);
@@ -173,7 +165,7 @@ fn a_backup_is_checked_before_it_is_named_and_afterwards() {
     let (dir, key) = (&solo.members()[0].dir, place("council/node-1/node.key"));
     start(&solo, 0);
     attest(&solo, 0, "first");
-    until_stored(&solo, "1");
+    until_stored(&solo.members()[0].dir, 1);
     let assert_no_backup = |reason: &str| {
         assert_refused(&solo, "backup council/node-1 bad", reason);
         assert!(!names(solo.dir()).iter().any(|name| name == "bad" || name.starts_with(".jurat-")));
@@ -309,7 +301,7 @@ fn a_signal_leaves_nothing_of_a_backup() {
     solo.until_answers(0);
     attest(&solo, 0, "first");
     // A backup of a log without stored entries asks the node nothing, and ends at once.
-    until_stored(&solo, "1");
+    until_stored(&solo.members()[0].dir, 1);
     let before = names(solo.dir());
 
     for signal in [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT] {

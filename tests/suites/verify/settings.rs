@@ -61,7 +61,9 @@ fn settings_that_cannot_be_read_stop_verify() {
         reader.set(slip);
         assert_refused(&reader.run(verify), 2, "config.toml");
     }
-    reader.run("verify --help").success();
+    for line in ["verify --help", "attest -h", "help verify", "--help", "--version"] {
+        assert_eq!(reader.run(line).success().stderr, "", "{line}");
+    }
 
     fs::remove_dir_all(reader.0.path("home/.config")).unwrap();
     reader.run(verify).success();

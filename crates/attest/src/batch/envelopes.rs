@@ -100,5 +100,5 @@ fn signed_by(envelope: &str, attestor: &Vkey) -> Result<Attestation, String> {
         }
     }
     let reason = wrong.map_or_else(String::new, |error| format!(": {error}"));
-    Err(format!("none of its {} signatures is by {attestor}{reason}", signatures.len()))
+    Err(format!("it has no signature by {attestor}{reason}"))
 }

@@ -122,6 +122,6 @@ fn a_bundle_of_cosign_is_refused_for_its_variant_of_ed25519() {
     let name = jurat_crypto::KeyName::new("release").ok();
     let own = PublicKey { name, ..PublicKey::read(KEY).unwrap() }.into_attestor().unwrap();
     assert!(refusal(Some(&own)).contains("Ed25519ph"));
-    assert!(refusal(Some(signer().vkey().unwrap())).contains("none of its 1 signatures"));
+    assert!(refusal(Some(signer().vkey().unwrap())).contains("has no signature by"));
     assert!(refusal(None).contains("give the attestor's vkey"));
 }

@@ -2,6 +2,7 @@
 
 use std::{fs, path::Path};
 
+use jurat_api::internal::counts;
 use jurat_server::{
     Config,
     internal::{Restored, Withheld},
@@ -14,10 +15,11 @@ use crate::{Failure, files, names, output::Output};
 pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
     let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?.0.len();
     output.complain(&format!(
-        "{} is restored from a backup of {}, which withholds {withheld} entries. It becomes the node, so it must be a copy \
+        "{} is restored from a backup of {}, which withholds {}. It becomes the node, so it must be a copy \
          of that backup",
         names::shown(dir),
-        restored.time
+        restored.time,
+        counts::entries(withheld)
     ));
     output.complain_of(since_backup(dir, config, dir));
     Ok(())

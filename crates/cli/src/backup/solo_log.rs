@@ -1,6 +1,6 @@
 //! The copy of a solo log, which no other member has: its tiles, and the batches that they lack.
 
-use std::{fs::File, io::BufWriter, path::Path, sync::Arc, thread, time::Duration};
+use std::{fs::File, io::BufWriter, path::Path, sync::Arc, time::Duration};
 
 use jurat_crypto::NetworkId;
 use jurat_server::{
@@ -17,10 +17,6 @@ use crate::{
 
 /// Time limit for the status of a node, which may be stopped.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Number of looks for entries that the node has not stored yet. A busy node stores its log every 10 seconds.
-const LOOKS: u32 = 150;
-/// Time between two looks.
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// A solo log that is being backed up.
 pub(super) struct SoloLog<'a> {
@@ -88,15 +84,8 @@ impl SoloLog<'_> {
     /// better than none.
     fn await_stored(&self) -> Result<(), Failure> {
         let certified = self.status()?.map_or(0, |status| status.certified_size);
-        let tiles = LogArguments::latest_of(self.config.data.join("log"));
-        for _ in 0..LOOKS {
-            if tiles.open(None).map_or(0, |log| log.size().value()) >= certified {
-                break;
-            }
-            self.interruption.check()?;
-            thread::sleep(PAUSE);
-        }
-        Ok(())
+        LogArguments::latest_of(self.config.data.join("log"))
+            .await_size(certified, || self.interruption.check())
     }
 
     /// Fails if the node answers although nobody uses this data. It then has other data, from a flag or a variable.

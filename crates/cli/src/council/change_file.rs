@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use data_encoding::BASE64;
+use jurat_api::internal::counts;
 use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_pbft::ReplicaId;
 use serde::{Deserialize, Serialize};
@@ -173,7 +174,10 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
     } else {
         (council.size() + change.newcomers().count()).saturating_sub(usize::from(leaves.is_some()))
     };
-    format!("{what}, when epoch {epoch} ends\n{who}  the council then has {members} members")
+    format!(
+        "{what}, when epoch {epoch} ends\n{who}  the council then has {}",
+        counts::counted(members, "member", "members")
+    )
 }
 
 /// Warns of a step that an earlier release refuses, along with the whole history.
@@ -183,16 +187,17 @@ pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHis
     }
     let joins = change.change().joins().is_some();
     let (step, release) = if change.kept_name(history).is_some() {
-        ("a member keeps its name with new keys", "4c134ca")
+        ("a member keeps its name with new keys", 2)
     } else if joins && change.change().leaves().is_some() {
-        ("a member is replaced", "8fca680")
+        ("a member is replaced", 1)
     } else if joins && change.proposal().is_some() {
-        ("a member joins by a proposal", "8fca680")
+        ("a member joins by a proposal", 1)
     } else {
         return;
     };
     output.complain(&format!(
-        "warning: programs up to release {release} can't read a history in which {step}: have readers and mirrors upgrade first"
+        "warning: programs up to release {release} can't read a history in which {step}: have readers and mirrors upgrade first; \
+         docs/upgrading.md lists the releases"
     ));
 }
 

@@ -107,7 +107,7 @@ fn newcomer_in(path: &Path, history: &CouncilHistory) -> Result<Newcomer, Failur
 /// Says who has to act before a solo log grows.
 pub(super) fn warn_of_consequences(change: &CouncilChange, history: &CouncilHistory, output: Output) {
     output.complain(
-        "warning: programs and pages up to release eb3a74d can't read a history in which a solo log grows, and go on \
+        "warning: programs and pages up to version 0.1.1 can't read a history in which a solo log grows, and go on \
          trusting its founder alone: have readers, writers, followers, mirrors and guests upgrade first",
     );
     let members = change.newcomers().filter_map(|newcomer| newcomer.member(history.genesis().origin()).ok());

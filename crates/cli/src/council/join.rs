@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::{internal::is_url, url::check_peer};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer, Seat};
@@ -196,10 +197,10 @@ pub(super) fn request(
     }
     output.result(&requested, || {
         format!(
-            "{}\nrequest: {path}\n{} members have to sign it, each with: jurat council sign {path} DIR\n\
+            "{}\nrequest: {path}\n{} to sign it, each with: jurat council sign {path} DIR\n\
              start the node before the request is submitted: jurat run {}",
             change_file::describe(&change, &history),
-            history.council().quorum(),
+            counts::counted(history.council().quorum(), "member has", "members have"),
             names::shown(&arguments.dir),
             path = names::shown(&path)
         )

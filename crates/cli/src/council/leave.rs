@@ -3,6 +3,7 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_pbft::{ChangeError, ReplicaId};
 use serde::Serialize;
@@ -63,10 +64,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     output.result(&requested, || {
         format!(
-            "{}\nrequest: {}\n{} members have to sign it, each with: jurat council sign {} DIR",
+            "{}\nrequest: {}\n{} to sign it, each with: jurat council sign {} DIR",
             change_file::describe(&change, &history),
             names::shown(&arguments.out),
-            history.council().quorum(),
+            counts::counted(history.council().quorum(), "member has", "members have"),
             names::shown(&arguments.out)
         )
     });

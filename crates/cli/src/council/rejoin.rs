@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
@@ -314,7 +315,10 @@ fn describe(prepared: &Prepared) -> String {
     let name = &prepared.name;
     let mut text = match prepared.restored_size {
         Some(size) => {
-            format!("{name} continues after {size} entries, and the log records that: start the node")
+            format!(
+                "{name} continues after {}, and the log records that: start the node",
+                counts::entries(size)
+            )
         }
         None => describe_rejoin(name, prepared.disaster),
     };
@@ -325,7 +329,7 @@ fn describe(prepared: &Prepared) -> String {
         );
     }
     if prepared.minimum_size > 0 {
-        text += &format!("\n  minimum    {} entries", prepared.minimum_size);
+        text += &format!("\n  minimum    {}", counts::entries(prepared.minimum_size));
     }
     if let Some(aside) = &prepared.set_aside {
         text += &format!("\n  set aside  {aside}");

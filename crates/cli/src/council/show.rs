@@ -3,6 +3,7 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_member::CouncilHistory;
 use jurat_trust::ProposalId;
 use serde::Serialize;
@@ -160,13 +161,13 @@ fn shown(history: &CouncilHistory) -> Shown {
 
 fn describe(shown: &Shown) -> String {
     let mut text = format!(
-        "council of {}\n  network  {}, in words:{}\n  epoch    {}: {} members, {} decide\n",
+        "council of {}\n  network  {}, in words:{}\n  epoch    {}: {}, {}\n",
         shown.origin,
         shown.network,
         in_lines(&shown.words),
         shown.epoch,
-        shown.members.len(),
-        shown.quorum
+        counts::counted(shown.members.len(), "member", "members"),
+        counts::counted(shown.quorum, "decides", "decide")
     );
     for member in &shown.members {
         let http = member.http.as_deref().unwrap_or_default();

@@ -46,6 +46,12 @@ impl<'a> Typed<'a> {
         self.words[..self.end()].iter().any(|word| word == "--help" || word == "-h")
     }
 
+    /// Returns true if the program will only print a help or its version, for which it needs no settings.
+    pub(super) fn only_describes(&self) -> bool {
+        // Without a command, the program prints its version or its list of commands.
+        self.asks_for_help() || self.path.is_empty() || self.path.starts_with("help")
+    }
+
     pub(super) fn has_any(&self, flags: &[&str]) -> bool {
         flags.iter().any(|flag| self.has(flag))
     }

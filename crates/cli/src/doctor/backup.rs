@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_api::internal::Urgency;
+use jurat_api::internal::{Urgency, counts};
 use jurat_server::internal::Restored;
 use zeroize::Zeroizing;
 
@@ -53,7 +53,7 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
             0 => Urgency::Note
                 .of("log", "it has no entries, so it restores the log only with --reach", "make a new backup")
                 .into(),
-            size => Finding::ok("log", format!("all {size} entries are sound")),
+            size => Finding::ok("log", format!("{} sound", counts::counted(size, "entry is", "entries are"))),
         }
     }));
     let doubts = examined.doubts().into_iter();

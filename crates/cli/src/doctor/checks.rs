@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::Trouble;
+use jurat_api::internal::{Trouble, counts};
 use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::{CouncilHistory, Limits};
@@ -338,8 +338,8 @@ fn evidence(config: &Config) -> Finding {
         Some(first) => Finding::wrong(
             "evidence",
             format!(
-                "{} files that prove a fork or a member's contradiction, such as {}",
-                found.len(),
+                "{} a fork or a member's contradiction, such as {}",
+                counts::counted(found.len(), "file that proves", "files that prove"),
                 names::shown(first)
             ),
             "'jurat evidence show' says whose; send it to all who rely on the log",

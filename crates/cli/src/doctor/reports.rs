@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_api::internal::Trouble;
+use jurat_api::internal::{Trouble, counts};
 use jurat_server::{Config, Status, internal::last_stop};
 
 use super::Finding;
@@ -15,8 +15,8 @@ pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
         for source in &following.sources {
             let name = &source.source;
             if !problems.iter().any(|problem| problem.check == "source" && problem.found.starts_with(name)) {
-                let size = source.log_size.map_or("shown no".into(), |size| size.to_string());
-                findings.push(Finding::ok("source", format!("{name} has {size} entries")));
+                let size = source.log_size.map_or("shown no entries".into(), counts::entries);
+                findings.push(Finding::ok("source", format!("{name} has {size}")));
             }
         }
     } else if problems.iter().all(|problem| problem.check != "council") {
@@ -28,7 +28,7 @@ pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
     }
     if let Some(publishing) = status.publishing.as_ref().filter(|publishing| publishing.last_error.is_none())
     {
-        let found = format!("{} entries at {}", publishing.log_size.unwrap_or(0), publishing.to);
+        let found = format!("{} at {}", counts::entries(publishing.log_size.unwrap_or(0)), publishing.to);
         findings.push(Finding::ok("publishing", found));
     }
 

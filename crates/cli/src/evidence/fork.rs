@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use jurat_api::internal::counts;
 use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, NoteKey, Policy, internal::LogKey};
 use serde::Serialize;
 
@@ -81,7 +82,7 @@ impl super::Description for Fork {
         let verdict = if self.verified { "has forked" } else { "has forked, it says; nothing was verified" };
         let mut text = format!("{}: {} {verdict}", names::shown(&self.file), self.origin);
         for side in &self.checkpoints {
-            text += &format!("\n  {} entries, root {}", side.log_size, side.root);
+            text += &format!("\n  {}, root {}", counts::entries(side.log_size), side.root);
             if let Some(signers) = &side.signers {
                 text += ", signed by";
                 for signer in signers {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use jurat_api::internal::counts;
 use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord};
 use jurat_member::{CouncilHistory, Seat};
 use jurat_verify::internal::Signers;
@@ -18,7 +19,8 @@ pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Signers)
     if let Signers::Council(history) = trust {
         for (side, keys) in sides.into_iter().zip([&signers.smaller, &signers.larger]) {
             if !members_for(history, side).any(|seat| keys.contains(&seat.member.log.clone().into())) {
-                let reason = format!("no signer was a member when the log had {} entries", side.size());
+                let reason =
+                    format!("no signer was a member when the log had {}", counts::entries(side.size()));
                 return Err(proves(file, "no fork", &reason));
             }
         }

@@ -8,6 +8,7 @@ use std::{
     sync::Arc,
 };
 
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, LeafIndex, Note, PagedSubjects, SearchTerm, SubjectBatch, SubjectCache, SubjectPages,
@@ -82,11 +83,13 @@ impl Description for FalseMap {
         let signed = self.signed_subjects.as_deref().unwrap_or("a malformed line");
         match &self.true_subjects {
             None => format!(
-                "{file}: a checkpoint of {origin} for {log_size} entries; nothing was verified\n  subject map  {signed}"
+                "{file}: a checkpoint of {origin} for {}; nothing was verified\n  subject map  {signed}",
+                counts::entries(log_size)
             ),
             Some(root) => format!(
-                "{file}: {origin} has signed a false subject map for {log_size} entries\n  signed map  {signed}\n  \
+                "{file}: {origin} has signed a false subject map for {}\n  signed map  {signed}\n  \
                  true map    {root}\n  signed by\n    {}",
+                counts::entries(log_size),
                 self.signers.join("\n    ")
             ),
         }

@@ -1,6 +1,7 @@
 //! `jurat federation show`
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::registry_json::{AsOf, FederationShown, KeyShown, Query};
 use jurat_trust::FederationId;
 use serde::Serialize;
@@ -128,7 +129,7 @@ fn describe(
     for evidence in &federation.evidence {
         text += &format!("\n  quarantined for evidence {evidence}");
     }
-    text + &format!("\nas of {} entries, {}", shown.log_size, shown.time)
+    text + &format!("\nas of {}, {}", counts::entries(shown.log_size), shown.time)
 }
 
 fn describe_attestors(attestors: &[KeyShown], names: &KeyNames) -> String {

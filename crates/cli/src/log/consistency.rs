@@ -2,6 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
+use jurat_api::internal::counts;
 use jurat_log::{ConsistencyProof, tree_root};
 use serde::Serialize;
 
@@ -62,7 +63,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         hashes: proof.hashes().iter().map(ToString::to_string).collect(),
     };
     output.result(&shown, || {
-        let mut text = format!("{old} entries  root {old_root}\n{new} entries  root {new_root}");
+        let mut text =
+            format!("{}  root {old_root}\n{}  root {new_root}", counts::entries(old), counts::entries(new));
         for hash in proof.hashes() {
             text += &format!("\n{}", BASE64.encode(hash.as_bytes()));
         }

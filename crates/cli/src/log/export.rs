@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_log::{RightEdge, TileCoord, TileKind, internal::redacted_path, push_entry};
 use serde::Serialize;
 
@@ -58,9 +59,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })?;
     output.result(&exported, || {
         format!(
-            "{}: {} entries of {}, root {}",
+            "{}: {} of {}, root {}",
             names::shown(out),
-            exported.log_size,
+            counts::entries(exported.log_size),
             exported.origin,
             exported.root
         )

@@ -5,6 +5,7 @@ mod other_copy;
 use std::{path::PathBuf, sync::Arc};
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
@@ -179,8 +180,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         0 => Ok(()),
         1 => Err(Failure::False(format!("the log is damaged, 1 finding; {advice}"))),
         found => Err(Failure::False(format!(
-            "the log is damaged, {} findings; {advice}",
-            found as u64 + report.more
+            "the log is damaged, {}; {advice}",
+            counts::counted(found as u64 + report.more, "finding", "findings")
         ))),
     }
 }
@@ -229,9 +230,9 @@ fn check_checkpoint(
 
 fn describe(report: &Report) -> String {
     let mut text = format!(
-        "{}\n  log          {} entries\n  root         {}\n  checkpoints  {} checked",
+        "{}\n  log          {}\n  root         {}\n  checkpoints  {} checked",
         names::shown(&report.data),
-        report.log_size,
+        counts::entries(report.log_size),
         report.root,
         report.checkpoints
     );

@@ -5,6 +5,7 @@ mod plan;
 use std::{collections::BTreeSet, ffi::OsString, time::Duration};
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::withdrawal_subject};
 use jurat_verify::{Anchor, internal::Replayed};
@@ -100,17 +101,24 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let imported = import.imported;
     output.result(&imported, || {
         format!(
-            "{} attestations are in the log of {} entries at {client}; {} refused, {} left out, {} entries skipped",
-            imported.attestations - imported.refused - imported.left_out,
-            imported.log_size,
+            "{} in the log of {} at {client}; {} refused, {} left out, {} skipped",
+            counts::counted(
+                imported.attestations - imported.refused - imported.left_out,
+                "attestation is",
+                "attestations are"
+            ),
+            counts::entries(imported.log_size),
             imported.refused,
             imported.left_out,
-            imported.skipped
+            counts::entries(imported.skipped)
         )
     });
     match imported.refused {
         0 => Ok(()),
-        refused => Err(Failure::False(format!("{refused} attestations were refused"))),
+        refused => Err(Failure::False(format!(
+            "{} refused",
+            counts::counted(refused, "attestation was", "attestations were")
+        ))),
     }
 }
 

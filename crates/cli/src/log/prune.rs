@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_log::{TileCoord, internal::redacted_path};
 use serde::Serialize;
 
@@ -70,9 +71,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Pruned { dir: dir.clone(), log_size: log.size().value(), minimum_index: minimum.value(), removed };
     output.result(&pruned, || {
         format!(
-            "{}: {removed} files removed before entry {minimum}; the log has {} entries",
+            "{}: {} removed before entry {minimum}; the log has {}",
             names::shown(dir),
-            log.size()
+            counts::counted(removed, "file", "files"),
+            counts::entries(log.size())
         )
     });
     Ok(())

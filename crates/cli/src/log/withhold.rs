@@ -3,8 +3,6 @@
 use std::{
     fs::File,
     path::{Path, PathBuf},
-    thread,
-    time::Duration,
 };
 
 use clap::Args;
@@ -17,15 +15,10 @@ use serde::Serialize;
 
 use crate::{
     Failure, files,
-    log_source::{LogArguments, OpenedLog, redactions::warn_of_tile_readers},
+    log_source::{LogArguments, redactions::warn_of_tile_readers},
     names,
     output::Output,
 };
-
-/// Number of looks for an entry that the node may not have stored yet. A busy node stores its log every 10 seconds.
-const LOOKS: u32 = 48;
-/// Time between two looks.
-const PAUSE: Duration = Duration::from_millis(250);
 
 /// Stop serving one entry from your node and its published copy, with a public reason
 #[derive(Debug, Args)]
@@ -100,15 +93,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Fails unless the node's log has the entry, and it may be withheld.
 fn check_entry(dir: &Path, index: u64) -> Result<(), Failure> {
-    let open = || LogArguments::latest_of(dir).open(None);
-    for _ in 0..LOOKS {
-        if open().is_ok_and(|log: OpenedLog| index < log.size().value()) {
-            break;
-        }
-        thread::sleep(PAUSE);
-    }
+    let tiles = LogArguments::latest_of(dir);
+    tiles.await_size(index.saturating_add(1), || Ok(()))?;
 
-    let log = open()?;
+    let log = tiles.open(None)?;
     let entry = log.entry(index)?;
     if let Some(erased) = log.redaction(&entry) {
         return Err(Failure::False(format!("{erased} already")));

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use jurat_api::internal::counts;
 use jurat_server::internal::{Health, ReaderAnswer, ReaderRequest};
 
 use super::{ask_reader, is_absent, is_older, other_answer};
@@ -47,14 +48,14 @@ pub(crate) fn warnings(health: &Health) -> Vec<String> {
         (health.unsent_files, "file", "files"),
     ];
     let unsent: Vec<_> =
-        unsent.into_iter().filter_map(|(count, one, many)| counted(count, one, many)).collect();
+        unsent.into_iter().filter_map(|(count, one, many)| if_any(count, one, many)).collect();
     if !unsent.is_empty() {
         lines.push(format!("still to be sent, so keep the node running: {}", unsent.join("; ")));
     }
 
     let unseen = health.losses.iter().filter(|loss| !loss.seen).count();
     lines.extend(
-        counted(unseen, "loss", "losses").map(|losses| format!("{losses} of mail: see `jurat dm inbox`")),
+        if_any(unseen, "loss", "losses").map(|losses| format!("{losses} of mail: see `jurat dm inbox`")),
     );
     lines
 }
@@ -66,6 +67,6 @@ pub(crate) fn last_contact(health: &Health) -> String {
     }
 }
 
-fn counted(count: usize, one: &str, many: &str) -> Option<String> {
-    (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }))
+fn if_any(count: usize, one: &str, many: &str) -> Option<String> {
+    (count > 0).then(|| counts::counted(count, one, many))
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
+use jurat_api::internal::counts;
 use jurat_client::registry_json::{
     AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
 };
@@ -227,5 +228,9 @@ fn describe(checked: &Checked) -> String {
     for risk in &checked.risks {
         text += &format!("\n  {}", describe_risk(risk));
     }
-    text + &format!("\nas of {} entries, {}", checked.requirements.log_size, checked.requirements.time)
+    text + &format!(
+        "\nas of {}, {}",
+        counts::entries(checked.requirements.log_size),
+        checked.requirements.time
+    )
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
+use jurat_api::internal::counts;
 use jurat_client::registry_json::{AsOf, ProposalShown, Query};
 use jurat_crypto::Digest;
 use jurat_trust::{Action, FederationId, Outcome, TeamId};
@@ -68,7 +69,7 @@ fn describe(shown: &AsOf<ProposalShown>, ballots: &str) -> String {
     if let Some(rejection) = &proposal.rejection {
         text += &format!("\n  {} rejected at {}", rejection.federation, rejection.at);
     }
-    text + &format!("\nas of {} entries, {}", shown.log_size, shown.time)
+    text + &format!("\nas of {}, {}", counts::entries(shown.log_size), shown.time)
 }
 
 /// Names the teams that signed beside a federation, if any did.

@@ -1,6 +1,7 @@
 //! `jurat registry show`
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::registry_json::{AsOf, Query, Summary};
 use jurat_trust::FederationId;
 
@@ -30,9 +31,10 @@ pub(super) fn describe(summary: &AsOf<Summary>) -> String {
     let AsOf { log_size, root, time, answer } = summary;
     let council: Vec<&str> = answer.council.iter().map(FederationId::as_str).collect();
     format!(
-        "registry of network {}\n  log          {log_size} entries, root {root}\n  time         {time}\n  \
+        "registry of network {}\n  log          {}, root {root}\n  time         {time}\n  \
          federations  {}\n  trust        {}\n  proposals    {}\n  council      {}\n  rules        version {}\n  digest       {}",
         answer.network,
+        counts::entries(log_size),
         answer.federations,
         answer.trusts,
         answer.proposals,

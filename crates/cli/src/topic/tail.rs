@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::bulletin_json::BulletinJson;
 use serde_json::Value;
 
@@ -50,7 +51,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             let Some(data) = line.strip_prefix("data: ") else { continue };
             let value: Value = serde_json::from_str(data).map_err(Failure::unreachable)?;
             if let Some(missed) = value.get("missed") {
-                output.complain(&format!("{missed} bulletins were missed: this command read too slowly"));
+                output.complain(&format!(
+                    "{} missed: this command read too slowly",
+                    counts::counted(missed, "bulletin was", "bulletins were")
+                ));
                 continue;
             }
             let bulletin: BulletinJson = serde_json::from_value(value).map_err(Failure::unreachable)?;

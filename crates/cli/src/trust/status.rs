@@ -1,6 +1,7 @@
 //! `jurat trust status`
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::{
     registry_json::{AsOf, BootstrapShown, Query},
     time::parse_rfc3339,
@@ -62,8 +63,8 @@ fn describe(status: &AsOf<BootstrapShown>) -> String {
     };
     let forecast = shown.forecast_for.iter().map(|time| format!(", as it would be at {time}"));
     format!(
-        "trust of {} in {}{}\n  score        {}, which another success {}\n  cap          {}: {} by age of {} days, {} by \
-         {} interactions that went well and count\n  went well    {}\n  failed       {}\n  next cap     {next}\nas of {} entries, {}",
+        "trust of {} in {}{}\n  score        {}, which another success {}\n  cap          {}: {} by age of {}, {} by \
+         {}\n  went well    {}\n  failed       {}\n  next cap     {next}\nas of {}, {}",
         shown.source,
         shown.target,
         forecast.collect::<String>(),
@@ -71,12 +72,16 @@ fn describe(status: &AsOf<BootstrapShown>) -> String {
         if shown.can_rise { "would raise" } else { "would not raise" },
         shown.effective_cap,
         shown.cap_by_age,
-        shown.age_days,
+        counts::counted(shown.age_days, "day", "days"),
         shown.cap_by_successes,
-        shown.counted,
+        counts::counted(
+            shown.counted,
+            "interaction that went well and counts",
+            "interactions that went well and count"
+        ),
         shown.successful,
         shown.failed,
-        status.log_size,
+        counts::entries(status.log_size),
         status.time
     )
 }

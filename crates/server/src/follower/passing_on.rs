@@ -4,6 +4,7 @@
 use std::sync::{Arc, atomic::Ordering};
 
 use axum::http::StatusCode;
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
 use jurat_engine::{ReceiptAnswer, verified};
 use jurat_http::{Answer, Bodies, BoxFuture, Destination, Problem, Wait, bad_signature, certified_by};
@@ -219,7 +220,7 @@ impl Following {
             if size <= reader.head().size
                 && reader.root_at(size).map_err(|error| error.to_string())? != *checkpoint.root()
             {
-                return Err(format!("the log had another root at {size} entries: it has forked"));
+                return Err(format!("the log had another root at {}: it has forked", counts::entries(size)));
             }
             Ok(checkpoint)
         };

@@ -10,7 +10,7 @@ use axum::{
     response::{IntoResponse, Response},
     routing::{get, post},
 };
-use jurat_api::internal::NodeStatus;
+use jurat_api::internal::{NodeStatus, counts};
 use jurat_crypto::Digest;
 use jurat_engine::internal::DiskSpace;
 use jurat_http::{
@@ -156,7 +156,8 @@ async fn front_page(State(following): State<Arc<Following>>, headers: HeaderMap)
     let sources = status.following.iter().flat_map(|following| &following.sources);
     let sources: String = sources.map(|source| format!("source     {}\n", source.source)).collect();
     let lag = status.following.as_ref().and_then(|following| following.lag);
-    let lag = lag.map_or("no source has answered yet".into(), |lag| format!("{lag} entries behind"));
+    let lag =
+        lag.map_or("no source has answered yet".into(), |lag| format!("{} behind", counts::entries(lag)));
     let text = format!(
         "{alarms}Jurat node {}, {} of the log {}\n\nentries    {}\nlag        {lag}\nroot       {}\n{sources}\n\
          /checkpoint  /tile/  /logs  /status  /readyz  /metrics  /openapi.json\n",

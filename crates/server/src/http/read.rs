@@ -8,6 +8,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_api::internal::counts;
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::Problem;
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
@@ -71,7 +72,10 @@ pub(crate) fn alarms(shared: &Shared) -> Vec<String> {
     let mut alarms = shared.member.detail().status.alarms.clone();
     let against = shared.member.evidence_stats.files.load(Ordering::Relaxed);
     if against > 0 {
-        alarms.push(format!("{against} files prove that a member of the council contradicted itself"));
+        alarms.push(format!(
+            "{} that a member of the council contradicted itself",
+            counts::counted(against, "file proves", "files prove")
+        ));
     }
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
@@ -85,7 +89,11 @@ pub(crate) fn fork_alarms(mirrors: &Mirrors, witness: &NodeWitness) -> Vec<Strin
     let mut alarms = Vec::new();
     for log in mirrors.shown().logs {
         if log.forks > 0 {
-            alarms.push(format!("the mirrored log {} has forked: {} files prove it", log.origin, log.forks));
+            alarms.push(format!(
+                "the mirrored log {} has forked: {} it",
+                log.origin,
+                counts::counted(log.forks, "file proves", "files prove")
+            ));
         }
         if log.damaged_peers > 0 {
             alarms.push(format!("the peer file of the log {} was damaged and is set aside", log.origin));

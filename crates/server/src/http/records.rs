@@ -12,7 +12,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::internal::{Growth, Stretch, SubmittedRecords};
+use jurat_api::internal::{Growth, Stretch, SubmittedRecords, counts};
 use jurat_http::{
     Answer, Problem,
     internal::{Lane, Reads},
@@ -167,7 +167,7 @@ fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, P
         return Err(log.pruned());
     }
     if start > log_size {
-        let detail = format!("the log has {log_size} entries");
+        let detail = format!("the log has {}", counts::entries(log_size));
         return Err(Problem::new(StatusCode::NOT_FOUND, "no such records", detail).field("start"));
     }
     // The answer may have fewer records than requested if they are long.
@@ -203,7 +203,10 @@ fn prove(reader: &LogReader, Sizes { old_size, size }: Sizes) -> Result<Growth, 
         return Err(wrong("size", "a log has fewer than 2^63 entries".into()));
     };
     if new > head || old > new {
-        let detail = format!("from {old} to {new}: the log has {head} entries, and the old size comes first");
+        let detail = format!(
+            "from {old} to {new}: the log has {}, and the old size comes first",
+            counts::entries(head)
+        );
         return Err(wrong("old_size", detail));
     }
     let failed = |error: LogError| Problem::internal(&error);

@@ -4,6 +4,7 @@ use jurat_api::{
     internal::{
         RecoveryStatus, RejoinShown, Trouble,
         Urgency::{Note, Warning, Wrong},
+        counts,
     },
     time::parse_rfc3339,
 };
@@ -86,7 +87,7 @@ fn council(status: &Status) -> Option<Trouble> {
         ),
         "newcomer" => Warning.of(
             "council",
-            format!("not a member yet; linked to {connected} members"),
+            format!("not a member yet; linked to {}", counts::counted(connected, "member", "members")),
             "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
         ),
         "former member" => Warning.of(

@@ -80,9 +80,15 @@ pub fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
     match parse_digest(what.to_str().unwrap_or_default()) {
         Ok(digest) => Ok(digest),
         Err(_) if Path::new(what).exists() => digest(Path::new(what)),
-        Err(_) => {
-            let what = names::shown(Path::new(what));
-            Err(Failure::Usage(format!("{what} is neither a file nor a SHA-256 digest of 64 hex digits")))
-        }
+        Err(_) => Err(Failure::Usage(not_file_or_digest(Path::new(what)))),
     }
+}
+
+/// Returns true if a name begins like a digest, but is none.
+pub(super) fn is_mistyped_digest(name: &str) -> bool {
+    name.to_ascii_lowercase().starts_with("sha256:") && parse_digest(name).is_err()
+}
+
+pub(super) fn not_file_or_digest(what: &Path) -> String {
+    format!("{} is neither a file nor a SHA-256 digest of 64 hex digits", names::shown(what))
 }

@@ -1,13 +1,10 @@
 //! The standing of an attestor's key: who vouches for it, and whether it was revoked.
 
-use jurat_api::registry_json::KeyShown;
+use jurat_api::{internal::counts, registry_json::KeyShown};
 use jurat_trust::{Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
-use crate::{
-    names::printable,
-    withdrawal::{NODES_WORD, entries},
-};
+use crate::{names::printable, withdrawal::NODES_WORD};
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
@@ -81,7 +78,8 @@ impl AttestorKey {
     /// Describes the standing in lines of a verdict, each with its label.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         let source = self.source();
-        let known = format!("as of {}, when the log had {}{source}", self.as_of, entries(self.log_size));
+        let known =
+            format!("as of {}, when the log had {}{source}", self.as_of, counts::entries(self.log_size));
         let voucher = self.voucher().unwrap_or_else(|| "no federation".into());
 
         let standing = match self.shown.revocation_in_words() {

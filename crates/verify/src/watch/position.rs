@@ -7,6 +7,7 @@ use std::{
     process,
 };
 
+use jurat_api::internal::counts;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{MAX_NOTE_BYTES, Origin, internal::fingerprint};
 use serde::{Deserialize, Serialize};
@@ -85,8 +86,8 @@ impl Position {
         let seen = known.as_ref().map_or(self.next, |known| known.size().value());
         if lookup.size() < seen {
             return Err(Failure::Unreachable(format!(
-                "the checkpoint is stale: it has {} entries, and {seen} were seen already",
-                lookup.size()
+                "the checkpoint is stale: it has {}, and {seen} were seen already",
+                counts::entries(lookup.size())
             )));
         }
         if let Some(known) = &known {
