@@ -92,8 +92,9 @@ fn mail(calendar: Calendar, council: &Council) {
         Http::new(address).get("/checkpoint").is_ok_and(|answer| answer.text().lines().nth(1) == Some("152"))
     });
 
-    let count =
-        |dir: &str| jurat(calendar, council, &format!("dm inbox {dir} --json")).success().json_lines().len();
+    let count = |dir: &str| {
+        jurat(calendar, council, &format!("dm inbox {dir} --keep --json")).success().json_lines().len()
+    };
     until_true("the guest to have its letter and both tips", || count("guest") == 3);
     assert_eq!(count("../council/node-2"), 1);
 }
