@@ -41,15 +41,11 @@ impl<'a> Typed<'a> {
         !self.values(flag).is_empty()
     }
 
-    /// Returns true if the command will only print its help.
-    pub(super) fn asks_for_help(&self) -> bool {
-        self.words[..self.end()].iter().any(|word| word == "--help" || word == "-h")
-    }
-
     /// Returns true if the program will only print a help or its version, for which it needs no settings.
     pub(super) fn only_describes(&self) -> bool {
+        let asks_for_help = self.words[..self.end()].iter().any(|word| word == "--help" || word == "-h");
         // Without a command, the program prints its version or its list of commands.
-        self.asks_for_help() || self.path.is_empty() || self.path.starts_with("help")
+        asks_for_help || self.path.is_empty() || self.path.starts_with("help")
     }
 
     pub(super) fn has_any(&self, flags: &[&str]) -> bool {
