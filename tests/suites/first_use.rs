@@ -7,6 +7,7 @@ use std::{
     os::unix::fs::{MetadataExt, PermissionsExt, chown},
     path::{Path, PathBuf},
     process::Command,
+    sync::LazyLock,
 };
 
 use jurat_tests::{
@@ -16,7 +17,9 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const README: &str = include_str!("../../README.md");
+/// The README is read when the tests run, so that editing it compiles nothing.
+static README: LazyLock<String> =
+    LazyLock::new(|| fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap());
 const CONFIG: &str = "config/jurat/config.toml";
 
 /// A person with a working directory and a configuration of their own.
@@ -108,7 +111,7 @@ fn blocks(section: &str, language: &str) -> Vec<Vec<&'static str>> {
 #[test]
 fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     let (user, ports) = (User::new(), Ports::reserve());
-    user.write("README.md", README);
+    user.write("README.md", &README);
     let typed = |line: &str, program: &str| {
         let line = line.split('#').next().unwrap().strip_prefix(program).unwrap();
         line.replace("8100", &ports.base().to_string())

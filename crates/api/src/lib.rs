@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The JSON of a Jurat node's HTTP interface, for servers and clients alike.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 pub mod bulletin_json;
 #[doc(hidden)]

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Attesting files in a Jurat log, keeping the receipts, and withdrawing statements.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod attester;
 mod batch;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Bulletins, sealed messages and mailboxes of the Jurat network.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

@@ -51,7 +51,9 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of attempts to found a council whose nodes get the ports that were free.
 const ATTEMPTS: usize = 3;
 const POLICY: &str = "jurat-demo.policy";
-const README: &str = include_str!("demo/project.md");
+/// The file to attest in a directory that has no README.
+const SAMPLE: &str =
+    "# Jurat\n\n`jurat demo` wrote and attested this file. Change one letter, and it no longer verifies.\n";
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     super::runtime()?.block_on(async {
@@ -222,9 +224,8 @@ fn files_to_attest(files: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     if readme.exists() {
         return Ok(vec![readme]);
     }
-    // Outside the project's directory, use the copy of its README in the program.
     let own = PathBuf::from("jurat-demo-README.md");
-    files::write_whole(&own, README.as_bytes())?;
+    files::write_whole(&own, SAMPLE.as_bytes())?;
     Ok(vec![own])
 }
 

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The command line of Jurat: each command, over the client and the server.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod advice;
 mod attest;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Talking to a node of a Jurat network: requests over HTTPS or a proxy, keys and stamps.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod client;
 #[cfg(feature = "download")]

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! How members' frames and stored records are encoded: the one place that knows bincode.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod entry_bytes;
 

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! A Jurat council's genesis, changes and verified history, without I/O.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod accusation;
 mod change;

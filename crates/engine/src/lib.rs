@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! A running member of a Jurat council: threads, journal, log and links around the state machine.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod admission;
 mod attestors;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! What members of a Jurat council exchange beside the log: bulletins, mail and private groups, without I/O.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod bulletins;
 mod commitments;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Private groups of the Jurat network: MLS whose commits the council's log orders.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod bytes;
 mod commit;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Gossip nodes over TCP, with their store: build an application by handling what reaches it.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod address;
 mod handle;

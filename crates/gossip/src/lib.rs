@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Gossip nodes for applications to build on, and how news spreads among them, without sockets or clocks.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The HTTP server of a Jurat node: bounded connections and bodies, problem JSON, and submissions.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod answer;
 mod attestations;

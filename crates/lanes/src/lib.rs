@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! SHA-256, SHA-512 and sums of Ed25519 points, many at once in the lanes of the processor's vectors.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 // Kernels and firmware are compiled without vectors, even if the processor has them.

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Frames between two Ed25519 keys over any byte stream, encrypted with Noise XX.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod channel;
 mod dialer;

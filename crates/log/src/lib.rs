@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Merkle tree, tiles, checkpoints, policies and receipts of a Jurat log.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

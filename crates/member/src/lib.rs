@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! A member of a Jurat council without I/O: ordering, execution, cosigning, epochs and recovery.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod admission;
 mod allowance;

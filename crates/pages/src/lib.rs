@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The web pages of Jurat, built into the program.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![no_std]
 
 extern crate alloc;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Practical Byzantine fault tolerance as a sans-IO state machine.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! Finding a signed photo from a resized, cropped or edited copy.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 // The first example needs the feature `decode`.
 #![cfg(any(not(doctest), feature = "decode"))]
 #![expect(

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! A running node of a Jurat network: a member or a follower with its routes, bulletins, mirrors and witness.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod addresses;
 mod batches;

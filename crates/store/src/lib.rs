@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! What a Jurat node keeps on disk: journal, log, index.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod address_file;
 mod bulletin_store;

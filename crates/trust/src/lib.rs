@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The registry of a Jurat network: a deterministic state machine over the ordered log.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

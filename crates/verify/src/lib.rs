@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! The verdict on a file: its receipts, manifests and packs, and what a Jurat log says about it today.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 // The examples need the feature `online`.
 #![cfg(any(not(doctest), feature = "online"))]
 

@@ -97,6 +97,10 @@ pub(super) fn protocol_crates_do_no_io(repository: &Repository) -> Vec<Finding> 
     SANS_IO.iter().filter(missing).map(|name| Finding::new(&path(name), 0, message.clone())).collect()
 }
 
+/// Only rustdoc reads the README, so that editing it compiles nothing.
+const README_AS_DOCUMENTATION: &str =
+    r#"#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]"#;
+
 /// Each crate's README is its documentation, with a working example and the licence.
 pub(super) fn crates_introduce_themselves(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -111,8 +115,8 @@ pub(super) fn crates_introduce_themselves(repository: &Repository) -> Vec<Findin
             (readme.contains("```rust\n"), "a README has an example, in a ```rust block that runs as a test"),
             (readme.contains("MIT OR Apache-2.0"), "a README names the licence: MIT OR Apache-2.0"),
             (
-                library.contains("#![doc = include_str!(\"../README.md\")]"),
-                "lib.rs includes the README as the crate's documentation",
+                library.contains(README_AS_DOCUMENTATION),
+                "lib.rs includes the README as the crate's documentation, under `cfg_attr(any(doc, doctest), ...)`",
             ),
         ];
         let broken = checks.into_iter().filter(|(holds, _)| !holds);
@@ -225,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_crate_without_example_licence_or_readme_is_found() {
-        let library = "#![doc = include_str!(\"../README.md\")]\n";
+        let library = README_AS_DOCUMENTATION;
         let check = |readme: &str, library: &str| {
             let files = [("crates/log/README.md", readme), ("crates/log/src/lib.rs", library)];
             crates_introduce_themselves(&Repository::of(files)).len()
