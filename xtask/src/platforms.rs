@@ -47,7 +47,7 @@ pub(crate) fn platforms(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.push(step("build", "cargo build --workspace --all-targets"));
     steps.push(emulated("a plain x86-64", "qemu-x86_64 -cpu qemu64", "debug/jurat"));
 
-    let build = LINUX_ON_ARM.cargo("build --package jurat --config profile.dev.opt-level=0", &mut steps);
+    let build = LINUX_ON_ARM.cargo("build --package jurat", &mut steps);
     let build = build.env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER", "aarch64-linux-gnu-gcc");
     steps.push(Step::new(LINUX_ON_ARM.target, build));
     let program = format!("platforms/{}/debug/jurat", LINUX_ON_ARM.target);

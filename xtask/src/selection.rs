@@ -139,19 +139,38 @@ mod tests {
         assert!(Package::named("verfy").unwrap_err().contains("verify"));
     }
 
+    /// Returns each crate that a selection builds, with its features.
+    fn crates(selection: &str) -> BTreeSet<String> {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["tree", "--offline", "--prefix", "none", "--format", "{p} {f}"]);
+        let output = cargo.args(selection.split(' ')).current_dir(root()).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let text = String::from_utf8(output.stdout).unwrap();
+        text.lines().map(|line| line.replace(" (*)", "")).collect()
+    }
+
     /// A crate that is missing here would be compiled a second time, with all crates above it.
     #[test]
     fn a_part_is_built_with_the_features_of_the_whole() {
-        let crates = |selection: &str| {
-            let mut cargo = Command::new(env!("CARGO"));
-            cargo.args(["tree", "--offline", "--prefix", "none", "--format", "{p} {f}"]);
-            let output = cargo.args(selection.split(' ')).current_dir(root()).output().unwrap();
-            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-            let text = String::from_utf8(output.stdout).unwrap();
-            text.lines().map(|line| line.replace(" (*)", "")).collect::<BTreeSet<_>>()
-        };
         let part = crates(&format!("{SAME_FEATURES} --package xtask"));
         let missing: Vec<_> = crates("--workspace").into_iter().filter(|line| !part.contains(line)).collect();
         assert!(missing.is_empty(), "add to tests/features/Cargo.toml: {missing:#?}");
+    }
+
+    #[test]
+    fn the_tests_reuse_all_that_cargo_run_builds() {
+        let built_again = &crates("--edges no-dev") - &crates("--workspace");
+        assert!(built_again.is_empty(), "add their features to tests/features/Cargo.toml: {built_again:#?}");
+    }
+
+    #[test]
+    fn the_shipped_program_has_no_feature_of_the_tests() {
+        let shipped = crates("--edges no-dev --package jurat");
+        let tested = crates("--workspace");
+        for feature in ["test-util", "mem-fs", "simulator"] {
+            let has_it = |line: &&String| line.split([' ', ',']).any(|word| word == feature);
+            assert_ne!(tested.iter().find(has_it), None, "{feature}");
+            assert_eq!(shipped.iter().find(has_it), None);
+        }
     }
 }
