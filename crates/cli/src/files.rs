@@ -1,66 +1,13 @@
-//! The files that commands read and write. Every read has a limit.
+//! The commands under "Attest and verify" in `jurat --help`.
 
-use std::{
-    io::{self, Read},
-    path::Path,
-};
-
-pub(crate) use jurat_attest::internal::files::*;
-use jurat_log::{Policy, read_saved_text};
-pub(crate) use jurat_verify::internal::files::*;
-
-use crate::{Failure, output::Output};
-
-/// Creates a directory. An existing one must be empty.
-pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
-    let shown = dir.display();
-    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
-    // A new ext4 volume has this directory.
-    let is_of_volume =
-        |entry: io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() == "lost+found");
-    if dir.exists() && !std::fs::read_dir(dir).map_err(failed)?.all(is_of_volume) {
-        let message = format!("{shown} is there already and not empty: choose another directory");
-        return Err(Failure::Unreachable(message));
-    }
-    std::fs::create_dir_all(dir).map_err(failed)
-}
-
-/// Writes a result to a file that the user named. See [`check_place`].
-pub(crate) fn write_result(
-    path: &Path,
-    content: &[u8],
-    what: &str,
-    is_one: impl Fn(&[u8]) -> bool,
-) -> Result<(), Failure> {
-    check_place(path, what, is_one)?;
-    write_whole(path, content)
-}
-
-/// Moves a file out of the way of a new one, and prints its new path.
-pub(crate) fn set_aside(path: &Path, output: Output) -> Result<(), Failure> {
-    tell_aside(path, &copy_aside(path)?, output);
-    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
-}
-
-pub(crate) fn tell_aside(path: &Path, aside: &Path, output: Output) {
-    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
-}
-
-/// Reads a policy that Jurat wrote. A file that the user names goes through [`crate::signers::read`].
-pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
-    let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
-    read_saved_text(&content, Policy::parse)
-        .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
-}
-
-/// Reads standard input, which may have at most `limit` bytes.
-pub(crate) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes).map_err(|error| {
-        Failure::Unreachable(format!("can't read the {what} from standard input: {error}"))
-    })?;
-    if bytes.len() > limit {
-        return Err(Failure::False(format!("the {what} has more than {limit} bytes")));
-    }
-    Ok(bytes)
-}
+pub(crate) mod attest;
+pub(crate) mod find;
+pub(crate) mod keygen;
+pub(crate) mod pack;
+pub(crate) mod page;
+pub(crate) mod passphrase;
+pub(crate) mod revoke;
+pub(crate) mod r#use;
+pub(crate) mod verify;
+pub(crate) mod vkey;
+pub(crate) mod withdraw;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use jurat_log::TileCoord;
 use jurat_verify::internal::pack::contents::Contents;
 
-use crate::{checksums, log_source::Layout, manifest::Manifest};
+use crate::{checksums, manifest::Manifest, shared::log_source::Layout};
 
 /// Returns the paths in a folder's manifest that its patterns don't exclude.
 pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {

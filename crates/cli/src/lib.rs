@@ -2,76 +2,17 @@
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
-mod advice;
-mod attest;
-mod backup;
-mod client;
-mod collusion;
-mod completions;
-mod confirmation;
-mod council;
-mod defaults;
-mod demo;
-mod dm;
-mod doctor;
-mod draft;
-mod evidence;
-mod federation;
 mod files;
-mod find;
-mod gate;
-mod handler;
-#[cfg(unix)]
-mod handover;
-mod hashcash;
-mod help;
-mod history;
-mod init;
 #[doc(hidden)]
 pub mod internal;
-mod key_names;
-mod keygen;
-mod log;
-mod log_source;
-mod manual;
-mod mirror;
-mod network;
-mod node_data;
-mod node_dir;
-mod operation;
-mod operation_arguments;
-mod output;
-mod owner;
-mod pack;
-mod page;
-mod passphrase;
-mod peer;
-mod pending;
-mod proposal;
-mod public_key;
-mod received;
+mod logs;
+mod mail;
+mod node;
+mod program;
 mod registry;
-mod remains;
 #[cfg(test)]
 mod required_flags;
-mod reseal;
-mod revoke;
-mod run;
-mod saved_files;
-mod secrets;
-mod setup;
-mod signer;
-mod signers;
-mod stamping;
-mod status;
-mod text;
-mod topic;
-mod trust;
-mod verify;
-mod vkey;
-mod withdraw;
-mod witness;
-mod writers;
+mod shared;
 
 use std::{
     io::{self, Write},
@@ -87,9 +28,14 @@ use jurat_verify::{
     internal::{checksums, manifest, names, statement},
 };
 
-use defaults::{Defaults, Typed};
-use history::anchor::Refresh;
-use output::Output;
+use shared::{
+    confirmation,
+    defaults::{Defaults, Typed},
+    history::anchor::Refresh,
+    keys::secrets,
+    network,
+    output::Output,
+};
 
 /// Keep one tamper-evident record together with others, and verify it offline for ever.
 #[derive(Debug, Parser)]
@@ -104,58 +50,58 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Use(setup::Arguments),
-    Demo(demo::Arguments),
-    Keygen(keygen::Arguments),
-    Vkey(vkey::Arguments),
-    Passphrase(reseal::Arguments),
-    Init(init::Arguments),
+    Use(files::r#use::Arguments),
+    Demo(node::demo::Arguments),
+    Keygen(files::keygen::Arguments),
+    Vkey(files::vkey::Arguments),
+    Passphrase(files::passphrase::Arguments),
+    Init(node::init::Arguments),
     #[command(subcommand)]
-    Council(council::Command),
-    Run(run::Arguments),
-    Attest(attest::Arguments),
-    Verify(verify::Arguments),
-    Withdraw(withdraw::Arguments),
-    Find(find::Arguments),
-    Pack(pack::Arguments),
-    Page(page::Arguments),
-    Status(status::Arguments),
-    Doctor(doctor::Arguments),
-    Backup(backup::Arguments),
+    Council(node::council::Command),
+    Run(node::run::Arguments),
+    Attest(files::attest::Arguments),
+    Verify(files::verify::Arguments),
+    Withdraw(files::withdraw::Arguments),
+    Find(files::find::Arguments),
+    Pack(files::pack::Arguments),
+    Page(files::page::Arguments),
+    Status(node::status::Arguments),
+    Doctor(node::doctor::Arguments),
+    Backup(node::backup::Arguments),
     #[command(subcommand)]
-    Log(log::Command),
+    Log(logs::log::Command),
     #[command(subcommand)]
-    Hashcash(hashcash::Command),
+    Hashcash(mail::hashcash::Command),
     #[command(subcommand)]
-    Witness(witness::Command),
+    Witness(logs::witness::Command),
     #[command(subcommand)]
-    Mirror(mirror::Command),
+    Mirror(logs::mirror::Command),
     #[command(subcommand)]
-    Peer(peer::Command),
+    Peer(logs::peer::Command),
     #[command(subcommand)]
-    Evidence(evidence::Command),
+    Evidence(logs::evidence::Command),
     #[command(subcommand)]
-    Federation(federation::Command),
+    Federation(registry::federation::Command),
     #[command(subcommand)]
-    Trust(trust::Command),
-    Pending(pending::Arguments),
-    Revoke(revoke::Arguments),
+    Trust(registry::trust::Command),
+    Pending(registry::pending::Arguments),
+    Revoke(files::revoke::Arguments),
     #[command(subcommand)]
-    Proposal(proposal::Command),
+    Proposal(registry::proposal::Command),
     #[command(subcommand)]
-    Collusion(collusion::Command),
+    Collusion(registry::collusion::Command),
     #[command(subcommand)]
-    Registry(registry::Command),
+    Registry(registry::registry::Command),
     #[command(subcommand)]
-    Operation(operation::Command),
+    Operation(registry::operation::Command),
     #[command(subcommand)]
-    Topic(topic::Command),
+    Topic(mail::topic::Command),
     #[command(subcommand)]
-    Dm(dm::Command),
+    Dm(mail::dm::Command),
     #[command(subcommand)]
-    Gate(gate::Command),
-    Completions(completions::Arguments),
-    Manual(manual::Arguments),
+    Gate(mail::gate::Command),
+    Completions(program::completions::Arguments),
+    Manual(program::manual::Arguments),
 }
 
 const fn exit_code(failure: &Failure) -> u8 {
@@ -182,49 +128,49 @@ pub fn main() -> ExitCode {
         Err(error) => return explain(&error),
     };
     #[cfg(unix)]
-    let _handover = handover::Handover::begin(&matches);
+    let _handover = shared::handover::Handover::begin(&matches);
     let output = Output::new(arguments.json);
     let outcome =
         refresh.map_or(Ok(()), |refresh| refresh.run(output)).and_then(|()| match &arguments.command {
-            Command::Use(arguments) => setup::run(arguments, output),
-            Command::Demo(arguments) => demo::run(arguments, output),
-            Command::Keygen(arguments) => keygen::run(arguments, output),
-            Command::Vkey(arguments) => vkey::run(arguments, output),
-            Command::Passphrase(arguments) => reseal::run(arguments, output),
-            Command::Init(arguments) => init::run(arguments, output),
-            Command::Council(command) => council::run(command, output),
-            Command::Run(arguments) => run::run(arguments),
-            Command::Attest(arguments) => attest::run(arguments, output),
-            Command::Verify(arguments) => verify::run(arguments, output),
-            Command::Withdraw(arguments) => withdraw::run(arguments, output),
-            Command::Find(arguments) => find::run(arguments, output),
-            Command::Pack(arguments) => pack::run(arguments, output),
-            Command::Page(arguments) => page::run(arguments, output),
-            Command::Status(arguments) => status::run(arguments, output),
-            Command::Doctor(arguments) => doctor::run(arguments, output),
-            Command::Backup(arguments) => backup::run(arguments, output),
-            Command::Log(command) => log::run(command, output),
-            Command::Hashcash(command) => hashcash::run(command, output),
-            Command::Witness(command) => witness::run(command, output),
-            Command::Mirror(command) => mirror::run(command, output),
-            Command::Peer(command) => peer::run(command, output),
-            Command::Evidence(command) => evidence::run(command, output),
-            Command::Federation(command) => federation::run(command, output),
-            Command::Trust(command) => trust::run(command, output),
-            Command::Revoke(arguments) => revoke::run(arguments, output),
-            Command::Pending(arguments) => pending::run(arguments, output),
-            Command::Proposal(command) => proposal::run(command, output),
-            Command::Collusion(command) => collusion::run(command, output),
-            Command::Registry(command) => registry::run(command, output),
-            Command::Operation(command) => operation::run(command, output),
-            Command::Topic(command) => topic::run(command, output),
-            Command::Dm(command) => dm::run(command, output),
-            Command::Gate(command) => gate::run(command, output),
+            Command::Use(arguments) => files::r#use::run(arguments, output),
+            Command::Demo(arguments) => node::demo::run(arguments, output),
+            Command::Keygen(arguments) => files::keygen::run(arguments, output),
+            Command::Vkey(arguments) => files::vkey::run(arguments, output),
+            Command::Passphrase(arguments) => files::passphrase::run(arguments, output),
+            Command::Init(arguments) => node::init::run(arguments, output),
+            Command::Council(command) => node::council::run(command, output),
+            Command::Run(arguments) => node::run::run(arguments),
+            Command::Attest(arguments) => files::attest::run(arguments, output),
+            Command::Verify(arguments) => files::verify::run(arguments, output),
+            Command::Withdraw(arguments) => files::withdraw::run(arguments, output),
+            Command::Find(arguments) => files::find::run(arguments, output),
+            Command::Pack(arguments) => files::pack::run(arguments, output),
+            Command::Page(arguments) => files::page::run(arguments, output),
+            Command::Status(arguments) => node::status::run(arguments, output),
+            Command::Doctor(arguments) => node::doctor::run(arguments, output),
+            Command::Backup(arguments) => node::backup::run(arguments, output),
+            Command::Log(command) => logs::log::run(command, output),
+            Command::Hashcash(command) => mail::hashcash::run(command, output),
+            Command::Witness(command) => logs::witness::run(command, output),
+            Command::Mirror(command) => logs::mirror::run(command, output),
+            Command::Peer(command) => logs::peer::run(command, output),
+            Command::Evidence(command) => logs::evidence::run(command, output),
+            Command::Federation(command) => registry::federation::run(command, output),
+            Command::Trust(command) => registry::trust::run(command, output),
+            Command::Revoke(arguments) => files::revoke::run(arguments, output),
+            Command::Pending(arguments) => registry::pending::run(arguments, output),
+            Command::Proposal(command) => registry::proposal::run(command, output),
+            Command::Collusion(command) => registry::collusion::run(command, output),
+            Command::Registry(command) => registry::registry::run(command, output),
+            Command::Operation(command) => registry::operation::run(command, output),
+            Command::Topic(command) => mail::topic::run(command, output),
+            Command::Dm(command) => mail::dm::run(command, output),
+            Command::Gate(command) => mail::gate::run(command, output),
             Command::Completions(arguments) => {
-                completions::run(arguments, output);
+                program::completions::run(arguments, output);
                 Ok(())
             }
-            Command::Manual(arguments) => manual::run(arguments, output),
+            Command::Manual(arguments) => program::manual::run(arguments, output),
         });
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
@@ -312,7 +258,7 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 #[must_use]
 pub fn command() -> clap::Command {
     let command = Arguments::command().version(jurat_server::version());
-    help::group(network::with_proxy_flag(confirmation::with_flag(command, ""), ""))
+    program::help::group(network::with_proxy_flag(confirmation::with_flag(command, ""), ""))
 }
 
 #[cfg(test)]

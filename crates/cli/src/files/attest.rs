@@ -1,0 +1,275 @@
+//! `jurat attest`
+
+mod attestor;
+mod interruption;
+mod printing;
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, builder::NonEmptyStringValueParser};
+pub(crate) use jurat_attest::internal::add_signatures;
+use jurat_attest::{Anchor, Batch, Claim, Council, Event, Files, Photo, Signer};
+
+use crate::{
+    Failure,
+    shared::{
+        client::warn_of_other_log,
+        files,
+        keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
+        output::Output,
+        signers,
+    },
+};
+pub(crate) use attestor::{Attestor, attest_one};
+pub(crate) use printing::Attested;
+use printing::Printer;
+
+/// The default predicate type: the attestor vouches for these files.
+pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
+
+/// Attest files: sign, have them ordered and logged, write the receipts
+///
+/// What is attested is public for ever, in clear: the names of the files, their SHA-256 digests, the
+/// predicate, and the attestor's name and key. --no-names leaves the file names out. The content of the files
+/// is not sent. With --private, the log shows only the attestor and the time.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
+    writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
+    gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with a history or policy, and keeps the\n\
+    cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
+    is killed, is interrupted twice or loses its terminal leaves temporary files, .jurat-*, which can be\n\
+    deleted.\n\n\
+    Example, after 'jurat use URL --key ana.key': jurat attest --manifest photos\n\
+    attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
+    Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
+    logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
+    PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names out.")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub(crate) struct Arguments {
+    /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
+    #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
+    files: Vec<PathBuf>,
+    /// Attest the digests in a list such as SHA256SUMS, without reading the files
+    #[arg(long, value_name = "FILE", conflicts_with = "dsse")]
+    checksums: Option<PathBuf>,
+    /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
+    #[arg(long, conflicts_with = "dsse")]
+    manifest: bool,
+    /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
+    #[arg(long, conflicts_with = "dsse")]
+    private: bool,
+    /// Attest pictures so that readers can find them from a copy; the public hash reveals their outlines
+    #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
+    photo: bool,
+    /// Another size of the photo, which shares its statement; repeat it for up to 16
+    #[arg(long, value_name = "FILE", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
+    rendition: Vec<PathBuf>,
+    /// The folder in which you serve the photo's files under their names, so that readers can compare their copies
+    #[arg(long, value_name = "PREFIX", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
+    url: Option<String>,
+    /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
+    #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
+    exclude: Vec<String>,
+    /// Attest every file in the directories except receipts, links, hidden files and secret keys
+    #[arg(short, long)]
+    recursive: bool,
+    /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
+    /// vkey, if the envelope names it in another way
+    #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
+    key: Option<PathBuf>,
+    /// The node to submit to, such as http://127.0.0.1:8100. If it fails, the next --node is asked, and then the
+    /// nodes in --policy
+    #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy", "council"])]
+    node: Option<String>,
+    /// Where the receipt goes; for several files, a directory [default: beside each file]
+    #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
+    out: Option<PathBuf>,
+    /// Attest the digests alone: the names of the files stay private
+    #[arg(long, conflicts_with = "dsse")]
+    no_names: bool,
+    /// The predicate type, a URI
+    #[arg(long = "type", value_name = "URI", default_value = DEFAULT_PREDICATE_TYPE)]
+    predicate_type: String,
+    /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
+    #[arg(long, value_name = "JSON")]
+    predicate: Option<String>,
+    /// Your words about the files, which readers see with the verdict; short for a predicate with only a caption
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
+    caption: Option<String>,
+    /// Speak against the files: readers who trust you, and ask the log, see them as disputed, with these words
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["caption", "predicate", "dsse"], value_parser = NonEmptyStringValueParser::new())]
+    finding: Option<String>,
+    /// Check the receipts against this policy before writing them
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Or against this history of the council
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    council: Option<PathBuf>,
+    /// Show the DSSE envelopes that would be sent, one a line, and send nothing
+    #[arg(long)]
+    print_dsse: bool,
+    /// Submit envelopes made elsewhere. The receipt of one goes to FILE.jurat; those of several are named
+    /// after what they are about
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["files", "print_dsse", "recursive"])]
+    dsse: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+impl Arguments {
+    const fn writes_manifests(&self) -> bool {
+        self.manifest || self.private
+    }
+
+    /// Describes the flags that have no effect with the others.
+    fn idle_flags(&self) -> impl Iterator<Item = String> {
+        let has_folder = (self.recursive || self.no_names) && self.files.iter().any(|path| path.is_dir());
+        let is_whole = has_folder && self.writes_manifests();
+        let (is_signed, signed) = (self.dsse.is_some(), "the envelopes are signed already");
+        let flags = [
+            (self.recursive && !has_folder, "-r", "none of these is a directory"),
+            (self.recursive && is_whole, "-r", "a folder gets one manifest for all its files"),
+            (
+                self.no_names && is_whole,
+                "--no-names",
+                "a folder's manifest has the names, and the log gets none",
+            ),
+            (is_signed && self.predicate.is_some(), "--predicate", signed),
+            (is_signed && self.predicate_type != DEFAULT_PREDICATE_TYPE, "--type", signed),
+        ];
+        flags
+            .into_iter()
+            .filter(|(is_idle, ..)| *is_idle)
+            .map(|(_, flag, why)| format!("{flag} has no effect: {why}"))
+    }
+
+    fn signer(&self) -> Result<Signer, Failure> {
+        signer::open(self.key.as_deref().unwrap_or(Path::new("")), &self.passphrase)
+    }
+
+    fn files(&self) -> Files {
+        let mut files = Files::new(&self.files);
+        files.checksums.clone_from(&self.checksums);
+        files.recursive = self.recursive;
+        files.exclude.clone_from(&self.exclude);
+        files.out.clone_from(&self.out);
+        files.publishes_lone_file = true;
+        files
+    }
+
+    fn claim(&self, output: Output) -> Result<Claim, Failure> {
+        let mut claim = if let Some(caption) = &self.caption {
+            warn_of_file_name("--caption", caption, output);
+            Claim::caption(caption)
+        } else if let Some(finding) = &self.finding {
+            warn_of_file_name("--finding", finding, output);
+            Claim::finding(finding)
+        } else if let Some(predicate) = &self.predicate {
+            read_predicate(predicate)?
+        } else {
+            Claim::plain()
+        };
+
+        if self.no_names {
+            claim = claim.without_names();
+        }
+        if self.manifest {
+            claim = claim.in_manifest();
+        }
+        if self.private {
+            claim = claim.private();
+        }
+        if self.photo {
+            let photo = self.rendition.iter().fold(Photo::new(), Photo::rendition);
+            claim = claim.photo(self.url.iter().fold(photo, |photo, url| photo.published_under(url)));
+        }
+        Ok(claim.of_type(&self.predicate_type))
+    }
+
+    fn council(&self, anchor: Option<Anchor>) -> Result<Council, Failure> {
+        match (anchor, self.node.as_deref()) {
+            (Some(anchor), Some(node)) => Council::new(anchor, node),
+            (Some(anchor), None) => Council::listed_in(anchor)
+                .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'")),
+            (None, node) => Council::unpinned(node.unwrap_or_default()),
+        }
+    }
+}
+
+/// Reads `--predicate`: JSON, or the name of a file with or without `@`.
+fn read_predicate(typed: &str) -> Result<Claim, Failure> {
+    let typed = typed.trim_start_matches('\u{feff}').trim();
+    match typed.strip_prefix('@') {
+        Some(path) => Claim::predicate_in(path),
+        None if !typed.starts_with('{') && Path::new(typed).exists() => Claim::predicate_in(typed),
+        None => Ok(Claim::predicate(typed)),
+    }
+}
+
+/// Warns of a text like `@FILE`, which only `--predicate` reads. Elsewhere it may be someone's handle, so it stays as it is.
+pub(crate) fn warn_of_file_name(flag: &str, text: &str, output: Output) {
+    if let Some(path) = text.strip_prefix('@').filter(|path| Path::new(path).is_file()) {
+        output.complain(&format!(
+            "{flag} takes the words {text} as they are; for the content of that file, write {flag} \"$(cat {path})\""
+        ));
+    }
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
+    output.complain_of(arguments.idle_flags());
+
+    let printer = Printer::new(output);
+    let result = if arguments.print_dsse {
+        print_envelopes(arguments, &printer, output)
+    } else {
+        submit(arguments, &arguments.council(anchor)?, &printer, output)
+    };
+    printer.finish();
+    result
+}
+
+fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> Result<(), Failure> {
+    let signer = arguments.signer()?;
+    let claim = arguments.claim(output)?;
+    Batch::sign_only(&signer, &arguments.files(), &claim, &|event| printer.print(event), |attestation| {
+        output.print(&attestation.to_envelope());
+    })
+}
+
+fn submit(
+    arguments: &Arguments,
+    council: &Council,
+    printer: &Printer,
+    output: Output,
+) -> Result<(), Failure> {
+    let on_event = |event| {
+        if matches!(event, Event::Sending(_)) {
+            warn_of_other_log(arguments.node.as_deref(), || council.history());
+        }
+        printer.print(event);
+    };
+
+    let signer;
+    let batch = if let Some(path) = &arguments.dsse {
+        let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
+        Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
+    } else {
+        signer = arguments.signer()?;
+        Batch::of_files(&signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
+    };
+
+    let runtime = crate::runtime()?;
+    if batch.count() > 1 {
+        interruption::watch(&runtime, &batch.pause());
+    }
+    batch.submit(council)
+}
+
+/// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.
+pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    if let Some(aside) = jurat_attest::internal::write_receipt(path, receipt)? {
+        files::tell_aside(path, &aside, output);
+    }
+    Ok(())
+}

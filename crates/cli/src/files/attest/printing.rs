@@ -1,0 +1,147 @@
+//! The output of `jurat attest`.
+
+use std::{
+    path::PathBuf,
+    sync::{Mutex, OnceLock, PoisonError},
+};
+
+use indicatif::ProgressBar;
+use jurat_attest::{Event, Saved};
+use jurat_client::time::parse_rfc3339;
+use jurat_member::Limits;
+use serde::Serialize;
+
+use crate::{names, shared::output::Output};
+
+/// A receipt, as `--json` prints it.
+#[derive(Debug, Serialize)]
+pub(crate) struct Attested {
+    /// The attested file, or its manifest; with `--dsse` the envelope's file, or the subject of one of several
+    /// envelopes.
+    #[serde(serialize_with = "names::serialize")]
+    pub(crate) file: PathBuf,
+    /// Path of the receipt.
+    #[serde(serialize_with = "names::serialize")]
+    pub(crate) receipt: PathBuf,
+    /// Only if the file has changed: new path of the receipt for its earlier content.
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "names::serialize_optional")]
+    earlier_receipt: Option<PathBuf>,
+    /// The entry's place in the log, from 0.
+    pub(crate) index: u64,
+    /// The entry's leaf hash.
+    pub(crate) leaf_hash: String,
+    /// The log size in the receipt's checkpoint.
+    pub(crate) log_size: u64,
+    /// Time at which the council ordered the batch that the checkpoint names; null if it names none.
+    pub(crate) batch_time: Option<String>,
+    /// The members that cosigned the checkpoint, according to the node. Without a history or policy, only `jurat verify`
+    /// checks them.
+    pub(crate) cosigners: Vec<String>,
+}
+
+impl From<Saved> for Attested {
+    fn from(Saved { file, receipt, earlier_receipt, logged, .. }: Saved) -> Self {
+        Self {
+            file,
+            receipt,
+            earlier_receipt,
+            index: logged.index,
+            leaf_hash: logged.leaf_hash,
+            log_size: logged.log_size,
+            batch_time: logged.batch_time,
+            cosigners: logged.cosigners,
+        }
+    }
+}
+
+impl Attested {
+    fn describe(&self) -> String {
+        let mut text = format!(
+            "{}  entry {} of {}  cosigned by {}  receipt {}",
+            names::shown(&self.file),
+            self.index,
+            self.log_size,
+            self.cosigners.join(", "),
+            names::shown(&self.receipt)
+        );
+        if let Some(earlier) = &self.earlier_receipt {
+            text += &format!("\n  earlier receipt  {}", names::shown(earlier));
+        }
+        text
+    }
+}
+
+/// Prints the events of a batch.
+pub(super) struct Printer {
+    output: Output,
+    on_hashed: Box<dyn Fn(usize) + Sync>,
+    bar: OnceLock<ProgressBar>,
+    /// The time of the last receipt's batch.
+    last_time: Mutex<Option<String>>,
+}
+
+impl Printer {
+    pub(super) fn new(output: Output) -> Self {
+        Self {
+            output,
+            on_hashed: Box::new(output.hashing()),
+            bar: OnceLock::new(),
+            last_time: Mutex::default(),
+        }
+    }
+
+    pub(super) fn print(&self, event: Event) {
+        match event {
+            Event::Warning(warning) => self.above_bar(|| self.output.complain(&warning.to_string())),
+            Event::Failed(failure) => self.above_bar(|| self.output.complain(failure.message())),
+            Event::Hashed(files) => (self.on_hashed)(files),
+            Event::Sending(count) => {
+                self.bar.get_or_init(|| self.output.progress(count as u64, "attesting"));
+            }
+            Event::Saved(receipts) => self.print_receipts(receipts),
+            _ => {}
+        }
+    }
+
+    fn print_receipts(&self, receipts: Vec<Saved>) {
+        if let Some(last) = receipts.last() {
+            self.last_time.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&last.logged.batch_time);
+        }
+        if let Some(bar) = self.bar.get() {
+            bar.inc(receipts.len() as u64);
+        }
+        self.above_bar(|| {
+            for mut saved in receipts {
+                let sizes = std::mem::take(&mut saved.other_sizes);
+                for attested in std::iter::once(saved).chain(sizes).map(Attested::from) {
+                    self.output.result(&attested, || attested.describe());
+                }
+            }
+        });
+    }
+
+    fn above_bar(&self, print: impl FnOnce()) {
+        match self.bar.get() {
+            Some(bar) => bar.suspend(print),
+            None => print(),
+        }
+    }
+
+    /// Removes the progress bar, and warns of a log whose time is ahead.
+    pub(super) fn finish(self) {
+        if let Some(bar) = self.bar.get() {
+            bar.finish_and_clear();
+        }
+
+        let last_time = self.last_time.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let logged = last_time.as_deref().and_then(parse_rfc3339).unwrap_or(0);
+        let ahead = logged.saturating_sub(jurat_server::unix_millis());
+        if ahead > Limits::default().max_behind_log() {
+            self.output.complain(&format!(
+                "the log's time is {} s ahead of this machine's clock. If this clock is right, the council's clocks \
+                 were ahead, and the log's time never goes back; receipts are valid all the same",
+                ahead / 1000
+            ));
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! `jurat find`
+
+mod follow;
+mod similar;
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use clap::Args;
+use jurat_client::time::parse_rfc3339;
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::SubjectProof;
+use jurat_server::ProvenSubject;
+use jurat_trust::FederationId;
+use jurat_verify::{Anchor, Extent, Found, Query};
+
+pub(crate) use self::similar::advice as advice_on_copy;
+use crate::{
+    Failure,
+    files::verify,
+    manifest::NOT_DISCOVERED,
+    names,
+    shared::{
+        advice::with_flags, defaults::Defaults, files, log_source, operation_arguments::federation_id,
+        output::Output, signers,
+    },
+};
+
+/// Find who attested a file, or what someone attested, and when
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat find report.pdf --node http://127.0.0.1:8100\n\
+    Exit code 1 if there is nothing. Shows what the node says; only a receipt proves it.\n\n\
+    Example: jurat find report.pdf --prove -o report.proof --node http://127.0.0.1:8100\n\
+    keeps a proof of what the log has about the file, or that it has nothing, for\n\
+    'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
+    Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
+    reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.\n\n\
+    Example: jurat find --similar screenshot.png --files-from https://images.example\n\
+    lists the signed photos that a copy resembles, with what became of each. The copy and its hash stay on this\n\
+    machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
+    Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
+    shows everything that this key signs, under any name. A search for a key reads the whole log.")]
+pub(crate) struct Arguments {
+    /// A file, a SHA-256 digest in hex, or an attestor's vkey
+    #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
+    what: OsString,
+    /// The node to ask, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL", required_unless_present = "log")]
+    node: Option<String>,
+    /// Or a log to read: the URL or directory where it is published, or a copy
+    #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
+    log: Option<OsString>,
+    /// Refuse a log whose checkpoint this policy does not accept
+    #[arg(short = 'p', long, value_name = "FILE", conflicts_with = "size")]
+    policy: Option<PathBuf>,
+    /// Or one that the members in this history of the council have not signed; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "size")]
+    council: Option<PathBuf>,
+    /// Keep showing what a key signs, from where the last run stopped; the key may be in a file
+    #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
+    follow: bool,
+    /// Where --follow keeps its position [default: in ~/.local/state/jurat]
+    #[arg(long, value_name = "FILE", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
+    position: Option<PathBuf>,
+    /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    since: Option<SystemTime>,
+    /// Only attestations ordered before this time
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    until: Option<SystemTime>,
+    /// Maximum number of results
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 100, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..))]
+    limit: usize,
+    /// Get a proof of which attestations name a file's SHA-256 digest, or that none does
+    #[arg(long, requires = "out", conflicts_with_all = ["since", "until", "limit"])]
+    prove: bool,
+    /// Where to write the proof
+    #[arg(short, long, alias = "output", value_name = "FILE", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
+    out: Option<PathBuf>,
+    /// Prove it for the log's first N entries, of which there must be a checkpoint; without it, for
+    /// the latest one
+    #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
+    size: Option<u64>,
+    /// List the photos of trusted signers that the picture in FILE resembles, earliest first
+    #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
+    similar: bool,
+    /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory
+    #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
+    files_from: Vec<OsString>,
+    /// With --similar: search this vkey, or the one in a file [default: your settings, or else the council's federations]
+    #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
+    attestor: Vec<OsString>,
+    /// With --similar: search the attestors of this federation
+    #[arg(long, value_name = "ID", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS, value_parser = federation_id)]
+    federation: Vec<FederationId>,
+    /// The logs and signers that a search for photos relies on, which are those of `jurat verify`.
+    #[arg(skip)]
+    reader: Box<verify::Arguments>,
+}
+
+const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
+const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
+/// Flags that select entries by when they are logged, which a search for photos doesn't do.
+const MOMENT_FLAGS: [&str; 4] = ["follow", "position", "since", "until"];
+const MAX_VKEY_FILE_BYTES: usize = 1024;
+
+fn time(text: &str) -> Result<SystemTime, String> {
+    let known = parse_rfc3339(text).and_then(|millis| UNIX_EPOCH.checked_add(Duration::from_millis(millis)));
+    known.ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z".into())
+}
+
+/// The thing to look for.
+enum Term {
+    File(Digest),
+    Attestor(Vkey),
+}
+
+impl Arguments {
+    /// Adds the user's logs and signers. `added` has the flags that came from those settings, and were not typed.
+    pub(crate) fn use_settings(&mut self, defaults: Defaults, added: &[&str]) {
+        *self.reader = verify::Arguments::default()
+            .with_log(self.policy.clone(), self.council.clone(), self.node.clone())
+            .with_signers(self.attestor.clone(), self.federation.clone());
+        self.reader.use_settings(defaults, added);
+    }
+
+    /// Reads the required signers, if the user named any.
+    fn anchor(&self) -> Result<Option<Anchor>, Failure> {
+        signers::read(self.policy.as_deref(), self.council.as_deref(), None)
+    }
+
+    fn query(&self, term: &Term) -> Result<Query, Failure> {
+        let query = match term {
+            Term::File(digest) => Query::file(*digest),
+            Term::Attestor(attestor) => Query::key(attestor.clone()),
+        };
+        let query = query.limit(self.limit).between(self.since, self.until);
+        Ok(self.anchor()?.into_iter().fold(query, Query::anchor))
+    }
+}
+
+fn print(found: &Found, output: Output) {
+    match found {
+        Found::Statement(listing) => output.result(listing, || with_flags(&listing.to_string())),
+        Found::Missing(missing) => output.result(missing, || missing.to_string()),
+        Found::Operation(index) => {
+            output.complain(&format!("the key signed a registry operation: see 'jurat log entry {index}'"));
+        }
+        Found::Warning(warning) => output.complain(&warning.to_string()),
+        _ => {}
+    }
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if arguments.similar {
+        return similar::run(arguments, output);
+    }
+    let node = arguments.node.as_deref();
+    let place = node.map(OsStr::new).or(arguments.log.as_deref()).unwrap_or_default();
+    if let Some((node, out)) = node.zip(arguments.out.as_deref()) {
+        return prove(arguments, node, out, output);
+    }
+    if arguments.follow {
+        return follow::run(
+            arguments,
+            place,
+            &crate::files::verify::public_key("--follow", &arguments.what)?.key,
+            output,
+        );
+    }
+
+    let what = read_term(&arguments.what)?;
+    let query = arguments.query(&what)?;
+    let report = |found| print(&found, output);
+    let Extent { count, is_cut, has_gap, .. } = match node {
+        Some(node) => query.at_node(log_source::node_source(node)?, report)?,
+        None => query.in_log(log_source::source(place)?, report)?,
+    };
+    if is_cut {
+        output.complain(&format!("the list stops at the oldest {count}; raise --limit for more"));
+    }
+    if count > 0 {
+        return Ok(());
+    }
+    if has_gap {
+        return Err(Failure::Unreachable(
+            "a withheld entry may match; search another copy of the log".into(),
+        ));
+    }
+
+    if is_vkey_file(Path::new(&arguments.what)) {
+        let file = names::shown(Path::new(&arguments.what));
+        output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
+    }
+    output.complain_of(advice_on_copy(Path::new(&arguments.what)));
+    Err(Failure::False(match what {
+        Term::Attestor(_) => "nothing found for this key".into(),
+        // The source may have left something out.
+        Term::File(_) => format!(
+            "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
+        ),
+    }))
+}
+
+/// Returns true if a file holds a vkey and nothing else.
+fn is_vkey_file(path: &Path) -> bool {
+    let is_vkey = |text: Vec<u8>| String::from_utf8_lossy(&text).trim().parse::<Vkey>().is_ok();
+    path.is_file() && files::read_text(path, MAX_VKEY_FILE_BYTES, "key").is_ok_and(is_vkey)
+}
+
+/// Fetches the node's proof about a file and writes it.
+fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Result<(), Failure> {
+    let digest = files::digest_or_hex(&arguments.what)?;
+    let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
+    files::check_place(out, "a proof about this file", is_earlier)?;
+
+    // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+    let mut served = None;
+    if let Some(mut anchor) = arguments.anchor()? {
+        signers::update(&mut anchor, node.as_ref())?;
+        served = Some(log_source::LogArguments::latest_of(node).open(Some(&anchor))?);
+    }
+    let size = served.as_ref().map(|log| log.size().value()).or(arguments.size);
+    let size = size.map_or_else(String::new, |size| format!("?size={size}"));
+    let mut proven: ProvenSubject =
+        log_source::node(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
+    if let Some(log) = &served {
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
+        proven.proof = proof.with_checkpoint(&log.note).to_string();
+    }
+    files::write_whole(out, proven.proof.as_bytes())?;
+    output.result(&proven, || {
+        let time =
+            proven.batch_time.as_deref().map_or_else(String::new, |time| format!(", batch time {time}"));
+        let what = match proven.first_index {
+            Some(first) => format!("first attested by entry {first}, {} in all", proven.entries),
+            None => "no attestation names it".into(),
+        };
+        format!(
+            "{digest}: {what} before size {}{time}\n  proof        {}\n  note         {NOT_DISCOVERED}",
+            proven.log_size,
+            names::shown(out)
+        )
+    });
+    Ok(())
+}
+
+fn read_term(what: &OsStr) -> Result<Term, Failure> {
+    let text = what.to_str().unwrap_or_default().trim();
+    if let Ok(digest) = files::parse_digest(text) {
+        return Ok(Term::File(digest));
+    }
+    if let Ok(attestor) = text.parse() {
+        return Ok(Term::Attestor(attestor));
+    }
+    if !Path::new(what).exists() {
+        let what = names::shown(Path::new(what));
+        let message = format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
+        return Err(Failure::Usage(message));
+    }
+    files::digest(Path::new(what)).map(Term::File)
+}

@@ -1,0 +1,79 @@
+//! `jurat keygen`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_client::key_file;
+use jurat_crypto::{KeyName, SecretKey, SignatureType, SigningKey, Vkey};
+use serde::Serialize;
+use zeroize::Zeroizing;
+
+use crate::{
+    Failure, names,
+    shared::{
+        keys::passphrase::{PassphraseArguments, ask_for_new},
+        output::Output,
+    },
+};
+
+/// Make an attestor's key and print its vkey
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key")]
+pub(crate) struct Arguments {
+    /// The attestor's name, such as lab.example/ana: no spaces, no '+'
+    #[arg(long)]
+    name: String,
+    /// Where to write the key [default: the last part of NAME, with .key]
+    #[arg(short, long = "out", alias = "output", value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// Ask for a passphrase on the terminal, and seal the key with it
+    #[arg(long, conflicts_with = "passphrase_file")]
+    ask_passphrase: bool,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+#[derive(Serialize)]
+struct Made {
+    /// Name of the attestor.
+    name: String,
+    /// The public key.
+    vkey: String,
+    /// The file with the secret key.
+    #[serde(serialize_with = "crate::names::serialize")]
+    key: PathBuf,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let name = KeyName::new(arguments.name.as_str()).map_err(|error| Failure::Usage(error.to_string()))?;
+    let path = arguments.output.clone().unwrap_or_else(|| {
+        let last = name.as_str().rsplit('/').find(|part| !part.is_empty()).unwrap_or("attestor");
+        format!("{last}.key").into()
+    });
+    let passphrase =
+        if arguments.ask_passphrase { Some(ask_for_new()?) } else { arguments.passphrase.read()? };
+    let (secret, vkey) = generate(name.clone())?;
+    key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice()))
+        .map_err(Failure::unreachable)?;
+    let made = Made { name: name.to_string(), vkey: vkey.to_string(), key: path };
+    output.result(&made, || made.vkey.clone());
+    if !output.is_json() {
+        output.complain(&format!(
+            "wrote {}, fingerprint {}; whoever has this file can attest as {name}. What you attest with it is public for \
+             ever: this name, and the names and digests of the files; 'jurat attest --no-names' leaves the \
+             file names out",
+            names::shown(&made.key), jurat_log::internal::fingerprint(vkey.key())
+        ));
+    }
+    Ok(())
+}
+
+/// Generates a key with its vkey.
+pub(crate) fn generate(name: KeyName) -> Result<(SecretKey, Vkey), Failure> {
+    let mut seed = Zeroizing::new([0; 32]);
+    key_file::fill(&mut *seed).map_err(Failure::unreachable)?;
+    let key = SigningKey::from_seed(&seed);
+    let kind = SignatureType::Ed25519;
+    let vkey = Vkey::new(name.clone(), kind, key.verifying_key());
+    Ok((SecretKey::Key { name, kind, key }, vkey))
+}

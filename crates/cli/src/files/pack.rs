@@ -1,0 +1,158 @@
+//! `jurat pack`
+
+use std::{
+    path::{Path, PathBuf},
+    sync::OnceLock,
+};
+
+use clap::Args;
+use jurat_client::internal::Servers;
+use jurat_server::internal::PageSettings;
+use jurat_verify::{
+    Draft, Location, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip,
+};
+use serde::Serialize;
+
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        history::{TypedNetwork, read_pinned_history},
+        output::Output,
+        signers,
+    },
+};
+
+/// Put files and all that the log says about them into one ZIP, for a court or an archive
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
+    writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others, the\n\
+    records of their keys, the council's history, the page and a summary to print.\n\
+    'jurat verify --pack evidence.zip' checks it offline.\n\n\
+    The files' manifests are packed too, even private ones. A file that has changed, or that nobody attested, is refused.\n\
+    The node learns the digest of every file, so pack private ones with a node that you trust.")]
+pub(crate) struct Arguments {
+    /// The files or folders
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// The node to ask, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL")]
+    node: String,
+    /// The ZIP to write, which must not exist
+    #[arg(short, long, alias = "output", value_name = "FILE", default_value = "evidence.zip")]
+    out: PathBuf,
+    /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
+    #[arg(long, value_name = "DIR")]
+    receipts: Option<PathBuf>,
+    /// Check the node's answers against this policy [default: the node's own history]
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Or against this history of the council; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    council: Option<PathBuf>,
+    /// Refuse any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+}
+
+/// The pack that was written, as `--json` prints it.
+#[derive(Serialize)]
+struct Written<'a> {
+    /// The pack.
+    #[serde(serialize_with = "names::serialize")]
+    file: &'a Path,
+    #[serde(flatten)]
+    scope: PackScope,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { node, out, .. } = arguments;
+    let taken = || {
+        Failure::Unreachable(format!("{} is there already: choose another place with -o", names::shown(out)))
+    };
+    if out.exists() {
+        return Err(taken());
+    }
+    if !is_named_zip(out) {
+        return Err(Failure::Usage("the name of a pack must end with .zip".into()));
+    }
+
+    let history = read_pinned_history(node, arguments.network)?;
+    let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let anchor = anchor.unwrap_or_else(|| history.clone().into());
+    if anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network()) {
+        return Err(Failure::False("the node belongs to another network than --council".into()));
+    }
+
+    let packer = Packer::new(anchor).recognise_keys(files::holds_key);
+    let packer = arguments.receipts.iter().fold(packer, Packer::receipts);
+    let draft = collect(&packer, arguments, output)?;
+    let spoiled = draft.folder_spoiled_by(out);
+
+    let unwritable = |error| files::unwritable(out, &error);
+    let temporary = files::unsynced(out, &[]).map_err(unwritable)?.into_temp_path();
+    let page = PageSettings::of_history(&history).verify_page();
+    draft
+        .write(&temporary, &out.file_stem().unwrap_or_default().to_string_lossy(), Some(&page))
+        .map_err(unwritable)?;
+    if !files::put_new(temporary, out)? {
+        return Err(taken());
+    }
+
+    let scope = draft.pack().scope();
+    let written = Written { file: out, scope: scope.clone() };
+    output.result(&written, || format!("wrote {}\n{scope}", names::shown(out)).trim_end().into());
+    if let Some(folder) = spoiled {
+        let [zip, folder] = [out, &folder].map(|path| names::shown(path));
+        output.complain(&format!(
+            "{zip} is inside the attested folder {folder}, which won't verify until you move it out"
+        ));
+    }
+    if !scope.has_keys {
+        output.complain(
+            "the node proves no records of keys, as under rules 1 to 4, so this pack can't show a theft",
+        );
+    }
+    output.complain_of(draft.bad_news().iter().map(|news| format!("readers will be told of {news}")));
+
+    if !scope.is_complete() {
+        return Err(Failure::Unreachable(
+            "the node withholds entries, so readers can't check this pack: use another node".into(),
+        ));
+    }
+    if !draft.has_statements_of_all() {
+        return Err(Failure::Unreachable("readers can't check every file in this pack".into()));
+    }
+    Ok(())
+}
+
+/// Collects the pack with progress bars, and adds the remedy to a refusal.
+fn collect(packer: &Packer, arguments: &Arguments, output: Output) -> Result<Draft, Failure> {
+    // A directory answers no questions.
+    Servers::parse(&arguments.node).map_err(Failure::Usage)?;
+
+    let hashed = output.hashing();
+    let collecting = OnceLock::new();
+    let draft = packer.collect(&arguments.files, Location::new(&arguments.node)?, &|event| match event {
+        PackEvent::Notice(notice) => output.complain(notice),
+        PackEvent::Hashed(files) => hashed(files),
+        PackEvent::Collected(files) => {
+            let bar = collecting.get_or_init(|| output.progress(files as u64, "collecting"));
+            bar.inc(1);
+            if bar.position() == files as u64 {
+                bar.finish_and_clear();
+            }
+        }
+        _ => {}
+    });
+
+    draft.map_err(|error| match error {
+        PackError::Failed(failure) => failure,
+        PackError::NotValid { .. } => Failure::False(format!(
+            "{error}; attest it, leave it out, or give --receipts if it was attested with -o, and --node if in another log"
+        )),
+        PackError::NoManifest(_) => Failure::False(format!("{error}; 'jurat verify' says why")),
+        PackError::SecretKey(_) => Failure::False(format!("{error}: attest its folder again with --exclude")),
+        _ => Failure::False(error.to_string()),
+    })
+}

@@ -1,0 +1,251 @@
+//! `jurat page`
+
+mod sources;
+mod texts;
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::PathBuf,
+};
+
+use clap::Args;
+use jurat_client::time::rfc3339;
+use jurat_crypto::{SignatureType, Vkey};
+use jurat_log::{Policy, internal::fingerprint};
+use jurat_pages::internal::content_security_policy;
+use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+use jurat_trust::{FederationId, KeyBytes, Rejection};
+use jurat_verify::{
+    Anchor,
+    internal::{Lookup, Signers, describe_federation},
+};
+use serde::Serialize;
+
+use self::sources::{lookup_url, origin};
+use crate::{
+    Failure,
+    files::verify::public_key,
+    names,
+    shared::{
+        files,
+        history::TypedNetwork,
+        keys::{public_key::PublicKey, secrets::is_secret},
+        log_source::warn_if_stale,
+        operation_arguments::{federation_id, now},
+        output::Output,
+        registry::replay_all,
+        signers,
+    },
+};
+
+/// Write verify.html: a page that checks receipts in any browser, offline
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
+    writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and sends no \
+    request unasked. Without --policy its readers bring a policy of their own.\n\n\
+    Example: jurat page --council council.json -o verify.html\n\
+    does the same for a council whose members have changed, with receipts of every epoch.\n\n\
+    Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
+    shows green for this key alone. A page shows any key that it doesn't know in amber.\n\n\
+    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo. Add --lookup, so that \
+    it shows withdrawals and findings, and repeat it for other members, so that links work while one is down.")]
+pub(crate) struct Arguments {
+    /// The policy to build in, as 'jurat council policy' prints it
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Or the council's history, as a node serves it at /api/v1/council; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    council: Option<PathBuf>,
+    /// Refuse a history of any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    /// Pin this vkey, or the one in a file; readers see the label
+    #[arg(long, value_name = "[LABEL=]VKEY")]
+    attestor: Vec<OsString>,
+    /// Trust this federation's attestors: the present ones offline, and later ones when the log is asked
+    #[arg(long, value_name = "ID", value_parser = federation_id)]
+    federation: Vec<FederationId>,
+    /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
+    /// [default: with --federation, a URL of --lookup, or else your remembered node]
+    #[arg(long, value_name = "URL|DIR")]
+    registry: Option<OsString>,
+    /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link.
+    /// Repeat it, and the page turns to the next if one is silent, stale or can't prove its answer
+    #[arg(long, value_name = "URL", value_parser = lookup_url)]
+    lookup: Vec<String>,
+    /// Let the page load linked files and signed photos from this origin as well as from its own, such as your image server
+    #[arg(long, value_name = "ORIGIN", value_parser = origin)]
+    files_from: Vec<String>,
+    /// Show the page in this language, unless a link chooses another: en, es, fr, de, ar, or one from --texts
+    /// [default: that of the reader's browser]
+    #[arg(long, value_name = "TAG")]
+    language: Option<String>,
+    /// Add a language, or change some of its texts, with this table in JSON
+    #[arg(long, value_name = "FILE")]
+    texts: Vec<PathBuf>,
+    /// Where to write the page
+    #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]
+    output: PathBuf,
+}
+
+/// The page that was written, as `--json` prints it.
+#[derive(Serialize)]
+struct Written<'a> {
+    /// The page.
+    #[serde(serialize_with = "crate::names::serialize")]
+    file: &'a PathBuf,
+    /// Its size in bytes.
+    bytes: usize,
+    /// The value of the header `Content-Security-Policy` under which the page works, for a site that sends one.
+    content_security_policy: &'a str,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let mut trust =
+        signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let tables = texts::read(&arguments.texts, arguments.language.as_deref(), output)?;
+    let answering = sources::check(&arguments.lookup, trust.as_ref(), output)?;
+    let registry = registry_source(arguments, answering, trust.as_ref());
+    let lookup = registry.map(|log| replay(&log, trust.as_mut())).transpose()?;
+    if let Some(lookup) = &lookup {
+        warn_if_stale(lookup, output);
+    }
+
+    let mut settings = match trust.as_ref().map(Anchor::signers) {
+        Some(Signers::Policy(policy)) => PageSettings::of_policy(strong(policy)?),
+        Some(Signers::Council(history)) => PageSettings::of_history(history),
+        None => PageSettings::default(),
+    };
+    if let Some(anchor) = &trust {
+        settings.witnesses = anchor.witness_policy().map(ToString::to_string);
+    }
+    settings.made = Some(rfc3339(now().0));
+    settings.log = arguments.lookup.first().cloned();
+    settings.spare_logs = arguments.lookup.iter().skip(1).cloned().collect();
+    settings.language.clone_from(&arguments.language);
+    settings.tables = tables;
+    settings.files_from.clone_from(&arguments.files_from);
+    for typed in &arguments.attestor {
+        settings.attestors.push(pin_attestor(typed, lookup.as_ref(), output)?);
+    }
+    for id in &arguments.federation {
+        settings.federations.push(pin_federation(id, lookup.as_ref(), output)?);
+    }
+    if settings.attestors.is_empty() && settings.federations.is_empty() {
+        output.say("the page shows every signer as unknown, even those of your own settings: name the ones that its readers \
+             should trust with --attestor or --federation");
+    }
+    sources::advise(&arguments.lookup, trust.as_ref(), output);
+
+    let page = settings.verify_page();
+    files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
+    let policy = content_security_policy(&page);
+    let written = Written { file: &arguments.output, bytes: page.len(), content_security_policy: policy };
+    output.result(&written, || {
+        format!(
+            "wrote {}: open it in a browser\n\
+             if your site sends a content security policy, it has to send this one for the page instead:\n  \
+             Content-Security-Policy: {policy}",
+            names::shown(&arguments.output)
+        )
+    });
+    Ok(())
+}
+
+/// Returns the log from which keys and revocations are read, if any are. `answering` is a `--lookup` that works.
+fn registry_source(
+    arguments: &Arguments,
+    answering: Option<&str>,
+    trust: Option<&Anchor>,
+) -> Option<OsString> {
+    if arguments.registry.is_some() || arguments.federation.is_empty() {
+        return arguments.registry.clone();
+    }
+    let named = arguments.lookup.iter().find(|url| *url != sources::OWN_FOLDER);
+    let node =
+        answering.map(String::from).or_else(|| sources::default_node(trust?)).or_else(|| named.cloned());
+    node.map(OsString::from)
+}
+
+fn replay(log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
+    let trust =
+        trust.ok_or_else(|| Failure::Usage("reading the registry needs --council or --policy".into()))?;
+    signers::update(trust, log)?;
+    replay_all(log, trust)
+}
+
+fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Result<PinnedAttestor, Failure> {
+    let (label, PublicKey { key, name, .. }) = labelled_key(typed)?;
+    let standing = lookup.and_then(|lookup| lookup.key(&key)).map(|record| record.answer);
+
+    let shown = label.or(name.as_ref().map(jurat_crypto::KeyName::as_str)).unwrap_or("a key");
+    output.say(&format!("pinned {}: {}", names::printable(shown), fingerprint(&key)));
+    if let Some(words) = standing.iter().find_map(jurat_client::registry_json::KeyShown::revocation_in_words)
+    {
+        output.complain(&format!("{shown} was {words}"));
+    }
+    Ok(PinnedAttestor {
+        key: KeyBytes::from(&key),
+        vkey: name.map(|name| Vkey::new(name, SignatureType::Ed25519, key).to_string()),
+        label: label.map(Into::into),
+        standing,
+    })
+}
+
+/// Splits `[LABEL=]KEY`. Labels, keys and file names may all contain `=`.
+fn labelled_key(typed: &OsStr) -> Result<(Option<&str>, PublicKey), Failure> {
+    public_key("--attestor", typed).map(|key| (None, key)).or_else(|failure| {
+        let text = typed.to_str().unwrap_or_default();
+        let split = text.match_indices('=').find_map(|(place, _)| {
+            let label = text.get(..place)?.trim();
+            let key = PublicKey::read(text.get(place + 1..)?).ok()?;
+            (!label.is_empty() && !is_secret(label.as_bytes())).then_some((Some(label), key))
+        });
+        split.ok_or(failure)
+    })
+}
+
+fn pin_federation(
+    id: &FederationId,
+    lookup: Option<&Lookup>,
+    output: Output,
+) -> Result<PinnedFederation, Failure> {
+    let Some((lookup, replayed)) = lookup.zip(lookup.and_then(Lookup::replayed)) else {
+        return Err(Failure::Usage("--federation needs --registry, a URL as --lookup, or a node of this log that 'jurat use' remembers".into()));
+    };
+    let unknown = |error: Rejection| Failure::False(error.to_string());
+    let federation = replayed.registry.voucher(id).map_err(unknown)?;
+    let pin = |key| {
+        let term = replayed.term(&key);
+        PinnedKey { shown: replayed.key(&key), enrolled_index: term.enrolled, retired_index: term.retired }
+    };
+    let keys: Vec<_> = replayed.registry.attestors(id).map_err(unknown)?.map(pin).collect();
+
+    output.say(&format!(
+        "pinned the attestors of {}, {} in all; the page learns of changes only by asking the log",
+        describe_federation(&federation),
+        keys.len()
+    ));
+    Ok(PinnedFederation { federation, as_of: lookup.as_of(), log_size: lookup.size(), keys })
+}
+
+/// A text that every such page contains: the selector of its policy.
+const MARK: &[u8] = b"meta[name=jurat-policy]";
+
+/// Returns true if this command wrote a file.
+fn is_page(content: &[u8]) -> bool {
+    content.starts_with(b"<!doctype html>") && content.windows(MARK.len()).any(|text| text == MARK)
+}
+
+/// Returns a policy if it is strong enough for receipts to prove anything.
+fn strong(policy: &Policy) -> Result<&Policy, Failure> {
+    let weakness = if policy.fewest_cosignatures() == 0 {
+        Some("it asks for no cosignature".into())
+    } else {
+        policy.council_weakness().map(|weakness| weakness.to_string())
+    };
+    match weakness {
+        Some(weakness) => Err(Failure::False(format!("no receipt holds under this policy: {weakness}"))),
+        None => Ok(policy),
+    }
+}

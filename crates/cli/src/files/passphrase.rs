@@ -1,0 +1,119 @@
+//! `jurat passphrase`
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_client::key_file::{self, KeyFileIoError};
+use jurat_crypto::SecretKey;
+use jurat_server::Config;
+use serde::Serialize;
+
+use crate::{
+    Failure, names,
+    node::backup::KeyText,
+    shared::{
+        files,
+        keys::passphrase::{self, PassphraseArguments},
+        output::Output,
+    },
+};
+
+/// Seal a key with a passphrase, or change or remove its passphrase
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat passphrase ana.key\n\
+    The key stays the same. A running node continues, and needs the new passphrase at its next start.")]
+pub(crate) struct Arguments {
+    /// A key file, or the directory of a node or a backup
+    #[arg(value_name = "KEY|DIR")]
+    place: PathBuf,
+    /// A file whose first line is the new passphrase. Without it, a terminal is asked
+    #[arg(long, value_name = "FILE")]
+    new_passphrase_file: Option<PathBuf>,
+    /// Remove the passphrase
+    #[arg(long, conflicts_with = "new_passphrase_file")]
+    remove: bool,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The result, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Resealed {
+    /// The key file.
+    #[serde(serialize_with = "crate::names::serialize")]
+    key: PathBuf,
+    /// True if the key had another passphrase, and false if it had none.
+    was_sealed: bool,
+    /// True, or false with `--remove`.
+    sealed: bool,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let place = &arguments.place;
+    let key =
+        if place.is_dir() { Config::read(place).map_err(Failure::unreachable)?.key } else { place.clone() };
+    let text = KeyText::read(&key)?;
+    // A disk without permissions shows every file as open. Sealing is the remedy there, and unsealing is not safe.
+    let exposure =
+        key_file::read_text(&key, 0).err().filter(|error| matches!(error, KeyFileIoError::Open { .. }));
+    if let Some(exposure) = exposure.as_ref().filter(|_| arguments.remove) {
+        return Err(Failure::unreachable(exposure));
+    }
+    let old = arguments.passphrase.read_for(&key)?;
+    let secret = text.open(old.as_deref().map(Vec::as_slice))?;
+
+    let sealed = !arguments.remove;
+    let new = sealed.then(|| passphrase::read_new(arguments.new_passphrase_file.as_deref())).transpose()?;
+    replace(&key, &KeyText::encode(&key, &secret, new.as_deref().map(Vec::as_slice))?)?;
+
+    let shown = names::shown(&key);
+    let was_sealed = text.is_sealed();
+    output.result(&Resealed { key, was_sealed, sealed }, || match (was_sealed, sealed) {
+        (_, false) => format!("{shown} has no passphrase: whoever can read the file has the key"),
+        (true, _) => {
+            format!("{shown} is sealed with the new passphrase; earlier copies and backups keep the old one")
+        }
+        _ => format!("{shown} is sealed with the new passphrase; earlier copies and backups stay unsealed"),
+    });
+    if sealed && matches!(secret, SecretKey::Seed { .. }) {
+        output.say(
+            "the node needs it to start: give 'jurat run' --passphrase-file, or give the service a credential: \
+             docs/operating.md, \"A sealed key\"",
+        );
+    }
+    output.complain_of(exposure.map(|exposure| format!("warning: before you use it: {exposure}")));
+    Ok(())
+}
+
+/// Replaces a key file or the target of a link, and keeps its owner and mode. A crash leaves the old file or the new.
+fn replace(key: &Path, text: &KeyText) -> Result<(), Failure> {
+    let unwritable = |error: io::Error| files::unwritable(key, &error);
+    let key = key.canonicalize().map_err(unwritable)?;
+    let old = key.metadata().map_err(unwritable)?;
+
+    let mut file =
+        tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&key)).map_err(unwritable)?;
+    io::Write::write_all(&mut file, text.as_bytes()).map_err(unwritable)?;
+    inherit(file.as_file(), &old).map_err(unwritable)?;
+    file.persist(&key).map_err(|failed| unwritable(failed.error))?;
+    files::sync_directory_of(&key)
+}
+
+/// Gives an open file the owner and the mode of another, durably. A path could be swapped by the directory's owner.
+fn inherit(file: &fs::File, old: &fs::Metadata) -> io::Result<()> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt as _, fchown};
+        // A user may own a key without being in its group.
+        let group = (rustix::process::geteuid().is_root() || old.mode() & 0o070 != 0).then_some(old.gid());
+        fchown(file, Some(old.uid()), group)?;
+    }
+    // A disk without permissions may refuse to set them.
+    if file.metadata()?.permissions() != old.permissions() {
+        file.set_permissions(old.permissions())?;
+    }
+    file.sync_all()
+}

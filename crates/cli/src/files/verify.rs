@@ -1,0 +1,187 @@
+//! `jurat verify`
+
+mod absence;
+mod answer;
+mod checkpoints;
+mod indirect;
+mod leaf;
+pub(crate) mod lines;
+mod manifest_report;
+mod pack;
+mod paths;
+mod printing;
+mod subject;
+mod trust;
+mod words;
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_log::{Failed, MAX_RECEIPT_BYTES, Policy, Verified, verify_receipt};
+use jurat_trust::FederationId;
+
+use crate::{
+    Failure,
+    shared::{
+        files, history::TypedNetwork, keys::public_key::PublicKey, operation_arguments::federation_id,
+        output::Output,
+    },
+};
+
+/// Flags that make sense only with receipts, and not with a proof.
+const RECEIPT_FLAGS: [&str; 14] = [
+    "strict",
+    "pack",
+    "manifest",
+    "receipts",
+    "checksums",
+    "exclude",
+    "federation",
+    "node",
+    "recursive",
+    "attestor",
+    "predicate_type",
+    "receipt",
+    "leaf",
+    "registry",
+];
+
+/// Check receipts offline: who attested what, when, in which log, and who stands behind it
+#[derive(Debug, Default, Args)]
+#[command(after_help = "Example: jurat verify report.pdf --policy council.policy\n\
+    reads the receipt in report.pdf.jurat; exit code 1 if it does not hold, 3 if it can't be checked.\n\
+    After 'jurat use', it needs no flags, and accepts only the signers that you trust.\n\n\
+    Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
+    checks all that 'jurat attest -r reports' attested, and that this key did.\n\n\
+    Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
+    checks a proof from 'jurat find --prove'; exit code 1 if the file was attested.\n\n\
+    Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
+    checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes the receipt.\n\n\
+    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json --node http://127.0.0.1:8100\n\
+    exit code 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
+    A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
+#[command(group = crate::shared::signers::required(), group = clap::ArgGroup::new("asked").multiple(true))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub(crate) struct Arguments {
+    /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
+    #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
+    files: Vec<PathBuf>,
+    /// Check every file in the directories, except receipts, links and hidden files; a directory without
+    /// a manifest is always checked like this
+    #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
+    recursive: bool,
+    /// Check the files inside a ZIP that 'jurat pack' wrote, or inside its unpacked folder
+    #[arg(long, group = "asked", conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
+    pack: bool,
+    /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
+    #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
+    attestor: Vec<OsString>,
+    /// Accept only attestations by the attestors of this federation, or by another pinned key
+    #[arg(long, value_name = "ID", requires = "asked", conflicts_with_all = ["leaf", "proof"], value_parser = federation_id)]
+    federation: Vec<FederationId>,
+    /// Accept only this predicate type, a URI
+    #[arg(long = "type", value_name = "URI", conflicts_with_all = ["leaf", "proof"])]
+    predicate_type: Option<String>,
+    /// The receipt, if it is not in FILE.jurat
+    #[arg(long, value_name = "FILE")]
+    receipt: Option<PathBuf>,
+    /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["receipt", "leaf", "proof"])]
+    receipts: Option<PathBuf>,
+    /// The manifest that lists the file or folder, if it is not in FILE.jurat.json
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["leaf", "proof"])]
+    manifest: Option<PathBuf>,
+    /// Check the digests in a list such as SHA256SUMS, without reading the files
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "manifest", "leaf", "proof"])]
+    checksums: Option<PathBuf>,
+    /// Leave out a name such as '*.tmp', or a path, from the directory or from here; a manifest has its own signed patterns
+    #[arg(long, value_name = "PATTERN", conflicts_with_all = ["leaf", "proof"])]
+    exclude: Vec<String>,
+    /// Instead of a file, check the receipt against the leaf hash of an entry of any kind, such as the
+    /// commitment that 'jurat dm send --ordered' prints
+    #[arg(long, value_name = "HASH", requires = "receipt", conflicts_with_all = ["files", "proof", "registry"], value_parser = files::parse_digest)]
+    leaf: Option<Digest>,
+    /// Instead of a receipt, check this proof of what the log has about the file, or that it has
+    /// nothing, as 'jurat find --prove' gets it
+    #[arg(long, value_name = "FILE", conflicts_with = "receipt")]
+    proof: Option<PathBuf>,
+    /// The proof must show that nobody attested the file
+    #[arg(long, requires = "proof", conflicts_with_all = RECEIPT_FLAGS)]
+    absent: bool,
+    /// With --absent: read this log, too, if it began when attestations needed no SHA-256 digest
+    #[arg(long, value_name = "URL|DIR", requires = "absent", conflicts_with_all = RECEIPT_FLAGS)]
+    log: Option<String>,
+    /// The policy of the council, as 'jurat council policy' prints it
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch. With both,
+    /// the policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    council: Option<PathBuf>,
+    /// Refuse a history of any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    /// Also check for withdrawals, findings and thefts: reads the whole log at this URL or in this directory
+    #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
+    registry: Option<OsString>,
+    /// Or ask this node for a few proofs, which tells it the file's digest; under rules 1 to 4 no file is trusted
+    #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
+    node: Option<String>,
+    /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
+    #[arg(long, conflicts_with_all = ["leaf", "proof"])]
+    strict: bool,
+    /// Like --node, with the nodes that 'jurat use' remembers for the receipt's log
+    #[arg(long, group = "asked")]
+    online: bool,
+    /// On a terminal, report every check of each receipt, as in a pipe
+    #[arg(long)]
+    details: bool,
+    #[arg(skip)]
+    settings: trust::Settings,
+}
+
+impl Arguments {
+    fn keys(&self) -> Result<Vec<VerifyingKey>, Failure> {
+        self.attestor.iter().map(|key| public_key("--attestor", key).map(|read| read.key)).collect()
+    }
+}
+
+/// Checks one receipt under a policy. The outer error means that a file can't be read.
+pub(crate) fn verify(
+    file: &Path,
+    receipt: &Path,
+    policy: &Policy,
+) -> Result<Result<Verified, Failed>, Failure> {
+    let digest = files::digest(file)?;
+    let receipt = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
+    Ok(verify_receipt(&receipt, &digest, policy))
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if arguments.receipt.is_some() && arguments.files.len() > 1 {
+        return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
+    }
+    if let (Some(leaf), Some(receipt)) = (&arguments.leaf, &arguments.receipt) {
+        return leaf::run(leaf, receipt, arguments, output);
+    }
+    if let Some(proof) = &arguments.proof {
+        let [what] = arguments.files.as_slice() else {
+            return Err(Failure::Usage("--proof is for one file".into()));
+        };
+        return subject::run(what, proof, arguments, output);
+    }
+    paths::run(arguments, output)
+}
+
+/// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.
+pub(crate) fn public_key(flag: &str, key: &OsStr) -> Result<PublicKey, Failure> {
+    PublicKey::read(key).map_err(|_| {
+        Failure::Usage(format!(
+            "{flag} takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one"
+        ))
+    })
+}

@@ -1,0 +1,150 @@
+//! The short answer about a file, for a person at a terminal.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use jurat_client::time::rfc3339_seconds;
+use jurat_verify::{NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
+
+use super::lines::line;
+use crate::{names, shared::advice::with_flags, statement::shortened};
+
+/// Maximum number of lines of one kind.
+const MAX_SHOWN: usize = 10;
+
+/// The facts beside a verdict that the command knows.
+pub(super) struct Context<'a> {
+    pub(super) is_strict: bool,
+    /// The purpose of a receipt that doesn't fit its file.
+    pub(super) explanation: Option<&'a str>,
+    /// Advice for a signer who is not trusted.
+    pub(super) advice: Option<&'a str>,
+}
+
+/// Describes a verdict: the outcome, the signer, their words and the date.
+pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
+    let file = names::shown(verdict.path());
+    let reason = with_flags(verdict.reason());
+    if let Some(explanation) = context.explanation.filter(|_| verdict.outcome() == Outcome::Invalid) {
+        return format!("{file}: CAN'T CHECK\n{}", line("reason", explanation).trim_end());
+    }
+
+    let mut text = match verdict.outcome() {
+        Outcome::Invalid if verdict.is_of_unknown_log() => {
+            format!("{file}: UNKNOWN LOG (it is not one that you rely on)\n{}", line("reason", &reason))
+        }
+        Outcome::Invalid => format!("{file}: NOT VALID\n{}", line("reason", &reason)),
+        Outcome::Trusted => trusted(verdict, &file, context.is_strict),
+        Outcome::Disputed => format!("{file}: DISPUTED ({reason})\n"),
+        Outcome::Withdrawn => format!("{file}: WITHDRAWN ({reason})\n"),
+        Outcome::Stolen => format!("{file}: STOLEN KEY ({reason})\n"),
+        Outcome::UnknownSigner => format!("{file}: UNKNOWN SIGNER ({reason})\n"),
+        _ => format!("{file}: CAN'T CHECK\n{}", line("reason", &reason)),
+    };
+
+    if verdict.outcome() == Outcome::Invalid {
+        let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
+        text += &limited(paths.collect());
+    } else {
+        text += &statements(verdict);
+        text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
+        text.extend(verdict.withdrawal().map(|words| line("status", &words)));
+    }
+    text +=
+        &limited(verdict.warnings().iter().map(|warning| line("WARNING", &with_flags(warning))).collect());
+
+    match verdict.outcome() {
+        Outcome::Trusted => text += &basis(verdict),
+        Outcome::UnknownSigner => text += &line("advice", context.advice.unwrap_or(COMPARE)),
+        _ => {}
+    }
+    text.trim_end().into()
+}
+
+const COMPARE: &str =
+    "anyone can give a key any name; if you know the key from its owner, give it with --attestor";
+
+/// Returns the first line for a file that a trusted key signed, which may still not be what the reader wants.
+fn trusted(verdict: &Verdict, file: &str, is_strict: bool) -> String {
+    let is_remark = verdict.statement().is_some_and(|statement| !statement.is_plain());
+    match verdict.trusted() {
+        Err(reason @ NotTrusted::NotPlain(_)) if is_strict => {
+            format!(
+                "{file}: REFUSED by --strict\n{}",
+                line("reason", &format!("{reason}; --type accepts it"))
+            )
+        }
+        Err(reason) if is_strict => {
+            format!("{file}: REFUSED by --strict\n{}", line("reason", &reason.to_string()))
+        }
+        _ if is_remark => format!("{file}: trusted signer, but READ WHAT THEY SAY\n"),
+        _ => format!("{file}: trusted ({})\n", verdict.reason()),
+    }
+}
+
+/// Describes the statement that decides, or else the first one at hand.
+fn statements(verdict: &Verdict) -> String {
+    if let Some(decisive) = verdict.statement() {
+        let signer =
+            format!("{} ({})", shortened(decisive.attestor().name().as_str()), decisive.fingerprint());
+        return statement(verdict, decisive, &signer);
+    }
+    let at_hand = verdict.statements_at_hand();
+    let Some(first) = at_hand.first() else { return String::new() };
+    let name = shortened(first.attestor().name().as_str());
+    let mut text =
+        statement(verdict, first, &format!("a key that calls itself {name} ({})", first.fingerprint()));
+    if at_hand.len() > 1 {
+        text += &line("others", &format!("{} more (all with --details)", at_hand.len() - 1));
+    }
+    text
+}
+
+fn statement(verdict: &Verdict, statement: &Statement, signer: &str) -> String {
+    let mut text = line("signed by", signer);
+    if statement.predicate_type() != PLAIN_TYPE {
+        text += &line("statement", &shortened(statement.predicate_type()));
+    }
+    text.extend(statement.words().map(|words| line("says", &words)));
+
+    let when = match statement.no_later_than() {
+        Some(time) => format!("no later than {}", in_words(time)),
+        None => format!("at an unproven time, as entry {}", statement.index()),
+    };
+    let place = verdict.origin().map(|origin| format!(", in {origin}")).unwrap_or_default();
+    text + &line("logged", &(when + &place))
+}
+
+/// Says up to when the answer holds, and what it leaves open.
+fn basis(verdict: &Verdict) -> String {
+    let mut text = String::new();
+    if let Some(time) = verdict.as_of() {
+        let source = if verdict.log_asked() { "the log" } else { "the pack" };
+        text += &line("checked", &format!("against {source}, as of {}", in_words(time)));
+    }
+
+    let open = verdict.not_asked().iter().map(|question| match question {
+        Question::Findings => "findings",
+        Question::Withdrawals => "withdrawals",
+        Question::Keys => "stolen keys",
+        _ => "other news",
+    });
+    let open = open.collect::<Vec<_>>().join(", ");
+    if !open.is_empty() {
+        let flag =
+            if verdict.log_asked() { "--registry reads the whole log" } else { "--online asks the log" };
+        text += &line("not checked", &format!("{open} ({flag})"));
+    }
+    text
+}
+
+fn in_words(time: SystemTime) -> String {
+    rfc3339_seconds(time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs())
+}
+
+fn limited(mut lines: Vec<String>) -> String {
+    if lines.len() > MAX_SHOWN {
+        let more = lines.split_off(MAX_SHOWN).len();
+        lines.push(line("and", &format!("{more} more (see --details)")));
+    }
+    lines.concat()
+}

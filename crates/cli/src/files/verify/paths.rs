@@ -1,0 +1,101 @@
+//! `jurat verify` of files, folders and packs.
+
+use std::path::PathBuf;
+
+use jurat_verify::{PinnedLog, Selection, Survey};
+
+use super::{Arguments, pack, printing::Printer};
+use crate::{Failure, names, shared::output::Output};
+
+/// The limit of checking a folder file by file.
+const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
+    receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let keys = arguments.keys()?;
+    let mut selection = Selection::default();
+    selection.checksums.clone_from(&arguments.checksums);
+    selection.exclude.clone_from(&arguments.exclude);
+    selection.receipts.clone_from(&arguments.receipts);
+    selection.receipt.clone_from(&arguments.receipt);
+    selection.manifest.clone_from(&arguments.manifest);
+    let (packs, paths) = find_packs(arguments, &selection, output);
+    selection.paths = paths;
+    let mut survey = Survey::of(&selection)?;
+    output.complain_of(survey.left_out());
+
+    // A history or a policy that can't be used makes every file unverifiable.
+    let give_up = |failure: &Failure| {
+        let mut printer = Printer::new(arguments, output);
+        for file in packs.iter().map(PathBuf::as_path).chain(survey.paths()) {
+            printer.unverifiable(file, failure);
+        }
+        printer.finish()
+    };
+    let logs = match arguments.logs(&keys, output) {
+        Ok(logs) => logs,
+        Err(failure @ Failure::Usage(_)) => return Err(failure),
+        Err(failure) => return give_up(&failure),
+    };
+    if let [only] = logs.as_slice()
+        && let Err(failure @ Failure::Unreachable(_)) = only.open()
+    {
+        return give_up(&failure);
+    }
+
+    let mut printer = Printer::new(arguments, output);
+    for path in &packs {
+        let own = if logs.len() > 1 { PinnedLog::of_pack(&logs, path) } else { None };
+        let (verifier, log) = own.unwrap_or(&logs[0]).open()?;
+        printer.confirm_with(log);
+        pack::judge(path, verifier, &mut printer);
+    }
+    survey.verify(&logs, &output.hashing(), |verdict| printer.print(verdict))?;
+
+    state_limits(arguments, &survey, output);
+    printer.finish()
+}
+
+/// Returns the packs to open, and the paths to check as they are. A pack that was attested itself is both.
+fn find_packs(arguments: &Arguments, selection: &Selection, output: Output) -> (Vec<PathBuf>, Vec<PathBuf>) {
+    let (mut packs, mut paths) = (Vec::new(), Vec::new());
+    for path in &arguments.files {
+        let is_pack = selection.is_pack(path);
+        // Anyone can make a pack of true files, so it must not pass in place of a download that has no receipt.
+        if is_pack && !arguments.pack {
+            output.complain(&format!(
+                "{} looks like a pack: give --pack to check the files inside",
+                names::shown(path)
+            ));
+        }
+        let is_opened = is_pack && arguments.pack;
+        packs.extend(is_opened.then(|| path.clone()));
+        paths.extend((!is_opened || selection.has_evidence(path)).then(|| path.clone()));
+    }
+
+    if arguments.pack && packs.is_empty() {
+        output.complain(
+            "--pack has no effect: none of these is a pack, which is a .zip or its unpacked folder",
+        );
+    }
+    (packs, paths)
+}
+
+/// Says what was not checked, and which flags had no effect.
+fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
+    for pattern in survey.unused_exclusions() {
+        output.complain(&format!("--exclude {pattern} has no effect: it matches no single file here, and manifests and packs are checked whole"));
+    }
+    if arguments.recursive && !arguments.files.iter().any(|path| path.is_dir()) {
+        output.complain("-r has no effect: none of these is a directory");
+    }
+    if survey.may_lack_files() {
+        output.complain(INCOMPLETE);
+        if arguments.receipts.is_some() && arguments.files.len() > 1 {
+            output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");
+        }
+    }
+    if arguments.checksums.is_some() {
+        output.complain("only the listed digests were checked; 'sha256sum -c' compares them with the files");
+    }
+}

@@ -1,0 +1,150 @@
+//! `jurat verify --proof`: a log's attestations of a file, or the proof that it has none.
+
+use std::path::Path;
+
+use jurat_client::time::rfc3339;
+use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
+use jurat_verify::internal::is_proof;
+use serde::Serialize;
+
+use super::{
+    Arguments, absence, checkpoints,
+    lines::{as_of, complaint, cosigned_by, name},
+};
+use crate::{
+    Failure,
+    manifest::NOT_DISCOVERED,
+    names,
+    shared::{files, output::Output},
+};
+
+/// The verdict on a proof about a file, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct SubjectVerdict {
+    /// The digest of the file's content.
+    sha256: String,
+    /// True if every check passed.
+    valid: bool,
+    /// False if the proof or the policy can't be read: exit code 3.
+    checked: bool,
+    /// The first check that failed: `receipt`, `subject`, `inclusion`, `log-signature`, `quorum` or `policy`, which
+    /// [formats](formats.md#subject-map) describes.
+    failed: Option<&'static str>,
+    /// The reason for a failure, for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    /// The first entry that names the file's SHA-256 digest, or null if none does.
+    first_index: Option<u64>,
+    /// The number of such entries among the first `log_size`.
+    entries: Option<u64>,
+    /// True if nobody attested the file before then, and false if somebody did. Null if the proof does not show it,
+    /// because the log [may contain](formats.md#the-statement) attestations without SHA-256 digests.
+    absent: Option<bool>,
+    /// The log size in the checkpoint.
+    log_size: Option<u64>,
+    /// The log's origin.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    origin: Option<String>,
+    /// Time at which the council ordered the batch that the checkpoint names.
+    batch_time: Option<String>,
+    /// The [time](formats.md#times) up to which the proof holds, or null.
+    as_of: Option<String>,
+    /// The witnesses with valid cosignatures, by their names in the policy.
+    cosigners: Vec<String>,
+}
+
+pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let sha256 = files::digest_or_hex(what.as_os_str())?;
+    let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
+    let text = files::restore_signed(text, is_proof);
+    let parsed = SubjectProof::parse(&text).ok();
+    let note = parsed.as_ref().and_then(SubjectProof::checkpoint).unwrap_or_default();
+    let verified = checkpoints::check(arguments, note, |policy| verify_subject(&text, &sha256, policy))?;
+    let mut verdict = SubjectVerdict {
+        sha256: sha256.to_string(),
+        valid: verified.is_ok(),
+        checked: true,
+        failed: None,
+        reason: None,
+        first_index: None,
+        entries: None,
+        absent: None,
+        log_size: None,
+        origin: None,
+        batch_time: None,
+        as_of: None,
+        cosigners: Vec::new(),
+    };
+    let (verified, policy, sole_operator) = match verified {
+        Ok(verified) => verified,
+        Err(mut failed) => {
+            if failed.check == "receipt" && files::is_receipt(&text) {
+                failed.reason += "; this is a receipt: give it with --receipt";
+            }
+            let complaint = complaint(&names::shown(what), failed.checked, failed.check, &failed.reason);
+            (verdict.checked, verdict.failed) = (failed.checked, Some(failed.check));
+            verdict.reason = Some(failed.reason);
+            output.result(&verdict, || complaint);
+            return Err(if verdict.checked {
+                Failure::False("the proof does not hold".into())
+            } else {
+                Failure::Unreachable("the proof can't be checked".into())
+            });
+        }
+    };
+    let VerifiedSubject { entries, endorsement, batch } = &verified;
+    let mut is_absent = verified.is_absent();
+    if arguments.absent && entries.is_none() && !is_absent {
+        if let Err(failure) = absence::confirm(what, &endorsement.checkpoint, arguments.log.as_deref()) {
+            let reason = failure.message().to_owned();
+            (verdict.valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
+            let complaint = complaint(&names::shown(what), verdict.checked, "digests", &reason);
+            (verdict.failed, verdict.reason) = (Some("digests"), Some(reason));
+            output.result(&verdict, || complaint);
+            return Err(failure.map(|_| "the proof does not show that nobody attested the file".into()));
+        }
+        is_absent = true;
+    }
+    verdict.absent = (is_absent || entries.is_some()).then_some(is_absent);
+    verdict.first_index = entries.map(|entries| entries.first.value());
+    verdict.entries = Some(entries.map_or(0, |entries| entries.count));
+    verdict.log_size = Some(endorsement.checkpoint.size().value());
+    verdict.origin = Some(endorsement.checkpoint.origin().to_string());
+    verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
+    // A former sole operator could give an early checkpoint a fresh date.
+    verdict.as_of = as_of(endorsement, &policy).filter(|_| sole_operator.is_none());
+    verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
+    output.result(&verdict, || {
+        let text = describe(what, &verified, &policy, verdict.as_of.as_deref());
+        let Some(name) = &sole_operator else { return text };
+        format!(
+            "{}\n  backed by    ONE OPERATOR, {name}: the proof is older than the council",
+            text.trim_end()
+        )
+    });
+    match entries {
+        Some(entries) if arguments.absent => {
+            Err(Failure::False(format!("the file was attested: first by entry {}", entries.first)))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, as_of: Option<&str>) -> String {
+    let VerifiedSubject { entries, endorsement, .. } = verified;
+    let size = endorsement.checkpoint.size();
+    let time = as_of.map_or_else(String::new, |time| format!(", as of {time}"));
+    let finding = match entries {
+        None => format!("no attestation in this log names its SHA-256 digest before size {size}{time}"),
+        Some(entries) => {
+            let (first, count) = (entries.first, entries.count);
+            format!("first attested by entry {first}, {count} in all before size {size}{time}")
+        }
+    };
+    let log = names::printable(endorsement.checkpoint.origin().as_str());
+    format!(
+        "{}: {finding}\n  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
+        names::shown(what),
+        cosigned_by(endorsement, policy)
+    )
+}

@@ -1,0 +1,178 @@
+//! Verdicts in words.
+
+use std::path::Path;
+
+use jurat_log::{Verified, internal::fingerprint};
+use jurat_verify::{
+    NotTrusted, Outcome, Verdict,
+    internal::{Assessment, Holds, Report, Status},
+};
+
+use super::{
+    lines::{complaint, cosigned_by, line, ordered},
+    manifest_report,
+};
+use crate::{names, shared::advice::with_flags, statement::claim};
+
+/// Describes each reported receipt of a file. The last text ends with the file's outcome.
+pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&NotTrusted>) -> Vec<String> {
+    let is_shown = |index| lines.iter().any(|line| line.report.index == Some(index));
+    let unshown_finding = verdict.finding().filter(|finding| !is_shown(finding.index()));
+    let warning = refused
+        .map(|_| "REFUSED by --strict")
+        .or(unshown_finding.map(|_| "its signer also logged a FINDING"));
+
+    let mut ending = String::new();
+    if let Some(finding) = unshown_finding {
+        ending += &line("FINDING", &finding.to_string());
+    } else if let Some(statement) = verdict.statement().filter(|statement| !is_shown(statement.index())) {
+        ending += &line("see also", &statement.to_string());
+        ending.extend(verdict.vouchers().map(|words| line("backed by", &words)));
+    }
+    if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
+        ending += &line("others", &format!("statements that don't count: {}", verdict.strangers()));
+    }
+    if verdict.log_asked()
+        && verdict.statement().is_some()
+        && verdict.path().is_dir()
+        && !verdict.covers_parts()
+    {
+        ending += &line("NOT CHECKED", "findings about single files in the folder; name a file to see them");
+    }
+    let reason = with_flags(verdict.reason());
+    let is_said = lines.iter().any(|line| line.report.reason.as_ref() == Some(&reason));
+    let reason = if is_said { String::new() } else { format!(": {reason}") };
+    // A refusal needs no second line that repeats it.
+    if lines.iter().any(|line| line.holds.is_some()) || verdict.log_asked() {
+        ending += &line("outcome", &format!("{} ({}){reason}", verdict.outcome(), verdict.basis()));
+    }
+    match refused {
+        None | Some(NotTrusted::Outcome(..)) => {}
+        Some(reason @ NotTrusted::NotPlain(_)) => {
+            ending += &line("REFUSED", &format!("{reason}; --type accepts it"));
+        }
+        Some(reason) => ending += &line("REFUSED", &reason.to_string()),
+    }
+
+    let describe = |(place, Assessment { report, holds, .. }): (usize, &Assessment)| {
+        let mut text =
+            holds.as_ref().map_or_else(|| refusal(report), |holds| genuine(report, holds, warning)) + "\n";
+        text.extend(report.manifest.as_deref().filter(|_| holds.is_none()).map(manifest_report::describe));
+        text.extend(report.notes.iter().map(|(label, value)| line(label, value)));
+        if place + 1 == lines.len() {
+            text += &ending;
+        }
+        text.trim_end().into()
+    };
+    lines.iter().enumerate().map(describe).collect()
+}
+
+/// Returns the reason why a file's receipt proves nothing.
+pub(super) fn refusal(report: &Report) -> String {
+    let (check, reason) = (report.failed.unwrap_or_default(), report.reason.as_deref().unwrap_or_default());
+    let receipt = report.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
+    let file = names::shown(&report.file) + &receipt.unwrap_or_default();
+    complaint(&file, report.checked, check, reason)
+}
+
+/// Describes a genuine receipt.
+fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds, warning: Option<&str>) -> String {
+    let outcome = match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
+        Some(Status::Withdrawn) => "WITHDRAWN".into(),
+        Some(Status::Unknown) => "can't check".into(),
+        _ if report.valid => {
+            reservation(report).or(warning).map_or_else(|| "valid".into(), |but| format!("valid, but {but}"))
+        }
+        _ => return refusal(report),
+    };
+    let receipt = report.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
+    let mut text = format!("{}{}: {outcome}\n", names::shown(&report.file), receipt.unwrap_or_default());
+
+    text += &signer(report, verified);
+    text += &statement(report, verified);
+
+    let checkpoint = &verified.endorsement.checkpoint;
+    text += &ordered(&verified.endorsement, &rule.policy);
+    text +=
+        &line("log", &format!("{}, entry {} of {}", checkpoint.origin(), verified.index, checkpoint.size()));
+    if let Some(decision) = report.erased_by {
+        text += &line(
+            "ERASED",
+            &format!("the council erased this entry by decision {decision}; the receipt stays genuine"),
+        );
+    }
+    if let Some((epoch, network)) = &rule.council {
+        text += &line("council", &format!("epoch {epoch} of network {network}"));
+    }
+    text.extend(report.vouchers().map(|words| line("backed by", &words)));
+    text + &cosigned_by(&verified.endorsement, &rule.policy)
+}
+
+/// Returns the gravest doubt about a valid receipt, since many readers stop at the first line.
+fn reservation(report: &Report) -> Option<&str> {
+    let suspect = report.attestor_key.as_ref().filter(|key| key.signed_after_theft);
+    if report.conclusion.outcome == Some(Outcome::Disputed) {
+        Some("DISPUTED by a key that you trust")
+    } else if let Some(key) = suspect {
+        Some(if key.shown.stolen_since.is_some() {
+            "its key was reported STOLEN"
+        } else {
+            "its key may have been STOLEN"
+        })
+    } else if report.withdrawal.as_ref().is_some_and(|withdrawal| withdrawal.is_hearsay) {
+        Some("another key claims to withdraw it")
+    } else {
+        report.caveat.as_deref()
+    }
+}
+
+fn signer(report: &Report, verified: &Verified) -> String {
+    let attestor = &verified.attestor;
+    let is_enrolled = report.attestor_key.as_ref().is_some_and(|key| key.shown.federation.is_some());
+    let identity = if report.pinned && is_enrolled {
+        "a key that you pinned, by itself or by its federation".into()
+    } else if report.pinned {
+        "a key that you pinned".into()
+    } else {
+        format!("NOT CHECKED: a key that calls itself {}; --attestor pins one", attestor.name())
+    };
+    let note = if verified.name_is_signed() { "" } else { "  (the signature covers the key, not the name)" };
+
+    let mut text = line("identity", &identity);
+    text += &line("fingerprint", &fingerprint(attestor.key()));
+    text += &line("attested by", &format!("{attestor}{note}"));
+    match &report.attestor_key {
+        Some(key) => text.extend(key.lines().iter().map(|(label, value)| line(label, value))),
+        None if report.withdrawal.is_some() => {
+            text += &line("key", "whether it was revoked is not known; --registry can tell");
+        }
+        None => {}
+    }
+    text
+}
+
+fn statement(report: &Report, verified: &Verified) -> String {
+    let mut text = match report.subject_name.as_deref().map(|name| names::shown(Path::new(name))) {
+        Some(name) if report.renamed => {
+            line("WARNING", &format!("the file was attested under another name: {name}"))
+        }
+        Some(name) => line("signed name", &name),
+        None => String::new(),
+    };
+    text += &match (&report.manifest, verified.statement.predicate_type()) {
+        (Some(manifest), _) => manifest_report::describe(manifest),
+        (None, kind @ crate::manifest::PREDICATE_TYPE) => {
+            line("statement", &format!("{kind}; the files that this manifest lists were NOT CHECKED"))
+        }
+        (None, kind) => line("statement", kind),
+    };
+    if let Some(claim) =
+        verified.statement.predicate().and_then(|predicate| claim(predicate, &verified.attestor))
+    {
+        text += &line("says", &claim);
+    }
+    if let Some(withdrawal) = &report.withdrawal {
+        text += &line("status", &with_flags(&withdrawal.describe()));
+    }
+    text
+}

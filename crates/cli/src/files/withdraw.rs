@@ -1,0 +1,111 @@
+//! `jurat withdraw`
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, builder::NonEmptyStringValueParser};
+use jurat_attest::{Attester, Council, Target};
+use jurat_log::Receipt;
+use serde::Serialize;
+
+use crate::{
+    Failure,
+    files::attest::warn_of_file_name,
+    shared::{
+        client::warn_of_other_log,
+        confirmation::confirm,
+        files,
+        keys::{passphrase::PassphraseArguments, signer},
+        output::Output,
+    },
+    statement::shortened,
+};
+
+/// Withdraw your statements about a file, or one statement, publicly and for good
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
+    withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
+    folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
+    A photo is withdrawn in all its sizes, with your earlier statements about each.\n\
+    To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
+    Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
+)]
+pub(crate) struct Arguments {
+    /// The file, its digest as sha256:HEX, or the receipt of one statement
+    #[arg(value_name = "RECEIPT|FILE")]
+    receipt: PathBuf,
+    /// The reason, which readers are shown
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    reason: String,
+    /// The key that signed the statement, or an admin key of its federation; a node's directory has its admin key
+    #[arg(short, long, value_name = "FILE")]
+    key: PathBuf,
+    /// The node to send it to, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL")]
+    node: String,
+    /// Where to write the receipt of the withdrawal; of several, that of the latest statement
+    #[arg(short, long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// A logged withdrawal, as `--json` prints it.
+#[derive(Serialize)]
+struct Logged {
+    /// The statement's place in the log.
+    withdrawn_index: u64,
+    /// The withdrawal's place in the log.
+    index: u64,
+    /// Its leaf hash.
+    leaf_hash: String,
+    /// The [digest](formats.md#withdrawals) under which readers look it up.
+    subject: String,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    warn_of_file_name("--reason", &arguments.reason, output);
+    let council = Council::unpinned(&arguments.node)?;
+    let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council.clone());
+    let withdrawal = attester.prepare_withdrawal(&arguments.receipt, &arguments.reason)?;
+    if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
+        check_place(out, latest)?;
+    }
+
+    warn_of_other_log(Some(&arguments.node), || council.history());
+    output.complain_of(withdrawal.warnings.iter().map(ToString::to_string));
+    let are_several = withdrawal.targets.len() > 1;
+    let words = |target: &Target| match &target.caption {
+        Some(caption) if are_several => format!("\n  caption  {}", shortened(caption)),
+        _ => String::new(),
+    };
+    let announce =
+        |target: &Target| format!("Entry {} will be withdrawn, publicly.{}", target.index, words(target));
+    confirm(&withdrawal.targets.iter().map(announce).collect::<Vec<_>>().join("\n"))?;
+
+    let latest = withdrawal.targets.last().map(|target| target.index);
+    let mut receipt_of_latest = None;
+    let submitted = withdrawal.submit(|target, logged| {
+        let withdrawn = Logged {
+            withdrawn_index: target.index,
+            index: logged.index,
+            leaf_hash: logged.leaf_hash,
+            subject: target.subject.to_string(),
+        };
+        output.result(&withdrawn, || {
+            format!("entry {} is withdrawn by entry {}{}", target.index, withdrawn.index, words(&target))
+        });
+        receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
+    });
+    if let (Some(out), Some(receipt)) = (&arguments.out, receipt_of_latest) {
+        files::write_whole(out, receipt.as_bytes())?;
+    }
+    submitted
+}
+
+fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {
+    let envelope = target.withdrawal.to_envelope();
+    let is_same =
+        |there: &[u8]| Receipt::parse(there).is_ok_and(|there| there.extra() == envelope.as_bytes());
+    files::check_place(out, "the receipt of this withdrawal", is_same)
+}

@@ -1,0 +1,45 @@
+//! `jurat log`
+
+mod consistency;
+mod entry;
+mod export;
+mod fsck;
+mod import;
+mod opaque;
+mod prove;
+mod prune;
+mod tail;
+mod withhold;
+
+use clap::Subcommand;
+
+pub(crate) use self::export::copy as copy_log;
+use crate::{Failure, shared::output::Output};
+
+/// Read, check and copy a log
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Tail(tail::Arguments),
+    Entry(entry::Arguments),
+    Prove(prove::Arguments),
+    Consistency(consistency::Arguments),
+    Fsck(fsck::Arguments),
+    Export(export::Arguments),
+    Import(import::Arguments),
+    Prune(prune::Arguments),
+    Withhold(withhold::Arguments),
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::Tail(arguments) => tail::run(arguments, output),
+        Command::Entry(arguments) => entry::run(arguments, output),
+        Command::Prove(arguments) => prove::run(arguments, output),
+        Command::Consistency(arguments) => consistency::run(arguments, output),
+        Command::Fsck(arguments) => fsck::run(arguments, output),
+        Command::Export(arguments) => export::run(arguments, output),
+        Command::Import(arguments) => import::run(arguments, output),
+        Command::Prune(arguments) => prune::run(arguments, output),
+        Command::Withhold(arguments) => withhold::run(arguments, output),
+    }
+}

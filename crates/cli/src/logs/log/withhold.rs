@@ -1,0 +1,112 @@
+//! `jurat log withhold`
+
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_log::{
+    LeafIndex,
+    internal::{Erasure, MAX_REASON_BYTES, is_reason},
+};
+use jurat_server::{Config, internal::Withheld};
+use serde::Serialize;
+
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        log_source::{LogArguments, redactions::warn_of_tile_readers},
+        output::Output,
+    },
+};
+
+/// Stop serving one entry from your node and its published copy, with a public reason
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat log withhold council/node-1 1207 --reason 'Court order 12 O 345/26'\n\
+    Holds at once, without a restart. The entry stays on the disk, and other members still serve it;\n\
+    'jurat proposal create --erase' asks the council to erase it."
+)]
+pub(crate) struct Arguments {
+    /// The node's directory
+    dir: PathBuf,
+    /// The entry's index, from 0
+    index: LeafIndex,
+    /// The reason, which readers get instead of the entry
+    #[arg(long, value_name = "TEXT", value_parser = reason, required_unless_present = "undo")]
+    reason: Option<String>,
+    /// Serve the entry again
+    #[arg(long, conflicts_with = "reason")]
+    undo: bool,
+}
+
+/// The result, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Shown<'a> {
+    /// The entry's place in the log.
+    index: u64,
+    /// True, or false with `--undo`.
+    withheld: bool,
+    /// The public reason; null with `--undo`.
+    reason: Option<&'a str>,
+}
+
+fn reason(text: &str) -> Result<String, String> {
+    is_reason(text)
+        .then(|| text.into())
+        .ok_or_else(|| format!("a reason is one line of 1 to {MAX_REASON_BYTES} bytes"))
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { dir, index, reason, undo } = arguments;
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let path = Withheld::path(&config);
+    // A restored node must withhold an entry before it has copied it, or it would serve it for a moment.
+    if !undo && !config.data.join("log").exists() {
+        output.complain(&format!("warning: the node has no log yet, so entry {index} can't be checked"));
+    } else if !undo {
+        check_entry(dir, index.value())?;
+    }
+
+    // Two commands at once must not lose one of their changes.
+    let lock = File::create(path.with_extension("lock")).and_then(|file| file.lock().map(|()| file));
+    let _lock =
+        lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
+    let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;
+    if let Some(reason) = reason {
+        withheld.0.insert(*index, reason.clone());
+        warn_of_tile_readers(*index, output);
+    } else if withheld.0.remove(index).is_none() {
+        return Err(Failure::False(format!("entry {index} is not withheld")));
+    }
+    files::write_whole(&path, withheld.to_text().as_bytes())?;
+
+    output.result(
+        &Shown { index: index.value(), withheld: !undo, reason: reason.as_deref() },
+        || match reason {
+            Some(reason) => format!("entry {index} is withheld: {reason}"),
+            None => format!("entry {index} is not withheld any more"),
+        },
+    );
+    Ok(())
+}
+
+/// Fails unless the node's log has the entry, and it may be withheld.
+fn check_entry(dir: &Path, index: u64) -> Result<(), Failure> {
+    let tiles = LogArguments::latest_of(dir);
+    tiles.await_size(index.saturating_add(1), || Ok(()))?;
+
+    let log = tiles.open(None)?;
+    let entry = log.entry(index)?;
+    if let Some(erased) = log.redaction(&entry) {
+        return Err(Failure::False(format!("{erased} already")));
+    }
+    if Erasure::decode(&entry).is_some() {
+        return Err(Failure::False(format!(
+            "entry {index} is a decision to erase, which has no text and stays public"
+        )));
+    }
+    Ok(())
+}

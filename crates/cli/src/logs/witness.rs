@@ -1,0 +1,214 @@
+//! `jurat witness`
+
+mod ask;
+
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+
+use clap::{Args, Subcommand};
+use jurat_api::internal::counts;
+use jurat_client::time::rfc3339_seconds;
+use jurat_log::{Checkpoint, Cosignature, Note, Origin, internal::LogKey};
+use jurat_server::Config;
+use jurat_store::{StdFs, WitnessDir};
+use serde::Serialize;
+
+use crate::{
+    Failure,
+    shared::{keys::passphrase::PassphraseArguments, output::Output},
+};
+
+/// Cosign the checkpoints of other logs (C2SP tlog-witness)
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Trust(TrustArguments),
+    Forget(ForgetArguments),
+    List(ListArguments),
+    Keys(KeysArguments),
+    Ask(ask::Arguments),
+}
+
+/// Let a node cosign a log's checkpoints; takes effect at once
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat witness trust council/node-1 'log.example+67dc3e5d+AYqI..'\n\
+    A log may have several keys: Ed25519, ECDSA on P-256, or ML-DSA-44.")]
+pub(crate) struct TrustArguments {
+    /// The node's directory, with its node.toml
+    dir: PathBuf,
+    /// The log's keys
+    #[arg(value_name = "VKEY", required = true)]
+    keys: Vec<LogKey>,
+    /// The first line of the log's checkpoints [default: the key's name]
+    #[arg(long, value_name = "TEXT")]
+    origin: Option<String>,
+}
+
+/// Stop cosigning a log's checkpoints
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat witness forget council/node-1 log.example\n\
+    What was cosigned is remembered, in case the log is trusted again.")]
+pub(crate) struct ForgetArguments {
+    /// The node's directory, with its node.toml
+    dir: PathBuf,
+    /// The log's origin
+    origin: String,
+}
+
+/// Show the logs that a node follows, and what it cosigned last
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat witness list council/node-1")]
+pub(crate) struct ListArguments {
+    /// The node's directory, with its node.toml
+    dir: PathBuf,
+}
+
+/// Show the keys of a node's cosignatures, for the policies of others
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat witness keys council/node-1\n\
+    Each answer to a log has a line of either key. A policy that asks for one of the second kind\n\
+    makes receipts that outlive quantum computers.")]
+pub(crate) struct KeysArguments {
+    /// The node's directory, with its node.toml
+    dir: PathBuf,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// A witness's keys, as `--json` prints them.
+#[derive(Debug, Serialize)]
+struct Keys {
+    /// The Ed25519 key that verifies cosignatures of type 0x04.
+    vkey: String,
+    /// The ML-DSA-44 key that verifies cosignatures of type 0x06.
+    ml_dsa_vkey: Option<String>,
+}
+
+/// A log, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Shown {
+    /// The log's origin, which is the name of its keys.
+    origin: String,
+    /// Its keys; any of them may sign its checkpoints.
+    keys: Vec<String>,
+    /// The size of the last checkpoint that was cosigned.
+    log_size: Option<u64>,
+    /// The root of the last checkpoint that was cosigned, in hex.
+    root: Option<String>,
+    /// The time of that cosignature.
+    time: Option<String>,
+    /// Files with evidence that the log has forked.
+    #[serde(serialize_with = "crate::names::serialize_all")]
+    forks: Vec<PathBuf>,
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::Trust(arguments) => trust(arguments, output),
+        Command::Forget(arguments) => {
+            let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
+            let origin =
+                Origin::new(&*arguments.origin).map_err(|error| Failure::Usage(error.to_string()))?;
+            if dir.forget(&origin).map_err(Failure::unreachable)? {
+                output.say(&format!("{origin}: forgotten"));
+                return Ok(());
+            }
+            Err(Failure::False(format!("the node does not follow {origin}")))
+        }
+        Command::Keys(arguments) => keys(arguments, output),
+        Command::Ask(arguments) => ask::run(arguments, output),
+        Command::List(arguments) => {
+            let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
+            for origin in dir.origins().map_err(Failure::unreachable)? {
+                show(&dir, &origin, output)?;
+            }
+            Ok(())
+        }
+    }
+}
+
+fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let origin_of = |key: &LogKey| Origin::new(arguments.origin.as_deref().unwrap_or(key.name().as_str()));
+    let origins: Result<Vec<Origin>, _> = arguments.keys.iter().map(origin_of).collect();
+    let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
+    if config.own_log().map_err(Failure::unreachable)?.is_some_and(|own| origins.contains(&own)) {
+        let message = "this is the node's own log, whose checkpoints its council cosigns";
+        return Err(Failure::Usage(message.into()));
+    }
+
+    let dir = witness_dir(&config);
+    for (origin, key) in origins.iter().zip(&arguments.keys) {
+        dir.trust_for(origin, key).map_err(Failure::unreachable)?;
+    }
+
+    let mut seen = BTreeSet::new();
+    origins
+        .iter()
+        .filter(|origin| seen.insert(origin.as_str()))
+        .try_for_each(|origin| show(&dir, origin, output))
+}
+
+fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
+    let witness = match config.followed().map_err(Failure::unreachable)? {
+        Some(log) => {
+            let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
+            jurat_server::follower_witness(&log, &config.name, &seed).map_err(Failure::Unreachable)?
+        }
+        None => {
+            let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
+            jurat_server::witness_named(files.member.cosign.name().clone(), &files.seed)
+        }
+    };
+    let keys = Keys {
+        vkey: witness.vkey().to_string(),
+        ml_dsa_vkey: witness.ml_dsa_vkey().map(ToString::to_string),
+    };
+    output.result(&keys, || {
+        let second = keys.ml_dsa_vkey.iter().map(|vkey| format!("\n{vkey}"));
+        keys.vkey.clone() + &second.collect::<String>()
+    });
+    Ok(())
+}
+
+fn witness_dir(config: &Config) -> WitnessDir {
+    WitnessDir::new(Arc::new(StdFs), &config.witness)
+}
+
+fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure> {
+    let record = dir.record(origin).read().map_err(Failure::unreachable)?;
+    let note = record.and_then(|record| Note::parse(&record).ok());
+    let checkpoint = note.as_ref().and_then(|note| Checkpoint::parse(note.text()).ok());
+    // The witness's own signature comes first in its record.
+    let time = note
+        .as_ref()
+        .and_then(|note| Some(Cosignature::from_bytes(note.signatures().first()?.bytes())?.time()));
+    let shown = Shown {
+        origin: origin.to_string(),
+        keys: dir.all_keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
+        log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
+        root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
+        time: time.map(|time| rfc3339_seconds(time.value())),
+        forks: dir.forks(origin).map_err(Failure::unreachable)?,
+    };
+    output.result(&shown, || describe(&shown));
+    Ok(())
+}
+
+fn describe(shown: &Shown) -> String {
+    let mut text = shown.origin.clone();
+    for key in &shown.keys {
+        text += &format!("\n  key       {key}");
+    }
+    match (&shown.log_size, &shown.root, &shown.time) {
+        (Some(size), Some(root), Some(time)) => {
+            text += &format!("\n  cosigned  {}, root {root}, at {time}", counts::entries(size));
+        }
+        _ => text += "\n  cosigned  nothing yet",
+    }
+    for fork in &shown.forks {
+        text += &format!("\n  FORKED    {}", crate::names::shown(fork));
+    }
+    text
+}

@@ -1,0 +1,7 @@
+//! The commands under "Write to one another" in `jurat --help`.
+
+mod common;
+pub(crate) mod dm;
+pub(crate) mod gate;
+pub(crate) mod hashcash;
+pub(crate) mod topic;

@@ -1,0 +1,70 @@
+//! Commands that are run for each message or post.
+
+use std::{
+    io,
+    process::{Command, Stdio},
+};
+
+use crate::{
+    Failure,
+    mail::common::{received::Received, text::short_id},
+    shared::output::Output,
+};
+
+/// Facts about a message that a command finds in its environment.
+#[derive(Default)]
+pub(crate) struct Head<'a> {
+    pub(crate) id: &'a str,
+    pub(crate) from: &'a str,
+    pub(crate) time: &'a str,
+    /// The name of the gate that a post is in.
+    pub(crate) gate: &'a str,
+    pub(crate) file: Option<&'a str>,
+    pub(crate) reply_to: Option<&'a str>,
+}
+
+/// Runs a command as a shell reads it. The text is on its standard input and the head in the environment: what
+/// others wrote is never part of a command line. Returns false if the command fails.
+pub(crate) fn handle(
+    command: &str,
+    head: &Head<'_>,
+    content: &Received,
+    output: Output,
+) -> Result<bool, Failure> {
+    let failed = |error: std::io::Error| Failure::Unreachable(format!("can't run the command: {error}"));
+    let mut shell = Command::new("sh");
+    shell.args(["-c", command]).stdin(Stdio::piped());
+    let variables = [
+        ("JURAT_ID", head.id),
+        ("JURAT_FROM", head.from),
+        ("JURAT_TIME", head.time),
+        ("JURAT_GATE", head.gate),
+        ("JURAT_FILE", head.file.unwrap_or_default()),
+        ("JURAT_REPLY_TO", head.reply_to.unwrap_or_default()),
+    ];
+    // A variable can't hold a zero byte.
+    shell.envs(variables.map(|(name, value)| (name, value.replace('\0', ""))));
+    let mut content = content.open().map_err(Failure::unreachable)?;
+    let mut child = shell.spawn().map_err(failed)?;
+    let given = child.stdin.take().map(|mut stdin| io::copy(&mut content, &mut stdin));
+    let status = child.wait().map_err(failed)?;
+
+    // A command need not read all of it.
+    if let Some(Err(error)) = given
+        && error.kind() != io::ErrorKind::BrokenPipe
+    {
+        return Err(failed(error));
+    }
+    if !status.success() {
+        output.complain(&format!("the command failed on {} ({status})", short_id(head.id)));
+    }
+    Ok(status.success())
+}
+
+/// Returns the outcome of a run in which the command failed so many times.
+pub(crate) fn outcome(failures: usize) -> Result<(), Failure> {
+    if failures == 0 {
+        return Ok(());
+    }
+    Err(Failure::Unreachable(format!("what the command failed on stays unread: {failures} in all")))
+}

@@ -1,0 +1,52 @@
+//! `jurat dm`
+
+mod address;
+mod answer;
+mod download;
+mod erase;
+mod fetch;
+mod host;
+mod inbox;
+mod line;
+mod metrics;
+mod send;
+mod sent;
+mod upload;
+mod words;
+mod write;
+
+use clap::Subcommand;
+
+use crate::{
+    Failure,
+    shared::{output::Output, owner::with_warnings},
+};
+
+/// Send sealed messages to council members, and read your inbox
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Send(send::Arguments),
+    Write(Box<write::Arguments>),
+    Address(address::Arguments),
+    Inbox(inbox::Arguments),
+    Answer(answer::Arguments),
+    Fetch(Box<fetch::Arguments>),
+    Metrics(metrics::Arguments),
+    Sent(sent::Arguments),
+    Erase(erase::Arguments),
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    let (dir, result) = match command {
+        Command::Send(arguments) => (&arguments.dir, send::run(arguments, output)),
+        Command::Write(arguments) => return write::run(arguments, output),
+        Command::Address(arguments) => return address::run(arguments, output),
+        Command::Inbox(arguments) => (&arguments.dir, inbox::run(arguments, output)),
+        Command::Answer(arguments) => (&arguments.dir, answer::run(arguments, output)),
+        Command::Fetch(arguments) => return fetch::run(arguments, output),
+        Command::Metrics(arguments) => return metrics::run(arguments, output),
+        Command::Sent(arguments) => (&arguments.dir, sent::run(arguments, output)),
+        Command::Erase(arguments) => (&arguments.dir, erase::run(arguments, output)),
+    };
+    with_warnings(dir, result, output)
+}

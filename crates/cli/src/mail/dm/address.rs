@@ -1,0 +1,39 @@
+//! `jurat dm address`
+
+use std::time::Duration;
+
+use clap::Args;
+use jurat_client::message_json::MessageTermsJson;
+
+use crate::{
+    Failure,
+    shared::{
+        client::{self, Client},
+        output::Output,
+    },
+};
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Show the address at which a node takes messages from anyone, and the current price
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat dm address --node http://127.0.0.1:8100\n\
+    Publish your node's address: senders check that the node that answers has it.")]
+pub(crate) struct Arguments {
+    /// The node, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL")]
+    node: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = client::for_recipient(&arguments.node, TIMEOUT)?;
+    let terms = crate::runtime()?.block_on(ask(&client))?;
+    output.result(&terms, || format!("{}  {}", terms.address, terms.stamp.describe()));
+    Ok(())
+}
+
+/// Asks a node for the terms of writing to it.
+pub(super) async fn ask(client: &Client) -> Result<MessageTermsJson, Failure> {
+    let answer = client.get("/api/v1/messages").await?.success()?;
+    serde_json::from_slice(&answer).map_err(Failure::unreachable)
+}

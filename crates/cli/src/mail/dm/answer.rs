@@ -1,0 +1,41 @@
+//! `jurat dm answer`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{OwnerAnswer, OwnerRequest};
+
+use crate::{
+    Failure,
+    mail::common::draft::ContentArguments,
+    shared::{output::Output, owner::other_answer},
+};
+
+/// Answer somebody who wrote to your node from outside
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
+    All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat dm fetch`;\n\
+    nobody learns whether that happened, except the member from which a file of more than 55 KiB is fetched.\n\
+    Without --text and --file the answer is read from standard input.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The message's id or its first digits, or the key that signed it: `jurat dm inbox` shows both. If the
+    /// message is erased, write key:KEY
+    message: String,
+    #[command(flatten)]
+    content: ContentArguments,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let request = OwnerRequest::Answer {
+        to: arguments.message.clone(),
+        content: String::new(),
+        file: arguments.content.file_name(),
+    };
+    let OwnerAnswer::Sent(sent) = arguments.content.send(&arguments.dir, request, output)? else {
+        return Err(other_answer());
+    };
+    output.result(&sent, || format!("answered {}, the answer waits for a week", sent.to));
+    Ok(())
+}

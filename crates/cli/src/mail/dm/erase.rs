@@ -1,0 +1,55 @@
+//! `jurat dm erase`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{OwnerAnswer, OwnerRequest};
+
+use crate::{
+    Failure,
+    shared::{
+        output::Output,
+        owner::{ask, other_answer},
+    },
+};
+
+/// Erase messages from your node for good
+#[derive(Debug, Args)]
+#[command(after_help = "Examples: jurat dm erase council/node-2 576c1e50\n\
+    jurat dm erase council/node-2 --read\n\
+    Your node seals what is left with a new key, so that no copy in its data can be read any more.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The messages: their ids, or the first digits of them
+    #[arg(value_name = "ID", required_unless_present = "read")]
+    ids: Vec<String>,
+    /// Erase all messages that were read
+    #[arg(long, conflicts_with = "ids")]
+    read: bool,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let mut ids = Vec::new();
+    for id in &arguments.ids {
+        match ask(&arguments.dir, &OwnerRequest::Letter { id: id.clone() })? {
+            OwnerAnswer::Letter(letter) => ids.push(letter.id),
+            _ => return Err(other_answer()),
+        }
+    }
+    if arguments.read {
+        let OwnerAnswer::Letters(letters) = ask(&arguments.dir, &OwnerRequest::Letters)? else {
+            return Err(other_answer());
+        };
+        ids.extend(letters.into_iter().filter(|letter| letter.read.is_some()).map(|letter| letter.id));
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    let count = ids.len();
+    crate::shared::confirmation::confirm(&format!("Messages to erase: {count}."))?;
+    match ask(&arguments.dir, &OwnerRequest::Erase { ids })? {
+        OwnerAnswer::Done => output.say(&format!("{count} erased")),
+        _ => return Err(other_answer()),
+    }
+    Ok(())
+}

@@ -1,0 +1,215 @@
+//! `jurat dm fetch`
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::Args;
+use data_encoding::HEXLOWER;
+use jurat_client::time::rfc3339_seconds;
+use jurat_crypto::{SigningKey, VerifyingKey};
+use jurat_exchange::internal::{Attachment, TipReport, answer_number, expired_answers, open_reports};
+use jurat_member::{AnswerLetter, Incoming, open_answers};
+use serde::Serialize;
+
+use super::{download::download, line::Line, words::WordsArguments};
+use crate::{
+    Failure,
+    mail::common::{received::Received, saved_files::make_dir, text::short_id},
+    shared::{
+        client::Client,
+        keys::{passphrase::PassphraseArguments, signer},
+        operation_arguments::public_key,
+        output::Output,
+    },
+};
+
+/// Time limit for fetching. The answers of a whole week may come through three relays.
+const TIMEOUT: Duration = Duration::from_mins(5);
+
+/// Fetch the answers to what you wrote with `jurat dm write`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
+    Any member of the network has the answers, for a week, also when the node that wrote them is down. The command\n\
+    asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there.\n\
+    Only with --save is a file of more than 55 KiB fetched, which that node can see.\n\
+    A guest also reports each message as delivered or lost. A report stays for a week, and returns only while the\n\
+    guest is online, so fetch weekly."
+)]
+pub(crate) struct Arguments {
+    /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
+    #[arg(long, value_name = "URL", required = true)]
+    node: Vec<String>,
+    /// The address to which you wrote, 64 hex digits
+    #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
+    from: VerifyingKey,
+    /// Save files in this directory, under their names; none is overwritten
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
+    #[command(flatten)]
+    words: WordsArguments,
+    /// The key file with which you wrote, if it was one
+    #[arg(short = 'k', long, value_name = "FILE")]
+    key: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// An answer, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Shown {
+    /// Id of the answer, the same wherever it is fetched.
+    id: String,
+    /// The address of the node that answered.
+    from: String,
+    /// The time of writing.
+    time: String,
+    /// Only for a file: its name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<String>,
+    /// The content, in base64; for a [sealed file](messages.md#files) only with `--save`, and up to 4 MiB.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let key = match &arguments.key {
+        Some(path) => signer::key_for_messages(path, &arguments.passphrase)?,
+        None => arguments.words.read(true)?.key_for(&arguments.from),
+    };
+    let mut found = Found::default();
+    let mut result = Ok(());
+    for node in &arguments.node {
+        result = found.fetch(node, &key, output).inspect_err(|failure| output.complain(failure.message()));
+    }
+    let Found { mut lines, mut answers, mut notices, mut reports } = found;
+    if lines.is_empty() {
+        return result;
+    }
+
+    // Anyone who knows the key could seal something to it, but only the node that the reader wrote to can
+    // answer.
+    for letters in [&mut answers, &mut notices] {
+        letters.retain(|answer| answer.author == arguments.from);
+        letters.sort_by_key(|answer| (answer_number(answer), answer.time, answer.id));
+        letters.dedup_by_key(|answer| answer.id);
+    }
+
+    reports.retain(|report| report.author == arguments.from);
+    reports.sort_by_key(|report| (report.time, report.id));
+    reports.dedup();
+    let is_unreported = reports.is_empty();
+    for TipReport { id, time, lost, .. } in reports {
+        let time = rfc3339_seconds(time.into());
+        let fate = lost.map_or_else(
+            || format!("delivered {time}"),
+            |reason| format!("lost {time}: {reason}; write it again"),
+        );
+        remark(&format!("your message {} was {fate}", short_id(&id.to_string())), output);
+    }
+
+    let mut last = 0;
+    let mut result = Ok(());
+    for answer in &answers {
+        let number = answer_number(answer).unwrap_or(last);
+        if let missing @ 1.. = number.saturating_sub(last).saturating_sub(1) {
+            remark(
+                &format!("gap: {missing} of the answers expired after a week, or the node withholds them"),
+                output,
+            );
+        }
+        last = number;
+        // A file that can't be had keeps no later answer back.
+        result = result.and(show(arguments, answer, &mut lines, output));
+    }
+
+    match notices.last().filter(|notice| answer_number(notice) > Some(last)) {
+        Some(notice) => remark(
+            &format!(
+                "the answer of {} has expired, and so have any before it",
+                rfc3339_seconds(notice.time.into())
+            ),
+            output,
+        ),
+        None if answers.is_empty() && is_unreported => output.say(
+            "there is no answer\n(nor a report: a message to a guest is unconfirmed, or its report is over a week old)",
+        ),
+        None if answers.is_empty() => output.say("there is no answer"),
+        None => {}
+    }
+    result
+}
+
+/// What the nodes have for the reader.
+#[derive(Default)]
+struct Found {
+    /// The nodes that have answered.
+    lines: Vec<Line>,
+    answers: Vec<AnswerLetter>,
+    /// Notices of answers that have expired.
+    notices: Vec<AnswerLetter>,
+    reports: Vec<TipReport>,
+}
+
+impl Found {
+    fn fetch(&mut self, node: &str, key: &SigningKey, output: Output) -> Result<(), Failure> {
+        let mut line = Line::new(Client::new(node, TIMEOUT)?, output)?;
+        // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
+        line.get("/healthz")?;
+        let sealed = line.get("/api/v1/answers")?.success()?;
+        let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
+        self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
+        self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
+        self.reports.extend(open_reports(&sealed, key).ok_or_else(cut_short)?);
+        self.lines.push(line);
+        Ok(())
+    }
+}
+
+fn show(
+    arguments: &Arguments,
+    answer: &AnswerLetter,
+    lines: &mut [Line],
+    output: Output,
+) -> Result<(), Failure> {
+    let dir = arguments.save.as_deref();
+    let mut part = None;
+    let (file, content) = match (Attachment::of(&answer.text), dir) {
+        (Some(attachment), Some(dir)) => {
+            make_dir(dir)?;
+            let part = part.insert(dir.join(format!(".{}.part", attachment.id)));
+            download(lines, &attachment.id, part, output).map_err(|failure| {
+                Failure::Unreachable(format!(
+                    "the file of an answer is not whole; repeat this to go on: {}",
+                    failure.message()
+                ))
+            })?;
+            (attachment.name.clone(), Received::sealed(part.clone(), attachment)?.checked()?)
+        }
+        // Without a directory the file is only listed.
+        (Some(attachment), None) => (attachment.name.clone(), Received::Long(PathBuf::new(), attachment)),
+        (None, _) => {
+            let Incoming { content, file, .. } = Incoming::of(&answer.text);
+            (file, Received::Bytes(content.to_vec().into()))
+        }
+    };
+
+    let id = HEXLOWER.encode(&answer.id.0);
+    let saved = content.save(dir, &id, file.as_deref())?;
+    part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::unreachable)?;
+
+    let from = HEXLOWER.encode(answer.author.as_bytes());
+    let shown =
+        Shown { id, from, time: rfc3339_seconds(answer.time.into()), file, content: content.base64() };
+    let text = || content.shown(shown.file.as_deref(), saved.as_deref(), "--save DIR");
+    output.result(&shown, || format!("{}  {}", shown.time, text()));
+    Ok(())
+}
+
+/// Prints a remark among the answers. Programs take each line of JSON for an answer, so theirs goes to standard error.
+fn remark(text: &str, output: Output) {
+    if output.is_json() {
+        output.complain(text);
+    } else {
+        output.say(&format!("({text})"));
+    }
+}

@@ -1,0 +1,206 @@
+//! `jurat dm inbox`
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_server::{
+    LetterJson, OwnerAnswer, OwnerRequest,
+    internal::{HeldFile, ReaderAnswer, ReaderRequest},
+};
+
+use crate::{
+    Failure,
+    mail::common::{
+        handler::{Head, handle, outcome},
+        received::Received,
+        text::short_id,
+    },
+    shared::{
+        output::Output,
+        owner::{ask, ask_reader, health, other_answer, watch},
+    },
+};
+
+/// Show the messages you have not read yet
+#[derive(Debug, Args)]
+#[command(after_help = "Examples: jurat dm inbox council/node-2\n\
+    jurat dm inbox council/node-2 --follow --exec ./on-message\n\
+    A message counts as read once it was written out: on a full disk or a closed pipe, the rest stays unread.\n\
+    --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To erase some,\n\
+    use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`.\n\
+    --exec gives a message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM,\n\
+    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
+    follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// Show messages that were read before, too
+    #[arg(long)]
+    all: bool,
+    /// Don't mark messages as read
+    #[arg(long)]
+    keep: bool,
+    /// Wait for more messages
+    #[arg(short, long)]
+    follow: bool,
+    /// Save files in this directory, under their names; none is overwritten
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
+    /// Run a command for each message
+    #[arg(long, value_name = "COMMAND")]
+    exec: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let mut reader =
+        Reader { arguments, output, known: BTreeSet::new(), losses: BTreeSet::new(), failures: 0 };
+    reader.show_new(arguments.all)?;
+    for (letter, file) in letters(&arguments.dir, &ReaderRequest::Arriving)? {
+        output.complain(&describe(&letter, &Received::at_node(&arguments.dir, None, file.as_ref())?, None));
+    }
+
+    if arguments.follow {
+        // A message that arrives now is new, even if another reader is faster.
+        watch(&arguments.dir, output, || reader.show_new(true))?;
+    }
+    outcome(reader.failures)
+}
+
+struct Reader<'a> {
+    arguments: &'a Arguments,
+    output: Output,
+    /// The messages that this run has shown or passed over.
+    known: BTreeSet<String>,
+    /// The losses that this run has shown or passed over.
+    losses: BTreeSet<String>,
+    /// Number of messages on which the command failed.
+    failures: usize,
+}
+
+impl Reader<'_> {
+    fn show_new(&mut self, with_read: bool) -> Result<(), Failure> {
+        let OwnerAnswer::Letters(letters) = ask(&self.arguments.dir, &OwnerRequest::Letters)? else {
+            return Err(other_answer());
+        };
+        for letter in letters.iter().filter(|letter| with_read || letter.read.is_none()) {
+            if !self.known.contains(&letter.id) {
+                let is_done = self.show(&letter.id)?;
+                // The node may stop before it has the mark, and the message must not be shown again then.
+                self.known.insert(letter.id.clone());
+                if is_done {
+                    mark_read(self.arguments, letter, self.output)?;
+                }
+            }
+        }
+        self.known = letters.into_iter().map(|letter| letter.id).collect();
+        self.show_losses(with_read)
+    }
+
+    fn show_losses(&mut self, with_seen: bool) -> Result<(), Failure> {
+        let Self { arguments, output, .. } = *self;
+        let mut seen = Vec::new();
+        for loss in health(&arguments.dir)?.unwrap_or_default().losses {
+            if !self.losses.insert(loss.id.clone()) || loss.seen && !with_seen {
+                continue;
+            }
+            let from = loss.from.map(|from| format!("  {from}")).unwrap_or_default();
+            let line = format!("{}  {}{from}  (lost: {})", short_id(&loss.id), loss.time, loss.reason);
+            // A program would take the line for a message, and its user has yet to see the loss.
+            if output.is_json() || arguments.exec.is_some() {
+                output.complain(&line);
+            } else {
+                output.say(&line);
+                seen.push(loss.id);
+            }
+        }
+
+        if !arguments.keep && !seen.is_empty() {
+            output.stored()?;
+            ask_reader(&arguments.dir, &ReaderRequest::SeenLosses(seen))?;
+        }
+        Ok(())
+    }
+
+    /// Shows a message. Returns true if the reader has got all that there is of it.
+    fn show(&mut self, id: &str) -> Result<bool, Failure> {
+        let Self { arguments, output, .. } = *self;
+        let (mut letter, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
+            // Another reader has erased it.
+            Err(Failure::False(reason)) => {
+                output.complain(&reason);
+                return Ok(false);
+            }
+            letters => letters?.pop().ok_or_else(other_answer)?,
+        };
+        // Another reader has read it since it was listed.
+        if letter.read.is_some() && !arguments.all && !arguments.follow {
+            return Ok(false);
+        }
+
+        let mut content = Received::at_node(&arguments.dir, letter.content.as_deref(), file.as_ref())?;
+        if arguments.save.is_some() || arguments.exec.is_some() {
+            content = content.checked()?;
+        }
+        letter.content = content.base64();
+        let name = letter.file.as_deref();
+        let saved = content.save(arguments.save.as_deref(), id, name)?;
+
+        if !content.is_here() {
+            output.complain(&describe(&letter, &content, None));
+        } else if let Some(command) = &arguments.exec {
+            let head = Head {
+                id,
+                from: &letter.from,
+                time: &letter.time,
+                file: name,
+                reply_to: letter.reply_to.as_deref(),
+                ..Head::default()
+            };
+            let is_handled = handle(command, &head, &content, output)?;
+            self.failures += usize::from(!is_handled);
+            return Ok(is_handled);
+        } else {
+            output.result(&letter, || describe(&letter, &content, saved.as_deref()));
+        }
+        Ok(saved.is_some() || !content.is_left_out(name, output))
+    }
+}
+
+fn letters(dir: &Path, request: &ReaderRequest) -> Result<Vec<(LetterJson, Option<HeldFile>)>, Failure> {
+    match ask_reader(dir, request)? {
+        ReaderAnswer::Letters(letters) => Ok(letters),
+        _ => Err(other_answer()),
+    }
+}
+
+fn mark_read(arguments: &Arguments, letter: &LetterJson, output: Output) -> Result<(), Failure> {
+    if !arguments.keep && letter.read.is_none() {
+        // A message that was not written out stays unread.
+        output.stored()?;
+        ask(&arguments.dir, &OwnerRequest::HasRead { id: letter.id.clone() })?;
+    }
+    Ok(())
+}
+
+/// Formats a message for people.
+fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> String {
+    let mut line = format!("{}  {}", short_id(&letter.id), letter.time);
+    if let Some(arrived) = letter.arrived_late() {
+        line += &format!("  (arrived {arrived})");
+    }
+    line += if letter.from_anybody { "  anybody, " } else { "  " };
+    line += &letter.from;
+    if let Some(id) = &letter.reply_to {
+        line += &format!("  (answers {})", short_id(id));
+    }
+    if let Some(entry) = &letter.ordered {
+        let ordered = letter.ordered_late().map(|time| format!(", ordered {time}"));
+        line += &format!("  (entry {}{})", entry.index, ordered.unwrap_or_default());
+    }
+    let options = if letter.read.is_some() { "--all --save DIR" } else { "--save DIR" };
+    let content = content.shown(letter.file.as_deref(), saved, options);
+    format!("{line}  {content}")
+}

@@ -1,0 +1,39 @@
+//! `jurat dm metrics`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{OwnerAnswer, OwnerRequest};
+use serde::Serialize;
+
+use crate::{
+    Failure,
+    shared::{
+        output::Output,
+        owner::{ask, other_answer},
+    },
+};
+
+/// Show the metrics of your node's messages and gates, which /metrics omits
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat dm metrics council/node-1 > /var/lib/node_exporter/jurat.prom\n\
+    writes them in the format of Prometheus, for the node exporter's textfile collector.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    dir: PathBuf,
+}
+
+#[derive(Debug, Serialize)]
+struct Shown {
+    /// The metrics as text, in the format of Prometheus.
+    metrics: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let OwnerAnswer::Metrics(metrics) = ask(&arguments.dir, &OwnerRequest::Metrics)? else {
+        return Err(other_answer());
+    };
+    let shown = Shown { metrics };
+    output.result(&shown, || shown.metrics.trim_end().to_owned());
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! `jurat dm send`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{OwnerAnswer, OwnerRequest};
+
+use crate::{
+    Failure,
+    mail::common::draft::ContentArguments,
+    shared::{output::Output, owner::other_answer},
+};
+
+/// Send a sealed message or file to another member
+#[derive(Debug, Args)]
+#[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
+    jurat dm send council/node-1 --to node-2 --file map.png\n\
+    If the other node is down, the members keep the message for 30 days; `jurat dm sent` shows what became of it.\n\
+    Without --text and --file the message is read from standard input. It has at most 100 MiB by default.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The name of the member
+    #[arg(long, value_name = "NAME", required_unless_present = "reply_to")]
+    to: Option<String>,
+    #[command(flatten)]
+    content: ContentArguments,
+    /// The message that this one answers: its id, or the first digits of it
+    #[arg(long, value_name = "ID")]
+    reply_to: Option<String>,
+    /// Have the council order it: a commitment to it goes into the log, and the other node shows the
+    /// message once that is there
+    #[arg(long)]
+    ordered: bool,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let request = OwnerRequest::SendMessage {
+        to: arguments.to.clone().unwrap_or_default(),
+        content: String::new(),
+        ordered: arguments.ordered,
+        file: arguments.content.file_name(),
+        reply_to: arguments.reply_to.clone(),
+    };
+    let OwnerAnswer::Sent(sent) = arguments.content.send(&arguments.dir, request, output)? else {
+        return Err(other_answer());
+    };
+    output.result(&sent, || format!("sent to {}, {}", sent.to, sent.id));
+    Ok(())
+}

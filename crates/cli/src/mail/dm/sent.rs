@@ -1,0 +1,59 @@
+//! `jurat dm sent`
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use jurat_server::{
+    OwnerAnswer, OwnerRequest, SentJson,
+    internal::{ReaderAnswer, ReaderRequest, SentReport},
+};
+
+use crate::{
+    Failure,
+    shared::{
+        output::Output,
+        owner::{ask, ask_reader, is_older, other_answer},
+    },
+};
+
+/// Show the state of the messages you sent
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat dm sent council/node-1\n\
+    A message is delivered once the recipient's node has opened and stored it. Otherwise it is lost, with a reason, or\n\
+    expires unconfirmed after 30 days. You see that it was read only if the recipient's node tells (mail.read_receipts).")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    for message in reports(&arguments.dir)? {
+        output.result(&message, || shown(&message));
+    }
+    Ok(())
+}
+
+fn reports(dir: &Path) -> Result<Vec<SentReport>, Failure> {
+    match ask_reader(dir, &ReaderRequest::Sent) {
+        Ok(ReaderAnswer::Sent(reports)) => Ok(reports),
+        Ok(_) => Err(other_answer()),
+        Err(failure) if is_older(&failure) => {
+            let OwnerAnswer::SentMessages(sent) = ask(dir, &OwnerRequest::Sent)? else { return Err(failure) };
+            Ok(sent.into_iter().map(|sent| SentReport { sent, reason: None, unsent: false }).collect())
+        }
+        Err(failure) => Err(failure),
+    }
+}
+
+fn shown(report: &SentReport) -> String {
+    let SentJson { id, to, time, state, state_time, .. } = &report.sent;
+    let state = match state.as_str() {
+        "lost" => format!("lost {state_time}: {}", report.reason.as_deref().unwrap_or_default()),
+        "expired" => format!("expired {state_time}, unconfirmed"),
+        "waiting" if report.unsent => format!("waiting, until {state_time}; it has not left this node"),
+        "waiting" => format!("waiting, until {state_time}"),
+        "undeliverable" => "undeliverable: the recipient has left".into(),
+        state => format!("{state} {state_time}"),
+    };
+    format!("{}  {time}  {to}  {state}", id.get(..8).unwrap_or_default())
+}

@@ -1,0 +1,304 @@
+//! `jurat dm write`
+
+use std::{cmp::Reverse, io::Read as _, num::NonZeroUsize, path::PathBuf};
+
+use clap::Args;
+use data_encoding::HEXLOWER;
+use jurat_client::{
+    internal::without_passwords,
+    message_json::{MessageTermsJson, ReceivedJson},
+};
+use jurat_crypto::{Digest, SigningKey, VerifyingKey};
+use jurat_member::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
+use jurat_server::internal::WrittenJson;
+use serde::Serialize;
+use zeroize::Zeroizing;
+
+use super::{
+    host::Host,
+    upload::{Upload, next},
+    words::{self, WordsArguments},
+};
+use crate::{
+    Failure,
+    mail::common::{
+        draft::{ContentArguments, too_long},
+        stamping::{Work, unknown},
+    },
+    shared::{
+        keys::{passphrase::PassphraseArguments, signer},
+        operation_arguments::public_key,
+        output::Output,
+    },
+};
+
+/// Send a sealed message without being a member: pays with work, and waits until it is stored
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat dm write --node http://127.0.0.1:8100 --to ADDRESS --text 'call me'\n\
+    Only that node can open it, and nothing in it names you; the node sees your address unless --proxy hides it.\n\
+    Keep the eight words that are shown, best in your head: `jurat dm fetch` opens answers with them, and with --again\n\
+    your next message comes from the same person. No file and no node has them.\n\
+    Without --text and --file the message is read from standard input. It has at most 100 MiB by default. Each 640 KiB\n\
+    cost as much as a message, up front. If an upload is cut off, the same command with --again goes on with it."
+)]
+pub(crate) struct Arguments {
+    /// The node, such as http://127.0.0.1:8100; for a guest, repeat it to name several members, in case one drops the message
+    #[arg(long, value_name = "URL", required = true)]
+    node: Vec<String>,
+    /// Its address, 64 hex digits, from whoever runs it: what `jurat dm address` shows there
+    #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
+    to: VerifyingKey,
+    /// The text to send
+    #[arg(long, value_name = "TEXT")]
+    text: Option<String>,
+    /// A file, which keeps its name; repeat it for several. The text and each file arrive as messages of one person
+    #[arg(long, value_name = "FILE")]
+    file: Vec<PathBuf>,
+    /// Write as the same person as before: asks for the eight words that were shown then
+    #[arg(long, conflicts_with = "key")]
+    again: bool,
+    #[command(flatten)]
+    words: WordsArguments,
+    /// Sign it with this key file, as that of `jurat keygen`, instead of a key of eight words; its reader sees
+    /// the public half
+    #[arg(short = 'k', long, value_name = "FILE")]
+    key: Option<PathBuf>,
+    /// How many threads search for the stamp [default: one for each processor]
+    #[arg(long, value_name = "N")]
+    threads: Option<NonZeroUsize>,
+    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the minimum]
+    #[arg(long, value_name = "EFFORT")]
+    max_effort: Option<u32>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The message that was written, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    written: WrittenJson,
+    /// Only for a [sealed file](messages.md#files): the number of members to which it was uploaded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file_copies: Option<usize>,
+    /// The signing key, in hexadecimal.
+    from: String,
+    /// The work that its stamp proves; of several letters, that of the last one.
+    effort: u32,
+    /// The number of attempts for all letters.
+    attempts: u64,
+    /// The words that open the answers; only if the key is new, and only with the first message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    words: Option<String>,
+}
+
+impl Shown {
+    fn describe(&self, file: Option<String>) -> String {
+        let WrittenJson { received, copies, delivered, members, until } = &self.written;
+        let mut text = format!("written, {}\n", received.id);
+        text.extend(file.map(|name| format!("{name}: ")));
+        text += &match members.zip(until.as_ref()) {
+            _ if *delivered => "delivered: 1 member, the recipient, has opened and stored it".into(),
+            Some((members, until)) => format!(
+                "a copy is at {copies} of {members} members until {until}; `jurat dm fetch` shows when it has arrived"
+            ),
+            None => format!("a copy is at {copies} or more members"),
+        };
+        if let Some(copies) = self.file_copies.filter(|_| !delivered) {
+            text += &format!("\nits content is at {copies} of the members, from where the others fetch it");
+        }
+        if let Some(words) = &self.words {
+            text += &format!("\nwords for answers, kept nowhere else:  {words}");
+        }
+        text
+    }
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // A mistake in the last file must show before anything is sent.
+    let drafts = ContentArguments::each(arguments.text.as_deref(), &arguments.file);
+    let contents = drafts.iter().map(ContentArguments::open).collect::<Result<Vec<_>, _>>()?;
+    let (key, mut words) = arguments.signer()?;
+    let mut source = Source::connect(arguments, key, output)?;
+    if let Some(limit) = source.hosts.iter().filter_map(|host| host.terms.max_file).max() {
+        drafts.iter().try_for_each(|draft| draft.check_length(limit))?;
+    }
+
+    for (done, (draft, content)) in drafts.iter().zip(contents).enumerate() {
+        let shown = source.write(draft, content, words.take()).inspect_err(|_| {
+            if done > 0 {
+                let rest: Vec<_> = drafts.iter().skip(done).filter_map(ContentArguments::file_name).collect();
+                output.complain(&format!("not written: {}; send the rest with --again", rest.join(", ")));
+            }
+        })?;
+        output.result(&shown, || shown.describe(draft.file_name()));
+        // A reader that ends early, as `head -1` does, leaves the words in the pipe.
+        if let Some(words) = shown.words.filter(|_| output.stored().is_err()) {
+            let part = if drafts.len() > 1 { "only the first message is " } else { "" };
+            return Err(Failure::Unreachable(format!(
+                "{part}written; words for answers, kept nowhere else:  {words}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// A source that knows the terms of the named nodes.
+struct Source<'a> {
+    arguments: &'a Arguments,
+    key: SigningKey,
+    /// The nodes that have taken everything so far.
+    hosts: Vec<Host<'a>>,
+    work: Work,
+}
+
+impl<'a> Source<'a> {
+    fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
+        let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
+        let hosts = arguments.node.iter().map(|url| (url.as_str(), Host::connect(url, arguments.to, &work)));
+        let hosts = successes(hosts.collect(), output)?;
+        if let Some(path) = &arguments.key {
+            for host in &hosts {
+                signer::check_network(path, host.rules.network, &without_passwords(host.url))?;
+            }
+        }
+        Ok(Self { arguments, key, hosts, work })
+    }
+
+    /// Sends one message.
+    fn write(
+        &mut self,
+        given: &ContentArguments,
+        mut content: impl std::io::Read,
+        words: Option<String>,
+    ) -> Result<Shown, Failure> {
+        let terms = self
+            .hosts
+            .iter()
+            .map(|host| &host.terms)
+            .max_by_key(|terms| terms.max_file)
+            .ok_or_else(unknown)?;
+        let most = if terms.max_file.is_some() { MAX_SHARED_BYTES } else { MAX_MESSAGE_BYTES };
+        let start = Zeroizing::new(next(&mut content, most + 1).map_err(|error| given.unreadable(&error))?);
+        if start.len() > most {
+            let limit = terms.max_file.ok_or_else(|| too_long(most as u64))?;
+            let upload =
+                Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
+            let id = self.upload(&upload, words.as_deref())?;
+            return Ok(Shown { file_copies: Some(self.hosts.len()), ..self.shown(id, words) });
+        }
+
+        let name = given.file_name();
+        let message = acceptable(
+            &terms.message,
+            Outgoing { content: &start, file: name.as_deref(), ..Outgoing::default() },
+        )?;
+        let first = self.send_letter(&message.part(0, None))?;
+        for index in 1..message.parts() {
+            self.send_letter(&message.part(index, Some(&first)))?;
+        }
+        Ok(self.shown(first, words))
+    }
+
+    /// Sums up what the nodes have said about the last message.
+    fn shown(&self, id: Digest, words: Option<String>) -> Shown {
+        let said = self.hosts.iter().filter_map(|host| host.written.as_ref());
+        let written = WrittenJson {
+            received: ReceivedJson { id: id.to_string() },
+            copies: said.clone().map(|said| said.copies).fold(1, usize::max),
+            delivered: said.clone().map(|said| said.delivered).min().unwrap_or(false),
+            members: said.clone().filter_map(|said| said.members).max(),
+            until: said.filter_map(|said| said.until.clone()).min(),
+        };
+        Shown {
+            written,
+            file_copies: None,
+            from: HEXLOWER.encode(self.key.verifying_key().as_bytes()),
+            effort: self.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
+            attempts: self.work.attempts,
+            words,
+        }
+    }
+
+    /// Sends a file, and then the letter with its key. So the reader never sees an upload that was abandoned.
+    fn upload(&mut self, upload: &Upload, mut new_words: Option<&str>) -> Result<Digest, Failure> {
+        self.at_each(|host, _, work| {
+            let have = upload.pay(&mut host.line, &host.rules, work)?;
+            if let Some(words) = new_words.take().filter(|_| upload.can_resume()) {
+                work.output.complain(&format!("paid; if the upload is cut off, repeat this within a day with --again and these words:  {words}"));
+            }
+            upload.send(&mut host.line, have, work.output)
+        })?;
+        self.send_letter(&upload.attachment.encode())
+    }
+
+    /// Sends a letter, with the same stamp to all nodes that take it. Returns its id.
+    fn send_letter(&mut self, content: &[u8]) -> Result<Digest, Failure> {
+        // A dearer node would refuse a cheaper one's stamp, and the reader would get a second letter.
+        self.hosts.sort_by_key(|host| Reverse(host.terms.message.stamp.effort));
+        let mut last = None;
+        self.at_each(|host, key, work| host.send_letter(content, &mut last, key, work))
+    }
+
+    /// Does a step at each node, and leaves out those at which it fails. Returns the last result.
+    fn at_each<T>(
+        &mut self,
+        mut step: impl FnMut(&mut Host<'a>, &SigningKey, &mut Work) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let mut results = Vec::new();
+        self.hosts.retain_mut(|host| {
+            let result = step(host, &self.key, &mut self.work);
+            let stays = result.is_ok();
+            results.push((host.url, result));
+            stays
+        });
+        successes(results, self.work.output)?.pop().ok_or_else(unknown)
+    }
+}
+
+/// Returns the results of the nodes that succeeded, and reports the others. Fails if all have failed.
+fn successes<T>(results: Vec<(&str, Result<T, Failure>)>, output: Output) -> Result<Vec<T>, Failure> {
+    let count = results.len();
+    let mut values = Vec::new();
+    for (place, (url, result)) in (1..).zip(results) {
+        match result {
+            Ok(value) => values.push(value),
+            Err(failure) if place == count && values.is_empty() => return Err(failure),
+            Err(failure) => output.complain(&format!(
+                "going on without {}: {}",
+                without_passwords(url),
+                failure.message()
+            )),
+        }
+    }
+    Ok(values)
+}
+
+impl Arguments {
+    /// Returns the signing key, and its words if they are new.
+    fn signer(&self) -> Result<(SigningKey, Option<String>), Failure> {
+        if let Some(path) = &self.key {
+            return Ok((signer::key_for_messages(path, &self.passphrase)?, None));
+        }
+        if self.again || self.words.are_given() {
+            let phrase = self.words.read(self.text.is_some() || !self.file.is_empty())?;
+            return Ok((phrase.key_for(&self.to), None));
+        }
+        let phrase = words::new()?;
+        Ok((phrase.key_for(&self.to), Some(phrase.to_text().to_string())))
+    }
+}
+
+/// Checks a message's size and adapts it to the node. An earlier version accepts a single letter without a
+/// file's name.
+fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Outgoing<'a>, Failure> {
+    let most = terms.max_message.unwrap_or(terms.max_content);
+    let length = message.content.len();
+    if length > most {
+        return Err(Failure::False(format!(
+            "the node takes messages of at most {most} bytes, this one has {length}; nothing was sent"
+        )));
+    }
+    Ok(if terms.max_message.is_some() { message } else { Outgoing { file: None, ..message } })
+}

@@ -1,0 +1,30 @@
+//! `jurat gate forget`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{GateAnswer, GateRequest};
+
+use super::{ask_gates, other_answer};
+use crate::{Failure, shared::output::Output};
+
+/// Delete a gate from your node, with its unread posts
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat gate forget council/node-3 'snow on the pass'\n\
+    The other members are not told: they go on sending to this node until one removes it. A gate that\n\
+    stopped is forgotten before this node can be invited again.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The gate: its name, or the first digits of its id
+    gate: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    crate::shared::confirmation::confirm("The gate will be deleted from this node, with its unread posts.")?;
+    match ask_gates(&arguments.dir, GateRequest::Forget { gate: arguments.gate.clone() })? {
+        GateAnswer::Done => output.say("forgotten"),
+        _ => return Err(other_answer()),
+    }
+    Ok(())
+}

@@ -1,0 +1,40 @@
+//! `jurat gate members`
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::gates;
+use crate::{
+    Failure,
+    shared::{output::Output, owner::outlook},
+};
+
+/// Show who is in a gate
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat gate members council/node-1 'snow on the pass'")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The gate: its name, or the first digits of its id
+    gate: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    for gate in gates(&arguments.dir, Some(&arguments.gate))? {
+        if gate.state != "open" {
+            let reason = gate.reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+            let what = if gate.state == "removed" {
+                "this node was removed from the gate"
+            } else {
+                "the gate stopped"
+            };
+            return Err(Failure::False(format!("{what}{reason}")));
+        }
+        output.result(&gate, || gate.members.join("\n"));
+        for member in outlook(&arguments.dir, Some(&gate.id))?.departed {
+            output.complain(&format!("{member} has left the network; its removal waits for the council"));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,63 @@
+//! `jurat gate post`
+
+use std::{path::PathBuf, thread::sleep};
+
+use clap::Args;
+use jurat_server::{GateAnswer, GateRequest, OwnerAnswer, OwnerRequest};
+
+use super::{change::POLL, gates, other_answer};
+use crate::{
+    Failure,
+    mail::common::draft::ContentArguments,
+    shared::{output::Output, owner::outlook},
+};
+
+/// Maximum number of times that the command asks whether an ordered change has reached the node.
+const POLLS: usize = 25;
+
+/// Post to all members of a gate
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat gate post council/node-1 'snow on the pass' --text 'closed above 2000 m'\n\
+    Members that are away can read it for a week. Without --text and --file it is read from standard input.\n\
+    It has at most 100 MiB by default."
+)]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    pub(super) dir: PathBuf,
+    /// The gate: its name, or the first digits of its id
+    gate: String,
+    #[command(flatten)]
+    content: ContentArguments,
+    /// The post that this one answers: its id, or the first digits of it
+    #[arg(long, value_name = "ID")]
+    reply_to: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // The node refuses posts while it lacks a change, which usually is on its way.
+    let mut change_waits = false;
+    for _ in 0..POLLS {
+        let found = gates(&arguments.dir, Some(&arguments.gate))?;
+        change_waits = found.iter().any(|gate| gate.change_waits);
+        let outlook = outlook(&arguments.dir, Some(&arguments.gate))?;
+        if !found.iter().any(|gate| gate.awaits_change) && outlook.departed.is_empty() && !outlook.awaits_log
+        {
+            break;
+        }
+        sleep(POLL);
+    }
+    let request = GateRequest::PostMessage {
+        gate: arguments.gate.clone(),
+        content: String::new(),
+        file: arguments.content.file_name(),
+        reply_to: arguments.reply_to.clone(),
+    };
+    let answer = arguments.content.send(&arguments.dir, OwnerRequest::Gate { request }, output)?;
+    let OwnerAnswer::Gate(GateAnswer::Posted(posted)) = answer else { return Err(other_answer()) };
+    if change_waits {
+        output.complain("a change by this node still waits; if it removes members, they can read this post");
+    }
+    output.result(&posted, || format!("posted, {}", posted.id));
+    Ok(())
+}

@@ -1,0 +1,265 @@
+//! `jurat backup`
+//!
+//! A backup is a node's directory without `data`. An old journal would make the node contradict its votes, and old keys
+//! from `data/owner` would bring erased messages back.
+
+mod copying;
+mod examination;
+mod interruption;
+mod key_text;
+pub(crate) mod losses;
+mod settings;
+mod solo_log;
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_api::internal::counts;
+use jurat_client::time::rfc3339;
+use jurat_server::{
+    Config,
+    internal::{Restored, Succession},
+};
+use jurat_store::{DataDir, StdFs};
+use serde::Serialize;
+
+use self::{
+    copying::{MAX_FILE_BYTES, copy, read_small},
+    interruption::Interruption,
+    solo_log::SoloLog,
+};
+pub(crate) use self::{
+    copying::{add_withheld, carry_over, sync_folders},
+    examination::{Examined, KeyState, examine},
+    key_text::KeyText,
+    settings::{Settings, variables},
+};
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        keys::passphrase::{self, PassphraseArguments},
+        output::Output,
+        remains::kept_history,
+    },
+};
+
+/// The folder in a backup with the tiles of a solo log.
+pub(crate) const TILES: &str = "backup-log";
+/// The file in a backup with the settings that came from variables.
+const VARIABLES: &str = "node.env";
+/// The mark's line in a backup that has tiles.
+const HAS_TILES: &str = "It has the log's entries.";
+/// The folder in which the packaged service looks for its nodes.
+const SERVICE_FOLDER: &str = "/var/lib/jurat";
+/// The beginning of the mark's line that names the node's directory.
+const MADE_FROM: &str = "It was made from ";
+
+/// Back up a node while it runs
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat backup council/node-1 node-1.backup\n\
+    Copies the key, the settings, the council's history, the witness's records and the withheld list, and the\n\
+    entries and dates of a solo log. It obeys the JURAT_ variables of 'jurat run', and checks the copy before naming\n\
+    it. 'jurat doctor' checks it again later. To restore the node, copy the backup into its place and run\n\
+    'jurat council rejoin'.")]
+pub(crate) struct Arguments {
+    /// The node's directory, with its node.toml
+    dir: PathBuf,
+    /// The directory to make
+    out: PathBuf,
+    /// Seal the copy of the key with the first line of this file, before it is written
+    #[arg(long, value_name = "FILE")]
+    new_passphrase_file: Option<PathBuf>,
+    /// A file whose first line opens a sealed key; or set JURAT_PASSPHRASE. Without either, only the key's length is
+    /// checked
+    #[arg(long, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
+}
+
+/// The backup, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Saved {
+    /// The new directory.
+    #[serde(serialize_with = "crate::names::serialize")]
+    dir: PathBuf,
+    /// The node's name.
+    name: String,
+    /// Time of the backup, in RFC 3339.
+    time: String,
+    /// True if the key is sealed with a passphrase.
+    sealed: bool,
+    /// False if the key is sealed and no passphrase was given, so that only its length was checked.
+    key_checked: bool,
+    /// The number of copied entries of a solo log; null for other nodes.
+    log_size: Option<u64>,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { dir, out, .. } = arguments;
+    let settings = Settings::read(dir)?;
+    let config = crate::node::run::config_in_environment(dir)?;
+    Restored::check(&config).map_err(Failure::unreachable)?;
+    check_place(&config, out)?;
+
+    let mut key = KeyText::read(&config.key)?;
+    let mut passphrase = PassphraseArguments::of(arguments.passphrase_file.clone()).given_for(&config.key)?;
+    if let Some(file) = &arguments.new_passphrase_file {
+        let secret = key.open(passphrase.as_deref().map(Vec::as_slice))?;
+        let new = passphrase::read_new(Some(file))?;
+        key = KeyText::encode(&config.key, &secret, Some(&new))?;
+        passphrase = Some(new);
+    }
+
+    // The backup gets its name once it is whole, and only its owner can enter it.
+    let interruption = Interruption::catch()?;
+    let unwritable = |error: io::Error| files::unwritable(out, &error);
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    let staging = builder.prefix(".jurat-").tempdir_in(files::directory_of(out)).map_err(unwritable)?;
+
+    let time = rfc3339(jurat_server::unix_millis());
+    let mut mark = format!(
+        "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
+        made_from(dir)
+    );
+    let copied = copy_settings(settings, &config, staging.path())?;
+    if config.follow.is_none() {
+        let history = kept_history(&copied)?;
+        if history.council().size() == 1 {
+            let network = history.genesis().network();
+            let log = SoloLog { dir, config: &config, network, interruption: &interruption };
+            log.copy(&staging.path().join(TILES), output)?;
+        }
+    }
+    if staging.path().join(TILES).exists() {
+        mark = format!("{mark}{HAS_TILES}\n");
+    }
+    files::write_whole(&staging.path().join(Restored::MARK), mark.as_bytes())?;
+    // The key comes last, so that a killed command hardly ever leaves it behind.
+    files::write_new_private(&copied.key, key.as_bytes())?;
+
+    let examined = examine(staging.path(), passphrase.as_deref().map(Vec::as_slice), Some(&interruption))
+        .and_then(|examined| check_owner(&config, &examined).map(|()| examined));
+    interruption.check()?;
+    let examined = examined.map_err(|failure| unusable(failure, staging.path()))?;
+    sync_folders(staging.path())?;
+    fs::rename(staging.path(), out).map_err(unwritable)?;
+    files::sync_directory_of(out)?;
+
+    output.complain_of(
+        examined.doubts().into_iter().map(|(_, doubt)| format!("warning about the backup: {doubt}")),
+    );
+    let saved = Saved {
+        dir: out.clone(),
+        name: examined.name,
+        time,
+        sealed: examined.key != KeyState::Plain,
+        key_checked: examined.key != KeyState::Unopened,
+        log_size: examined.log.map(|log| log.size),
+    };
+    output.result(&saved, || describe(&saved));
+    Ok(())
+}
+
+/// Returns true if a backup lies where a node was or is expected, as it does during a restoration.
+pub(crate) fn is_in_place_of_node(dir: &Path, restored: &Restored) -> bool {
+    let is_served = dir.canonicalize().is_ok_and(|dir| dir.parent() == Some(Path::new(SERVICE_FOLDER)));
+    is_served || dir.join("data").exists() || has_line(restored, &made_from(dir))
+}
+
+fn has_line(restored: &Restored, wanted: &str) -> bool {
+    let mark = read_small(&restored.mark, MAX_FILE_BYTES).ok().flatten().unwrap_or_default();
+    String::from_utf8_lossy(&mark).lines().any(|line| line == wanted)
+}
+
+fn made_from(dir: &Path) -> String {
+    format!("{MADE_FROM}{}", dir.canonicalize().as_deref().unwrap_or(dir).display())
+}
+
+/// Checks that the key is the one with which the node has run. A running node has its key in memory, and wouldn't notice.
+fn check_owner(config: &Config, examined: &Examined) -> Result<(), Failure> {
+    match (DataDir::owner(&StdFs, &config.data), &examined.link) {
+        (Some(owner), Some(link)) if owner.key() != link => Err(Failure::Unreachable(format!(
+            "node.key is not the key to which {} belongs",
+            names::shown(&config.data)
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Explains a copy that has failed its check, without the name of its hidden folder.
+fn unusable(failure: Failure, staging: &Path) -> Failure {
+    let folder = names::shown(&staging.join(""));
+    Failure::unreachable(
+        failure
+            .map(|reason| {
+                format!(
+                    "no backup was made, since it couldn't restore the node: {}",
+                    reason.replace(&folder, "")
+                )
+            })
+            .message(),
+    )
+}
+
+fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
+    let shown = names::shown(out);
+    if out.exists() && !fs::read_dir(out).is_ok_and(|mut entries| entries.next().is_none()) {
+        return Err(Failure::Unreachable(format!(
+            "{shown} is there already: give each backup a name of its own"
+        )));
+    }
+
+    // Web servers are pointed at most of these folders, and the others would be copied into themselves.
+    let parent = files::directory_of(out).canonicalize().map_err(|error| files::unwritable(out, &error))?;
+    let published = config.publish.iter().map(|publish| &publish.to);
+    let mut own = published.chain([&config.data, &config.mirrors, &config.witness]);
+    if own.any(|folder| folder.canonicalize().is_ok_and(|folder| parent.starts_with(folder))) {
+        return Err(Failure::Usage(format!(
+            "{shown} is among the files that the node keeps or publishes: choose another place"
+        )));
+    }
+    Ok(())
+}
+
+/// Copies all small files but the key. Returns the configuration of the copy.
+fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<Config, Failure> {
+    settings.localise(config)?;
+    files::write_whole(&to.join("node.toml"), settings.0.as_bytes())?;
+    let copied = Config::read(to).map_err(Failure::unreachable)?;
+
+    copy(&config.genesis, &copied.genesis)?;
+    copy(&config.council, &copied.council)?;
+    let [marks, copied_marks] = [config, &copied].map(Succession::of);
+    copy(&marks.predecessor, &copied_marks.predecessor)?;
+    copy(&marks.pending, &copied_marks.pending)?;
+    carry_over(config, &copied)?;
+    add_withheld(config, &copied)?;
+    let variables = variables();
+    if !variables.is_empty() {
+        files::write_whole(&to.join(VARIABLES), variables.as_bytes())?;
+    }
+    Ok(copied)
+}
+
+fn describe(saved: &Saved) -> String {
+    let entries = match saved.log_size {
+        Some(0) => ", without entries: make another once the log has some".into(),
+        Some(size) => format!(", with {}", counts::entries(size)),
+        None => String::new(),
+    };
+    let key = match (saved.sealed, saved.key_checked) {
+        (true, true) => "its key is sealed: keep the passphrase in another place",
+        (true, false) => {
+            "its key is sealed, and was not opened: 'jurat doctor' checks it with the passphrase"
+        }
+        _ => {
+            "its key is not sealed, so whoever has the backup can act as the node; --new-passphrase-file seals it"
+        }
+    };
+    format!("{}: backup of {} as of {}{entries}\n{key}", names::shown(&saved.dir), saved.name, saved.time)
+}

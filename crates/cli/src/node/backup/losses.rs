@@ -1,0 +1,61 @@
+//! The losses of a node that is restored from a backup.
+
+use std::{fs, path::Path};
+
+use jurat_api::internal::counts;
+use jurat_server::{
+    Config,
+    internal::{Restored, Withheld},
+};
+
+use super::VARIABLES;
+use crate::{
+    Failure, names,
+    shared::{files, output::Output},
+};
+
+/// Tells the operator what the node has forgotten, and what to do about it.
+pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
+    let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?.0.len();
+    output.complain(&format!(
+        "{} is restored from a backup of {}, which withholds {}. It becomes the node, so it must be a copy \
+         of that backup",
+        names::shown(dir),
+        restored.time,
+        counts::entries(withheld)
+    ));
+    output.complain_of(since_backup(dir, config, dir));
+    Ok(())
+}
+
+/// Returns a line for each thing that a backup can't give a node.
+pub(crate) fn since_backup(backup: &Path, config: &Config, node: &Path) -> Vec<String> {
+    let mut lines = vec![
+        format!(
+            "lost: later withholdings. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you \
+             start it",
+            names::shown(node)
+        ),
+        "lost: messages, files, gates, and later changes of the settings".into(),
+    ];
+    if fs::read_dir(&config.witness).is_ok_and(|mut logs| logs.next().is_some()) {
+        lines.push(
+            "lost: later checkpoints that the node has witnessed. It could cosign a fork of them: tell the operators and \
+             readers of those logs"
+                .into(),
+        );
+    }
+    if backup.join(VARIABLES).exists() {
+        lines.push(format!(
+            "the old node had the variables in {}, which no node reads: set them before you start this one",
+            names::shown(&backup.join(VARIABLES))
+        ));
+    }
+    lines
+}
+
+/// Lets the node start.
+pub(crate) fn accept(restored: &Restored) -> Result<(), Failure> {
+    fs::remove_file(&restored.mark).map_err(|error| files::unwritable(&restored.mark, &error))?;
+    files::sync_directory_of(&restored.mark)
+}

@@ -1,0 +1,71 @@
+//! `jurat council`
+
+mod accept;
+mod agreement;
+mod cancel;
+mod change_file;
+mod former_data;
+mod found;
+mod invitation;
+mod join;
+mod leave;
+mod member_file;
+mod new;
+mod node_files;
+mod policy;
+mod prepare;
+mod presence;
+mod reachable;
+mod rejoin;
+mod replace;
+mod show;
+mod sign;
+mod submit;
+mod succession;
+mod typed_places;
+mod wait;
+mod work;
+
+use clap::Subcommand;
+
+pub(crate) use change_file::read_request;
+pub(crate) use invitation::invited;
+pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
+
+use crate::{Failure, shared::output::Output};
+
+/// Found a council, change its members, and print its policy
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    New(new::Arguments),
+    Prepare(prepare::Arguments),
+    Found(found::Arguments),
+    Accept(accept::Arguments),
+    Join(join::Arguments),
+    Leave(leave::Arguments),
+    Replace(replace::Arguments),
+    Rejoin(rejoin::Arguments),
+    Sign(sign::Arguments),
+    Submit(submit::Arguments),
+    Cancel(cancel::Arguments),
+    Show(show::Arguments),
+    Policy(policy::Arguments),
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::New(arguments) => new::run(arguments, output),
+        Command::Prepare(arguments) => prepare::run(arguments, output),
+        Command::Found(arguments) => found::run(arguments, output),
+        Command::Accept(arguments) => accept::run(arguments, output),
+        Command::Join(arguments) => join::run(arguments, output),
+        Command::Leave(arguments) => leave::run(arguments, output),
+        Command::Replace(arguments) => replace::run(arguments, output),
+        Command::Rejoin(arguments) => rejoin::run(arguments, output),
+        Command::Sign(arguments) => sign::run(arguments, output),
+        Command::Submit(arguments) => submit::run(arguments, output),
+        Command::Cancel(arguments) => cancel::run(arguments, output),
+        Command::Show(arguments) => show::run(arguments, output),
+        Command::Policy(arguments) => policy::run(arguments, output),
+    }
+}

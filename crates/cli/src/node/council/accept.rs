@@ -1,0 +1,203 @@
+//! `jurat council accept`
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_member::{Genesis, MAX_HISTORY_BYTES, Member};
+use jurat_server::Config;
+use serde::Serialize;
+
+use super::{
+    agreement::Agreement,
+    former_data::DataMoves,
+    member_file::{self, Expiry, MemberFile},
+    node_files::{genesis_json, with_addresses},
+};
+use crate::{
+    Failure, names,
+    shared::{files, history::TypedNetwork, keys::passphrase::PassphraseArguments, output::Output},
+};
+
+/// Check the genesis of a council that you are founding, and complete your node's directory with it
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
+    Take each member file from the member itself, not from whoever made the genesis. Then compare the network's\n\
+    words with each of the others on the phone: equal words mean that all have the same members, keys and rules.\n\
+    If the node has run with a wrong genesis, stop it and accept the right one in the same way.")]
+pub(crate) struct Arguments {
+    /// The genesis, as 'jurat council found' wrote it
+    genesis: PathBuf,
+    /// The files of the other founders
+    #[arg(value_name = "MEMBER", required = true)]
+    members: Vec<PathBuf>,
+    /// Your node's directory, as 'jurat council prepare' made it
+    #[arg(long, value_name = "DIR")]
+    dir: PathBuf,
+    /// Refuse another network than this: its id, or its words in quotes. Member files may then have expired
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// A member of the new council, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Accepted {
+    /// The completed directory.
+    #[serde(serialize_with = "crate::names::serialize")]
+    dir: PathBuf,
+    /// Name of the directory's member.
+    name: String,
+    /// The policy file for verifiers.
+    #[serde(serialize_with = "crate::names::serialize")]
+    policy: PathBuf,
+    /// Only if the node had run with another genesis: where that data was moved.
+    #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
+    put_aside: Option<PathBuf>,
+    #[serde(flatten)]
+    agreement: Agreement,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    config.links().map_err(Failure::unreachable)?;
+    let genesis = read_genesis(&arguments.genesis)?;
+    if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
+        return Err(Failure::False(format!(
+            "{} belongs to network {}, not to the one that you gave: ask the others for their genesis, and who made \
+             this one",
+            names::shown(&arguments.genesis),
+            genesis.network()
+        )));
+    }
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let seed = config.read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()));
+    let own = Member::of_seed(config.name.clone(), genesis.origin(), &seed.map_err(Failure::unreachable)?)
+        .map_err(|error| Failure::False(error.to_string()))?;
+    let members = read_members(arguments, &config, output)?;
+    let wrong = differences(&genesis, &own, &members, &arguments.genesis);
+    for message in &wrong {
+        output.complain(message);
+    }
+    if !wrong.is_empty() {
+        let (path, dir) = (names::shown(&arguments.genesis), names::shown(&arguments.dir));
+        return Err(Failure::False(format!("{path} is not accepted; nothing in {dir} was changed")));
+    }
+    let is_new = config.read_genesis().ok().is_none_or(|known| known != genesis);
+    let moves = DataMoves::plan(&config, &genesis, &own)?;
+
+    let policy = complete(&arguments.dir, &config, &genesis, &members)?;
+    let put_aside = moves.apply()?;
+    if is_new && !config.data.join("format").exists() {
+        super::node_files::create_solo_data(&arguments.dir, &genesis)?;
+    }
+    let agreement = Agreement::new(&genesis, &members).map_err(|error| Failure::False(error.to_string()))?;
+    let (dir, name) = (arguments.dir.clone(), own.name.to_string());
+    let accepted = Accepted { dir, name, policy, put_aside, agreement };
+    output.result(&accepted, || describe(&accepted));
+    Ok(())
+}
+
+fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
+    let json = files::read_text(path, MAX_HISTORY_BYTES, "genesis")?;
+    serde_json::from_slice(&json).map_err(|error| {
+        Failure::False(format!("{} is not a genesis: {error}; ask for it again", names::shown(path)))
+    })
+}
+
+/// Reads the given member files, and adds this node's own from its directory if it is not among them.
+fn read_members(arguments: &Arguments, config: &Config, output: Output) -> Result<Vec<MemberFile>, Failure> {
+    // The id covers all keys, and founders whose nodes have run can't renew their files.
+    let expiry = if arguments.network.is_some() { Expiry::Ignored } else { Expiry::Enforced };
+    let given = member_file::read_all(&arguments.members, expiry, output)?;
+    if given.iter().any(|file| *file.name() == config.name) {
+        return Ok(given);
+    }
+    let own = arguments.dir.join(format!("{}.member", config.name));
+    member_file::read_all(&[&arguments.members[..], &[own]].concat(), expiry, output)
+}
+
+/// Returns a sentence for each difference between the genesis and the members' signed requests.
+fn differences(genesis: &Genesis, own: &Member, files: &[MemberFile], path: &Path) -> Vec<String> {
+    let path = names::shown(path);
+    if let Some(file) = files.iter().find(|file| file.founder.origin() != genesis.origin()) {
+        let (origin, file, other) = (genesis.origin(), names::shown(&file.path), file.founder.origin());
+        return vec![format!(
+            "{path} is for the log {origin}, and {file} for {other}: they are of two foundings"
+        )];
+    }
+    let mut wrong = Vec::new();
+    for member in genesis.members() {
+        let name = &member.name;
+        let file = files.iter().find(|file| file.name() == name);
+        wrong.extend(match file {
+            _ if member == own => None,
+            _ if *name == own.name => Some(format!(
+                "{path} has other keys for {name} than your node: send your member file to whoever makes the \
+                 genesis, for a new one"
+            )),
+            None => Some(format!("{path} has the member {name}: give the member file too, as you got it from {name}")),
+            Some(file) if file.founder.member().as_ref() != Ok(member) => Some(format!(
+                "{path} has other keys for {name} than {}: ask {name} whether this is its latest file, and ask \
+                 for a genesis made with that one",
+                names::shown(&file.path)
+            )),
+            Some(_) => None,
+        });
+    }
+    for file in files.iter().filter(|file| genesis.members().iter().all(|member| member.name != *file.name()))
+    {
+        wrong.push(format!(
+            "{path} lacks {}: ask for a genesis with all members, or leave {} out",
+            file.name(),
+            names::shown(&file.path)
+        ));
+    }
+    wrong
+}
+
+/// Writes the missing files of the node: the genesis, the others' addresses, and the policy for verifiers.
+/// Returns the path of the policy.
+fn complete(
+    dir: &Path,
+    config: &Config,
+    genesis: &Genesis,
+    members: &[MemberFile],
+) -> Result<PathBuf, Failure> {
+    let described = || members.iter().map(|file| file.founder.description());
+    let others = described().filter(|member| member.name != config.name);
+    let others: BTreeMap<&str, String> =
+        others.map(|member| (member.name.as_str(), member.peer.to_string())).collect();
+    let url = |member: &Member| described().find(|described| described.name == member.name);
+    let urls = genesis.members().iter().filter_map(url).map(|member| member.http.to_string());
+    let policy =
+        genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::False(error.to_string()))?;
+    let path = dir.join("node.toml");
+    let toml = fs::read_to_string(&path)
+        .map_err(|error| Failure::Unreachable(format!("can't read {}: {error}", names::shown(&path))))?;
+    files::write_whole(&config.genesis, genesis_json(genesis)?.as_bytes())?;
+    files::write_whole(&path, with_addresses(&toml, &others).as_bytes())?;
+    let path = dir.join("policy");
+    files::write_whole(&path, policy.to_string().as_bytes())?;
+    Ok(path)
+}
+
+fn describe(accepted: &Accepted) -> String {
+    let Accepted { dir, name, policy, put_aside, agreement } = accepted;
+    let dir = names::shown(dir);
+    let aside = put_aside.as_ref().map_or_else(String::new, |aside| {
+        format!("the node began with another genesis; its data is in {} now\n", names::shown(aside))
+    });
+    format!(
+        "{name} accepts the {}\n{aside}\
+         read these words to each of the others on the phone; if theirs differ, don't start the node\n\
+         policy for verifiers: {}\nstart the node with:  jurat run {dir}\n\
+         then give your federation a spare admin key, or it is lost with node.key: 'jurat doctor {dir}' says how",
+        agreement.describe(),
+        names::shown(policy)
+    )
+}

@@ -1,0 +1,75 @@
+//! `jurat council found`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_member::{Genesis, Member};
+use jurat_trust::internal::WriterMode;
+use serde::Serialize;
+
+use super::{
+    agreement::Agreement,
+    member_file::{self, Expiry},
+    node_files::genesis_json,
+    work::WorkArguments,
+};
+use crate::{
+    Failure, names,
+    shared::{files, output::Output, writers::WriterArguments},
+};
+
+/// Make the genesis of a council from its founders' member files; nobody's key is needed
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council found *.member -o genesis.json\n\
+    Send the genesis to all founders, and the member files to those who don't have them. Each of them checks it\n\
+    with 'jurat council accept'. In whatever order the files are given, the genesis is the same.\n\
+    Writers are limited by default: all strangers together may add 256 MiB a day.")]
+pub(crate) struct Arguments {
+    /// The founders' files, as 'jurat council prepare' wrote them: of 4 members or more, or of 1
+    #[arg(value_name = "MEMBER", required = true)]
+    members: Vec<PathBuf>,
+    /// Where to write the genesis
+    #[arg(short, long, alias = "output", value_name = "FILE", default_value = "genesis.json")]
+    out: PathBuf,
+    #[command(flatten)]
+    writers: WriterArguments,
+    #[command(flatten)]
+    work: WorkArguments,
+}
+
+/// The new genesis, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Founded {
+    /// The written file.
+    #[serde(serialize_with = "crate::names::serialize")]
+    genesis: PathBuf,
+    #[serde(flatten)]
+    agreement: Agreement,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let refused = |error: &dyn std::fmt::Display| Failure::False(error.to_string());
+    let files = member_file::read_all(&arguments.members, Expiry::Enforced, output)?;
+    let members = files.iter().map(|file| file.founder.member());
+    let members: Vec<Member> = members.collect::<Result<_, _>>().map_err(|error| refused(&error))?;
+    let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
+    let genesis = Genesis::with_work(first.founder.origin().clone(), members, arguments.work.rules()?)
+        .map_err(|error| refused(&error))?
+        .with_writers(arguments.writers.policy(WriterMode::Limited)?);
+    let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
+    let is_earlier = |there: &[u8]| {
+        serde_json::from_slice::<Genesis>(there).is_ok_and(|earlier| earlier.origin() == genesis.origin())
+    };
+    let json = genesis_json(&genesis)?;
+    files::write_result(&arguments.out, json.as_bytes(), "a genesis of this log", is_earlier)?;
+    let founded = Founded { genesis: arguments.out.clone(), agreement };
+    output.result(&founded, || {
+        let path = names::shown(&founded.genesis);
+        format!(
+            "{}\nsend {path} to all of them; each runs, with the member files beside it:\n    \
+             jurat council accept {path} *.member --dir DIR",
+            founded.agreement.describe()
+        )
+    });
+    Ok(())
+}

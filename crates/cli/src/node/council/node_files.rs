@@ -1,0 +1,244 @@
+//! The files in a node's directory: key, configuration, genesis.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::Path,
+    sync::Arc,
+};
+
+use jurat_client::key_file;
+use jurat_crypto::{KeyName, SecretKey, Seed};
+use jurat_member::{Genesis, HttpUrl, MemberName};
+use jurat_server::{Config, internal::LaterSettings};
+use jurat_store::{DataDir, StdFs};
+use zeroize::Zeroizing;
+
+use crate::{
+    Failure, names,
+    shared::{files, keys::passphrase::PassphraseArguments, output::Output},
+};
+
+/// The address at which a node serves HTTP for a reverse proxy.
+const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
+
+/// The heading of the other members' addresses.
+const ADDRESSES: &str = "[peer.addresses]";
+
+pub(super) fn new_seed() -> Result<Seed, Failure> {
+    let mut bytes = Zeroizing::new([0; 32]);
+    key_file::fill(&mut *bytes).map_err(Failure::unreachable)?;
+    Ok(Seed::from_bytes(*bytes))
+}
+
+/// Writes a node's seed into its directory, sealed if a passphrase is given.
+pub(super) fn write_key(
+    dir: &Path,
+    name: &MemberName,
+    seed: &Seed,
+    passphrase: Option<&[u8]>,
+) -> Result<(), Failure> {
+    let name = KeyName::new(name.as_str()).map_err(Failure::unreachable)?;
+    let secret = SecretKey::Seed { name, seed: seed.clone() };
+    key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::unreachable)
+}
+
+/// Reads the seed of a node that was made earlier. Warns if a passphrase was given for an unsealed key, since the
+/// first call would have sealed the key with it.
+pub(super) fn reuse_seed(
+    config: &Config,
+    passphrase: &PassphraseArguments,
+    output: Output,
+) -> Result<Seed, Failure> {
+    let passphrase = passphrase.read_for(&config.key)?;
+    let seed = config
+        .read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()))
+        .map_err(Failure::unreachable)?;
+    if passphrase.is_some() && !key_file::is_sealed(&config.key) {
+        let key = names::shown(&config.key);
+        output.complain(&format!("{key} stays unsealed: 'jurat passphrase' seals an existing key"));
+    }
+    Ok(seed)
+}
+
+/// Creates the data directory of a new solo log, and makes the node refuse to start without it.
+pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Failure> {
+    let [member] = genesis.members() else { return Ok(()) };
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
+        .map_err(Failure::unreachable)?;
+    if LaterSettings::read(dir).map_err(Failure::unreachable)?.needs_data {
+        return Ok(());
+    }
+
+    let path = dir.join("node.toml");
+    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
+    let setting =
+        "# A solo log that starts without its data would sign a second history.\nneeds_data = true\n\n";
+    let start = text.find("# The node's name").unwrap_or(0);
+    files::write_whole(&path, [&text[..start], setting, &text[start..]].concat().as_bytes())
+}
+
+pub(super) fn genesis_json(genesis: &Genesis) -> Result<String, Failure> {
+    serde_json::to_string_pretty(genesis).map(|json| json + "\n").map_err(Failure::unreachable)
+}
+
+/// Returns the address to listen on so that others reach this node at `address`: the same one, or only its port
+/// if it has a name. Onion services are reached on this machine.
+pub(super) fn listen(address: &str) -> Result<SocketAddr, Failure> {
+    if let Ok(address) = address.parse() {
+        return Ok(address);
+    }
+    let (host, port) = address.rsplit_once(':').unwrap_or_default();
+    let port = port.parse().map_err(|_| Failure::Usage(format!("{address:?} is not HOST:PORT")))?;
+    let is_onion = host.trim_end_matches('.').to_ascii_lowercase().ends_with(".onion");
+    let ip = if is_onion { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
+    Ok(SocketAddr::new(IpAddr::V4(ip), port))
+}
+
+/// Returns the address to serve HTTP on so that the URL leads here. With `https` or without a port, there is a
+/// reverse proxy.
+pub(super) fn http_listen(url: &HttpUrl) -> Result<SocketAddr, Failure> {
+    let plain = url.as_str().strip_prefix("http://").and_then(|rest| rest.split('/').next());
+    let has_port = |host: &&str| host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    plain.filter(has_port).map_or(Ok(BEHIND_PROXY), listen)
+}
+
+/// Returns the configuration of a node, with a comment for each key.
+pub(super) fn node_toml(
+    name: &MemberName,
+    http: SocketAddr,
+    peer: SocketAddr,
+    others: &BTreeMap<&str, String>,
+) -> String {
+    let addresses = address_lines(others);
+    format!(
+        "# Configuration of a Jurat node. All keys but the name can also be set by a flag of\n\
+         # 'jurat run' or by an environment variable; 'jurat run --help' lists them.\n\
+         \n\
+         # The node's name among the members in genesis.json.\n\
+         name = \"{name}\"\n\
+         # Paths are relative to this file. The key file is the node's only secret.\n\
+         genesis = \"genesis.json\"\n\
+         key = \"node.key\"\n\
+         data = \"data\"\n\
+         # What this node cosigns for other logs: see 'jurat witness --help'.\n\
+         witness = \"witness\"\n\
+         \n\
+         [http]\n\
+         # Where clients, readers and monitoring reach the node. Put a reverse proxy with TLS\n\
+         # before it when it faces the public.\n\
+         listen = \"{http}\"\n\
+         # Connections at one time.\n\
+         max_connections = 1024\n\
+         # Seconds that a submission waits for its receipt, and while there is no quorum.\n\
+         receipt_timeout = 30\n\
+         no_quorum_timeout = 5\n\
+         \n\
+         [peer]\n\
+         # Where the other members reach this one. Links are encrypted and mutually authenticated.\n\
+         listen = \"{peer}\"\n\
+         \n\
+         # Where this node reaches the other members: host:port.\n\
+         {ADDRESSES}\n\
+         {addresses}\
+         \n\
+         [log]\n\
+         # error, warn, info, debug or trace; and text or json lines, to standard error.\n\
+         level = \"info\"\n\
+         format = \"text\"\n"
+    )
+}
+
+/// Changes the configuration of a prepared node so that it listens at its new addresses.
+pub(super) fn move_listeners(dir: &Path, http: SocketAddr, peer: SocketAddr) -> Result<(), Failure> {
+    let (config, path) = (Config::read(dir).map_err(Failure::unreachable)?, dir.join("node.toml"));
+    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
+    let line = |address: SocketAddr| format!("listen = \"{address}\"");
+    let moves = [(Some(config.http.listen), http), (config.peer.map(|peer| peer.listen), peer)];
+    // Search from the end: both may have had one address.
+    let (mut moved, mut end) = (text.clone(), text.len());
+    for (old, new) in moves.into_iter().rev() {
+        let at = old.and_then(|old| Some((moved[..end].rfind(&line(old))?, line(old).len())));
+        let Some((start, length)) = at else {
+            return Err(Failure::Usage(format!(
+                "can't change where the node listens: write {} into {}, and call this again",
+                line(new),
+                names::shown(&path)
+            )));
+        };
+        moved.replace_range(start..start + length, &line(new));
+        end = start;
+    }
+    if moved == text { Ok(()) } else { files::write_whole(&path, moved.as_bytes()) }
+}
+
+fn address_lines(others: &BTreeMap<&str, String>) -> String {
+    others.iter().map(|(name, address)| format!("\"{name}\" = \"{address}\"\n")).collect()
+}
+
+/// Replaces the addresses of the other members in a configuration. Everything else stays as its owner left it.
+pub(super) fn with_addresses(config: &str, others: &BTreeMap<&str, String>) -> String {
+    let mut completed = String::new();
+    let (mut in_table, mut is_there) = (false, false);
+    for line in config.lines() {
+        let bare = line.split('#').next().unwrap_or(line).replace([' ', '\t'], "");
+        if bare.starts_with('[') {
+            in_table = bare == ADDRESSES;
+        }
+        let is_address = in_table && bare.contains('=');
+        if !is_address {
+            completed += &format!("{line}\n");
+        }
+        if bare == ADDRESSES {
+            completed += &address_lines(others);
+            is_there = true;
+        }
+    }
+    if !is_there {
+        completed += &format!("\n{ADDRESSES}\n{}", address_lines(others));
+    }
+    completed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_listens_where_its_addresses_lead() {
+        for (address, at) in [
+            ("10.0.0.5:8101", "10.0.0.5:8101"),
+            ("press.example:8101", "0.0.0.0:8101"),
+            ("pressofthefreeworld.onion:8101", "127.0.0.1:8101"),
+        ] {
+            assert_eq!(listen(address).unwrap(), at.parse().unwrap());
+        }
+        for (url, at) in [
+            ("http://10.0.0.5:8200", "10.0.0.5:8200"),
+            ("http://press.example:8200/log", "0.0.0.0:8200"),
+            ("http://press.example", "127.0.0.1:8100"),
+            ("https://press.example:8443", "127.0.0.1:8100"),
+        ] {
+            assert_eq!(http_listen(&HttpUrl::new(url).unwrap()).unwrap(), at.parse().unwrap(), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_configuration_gets_addresses_and_keeps_the_rest() {
+        let others = |port: u16| BTreeMap::from([("lab", format!("lab.example:{port}"))]);
+        let name = MemberName::new("press").unwrap();
+        let fresh = node_toml(&name, BEHIND_PROXY, BEHIND_PROXY, &BTreeMap::new());
+        let edited = fresh.replace("\"info\"", "\"debug\"");
+        let completed = with_addresses(&edited, &others(1));
+        let whole = node_toml(&name, BEHIND_PROXY, BEHIND_PROXY, &others(1)).replace("\"info\"", "\"debug\"");
+        assert_eq!(completed, whole);
+        assert_eq!(with_addresses(&with_addresses(&edited, &others(2)), &others(1)), whole);
+        let bare = "name = \"press\"\n";
+        assert_eq!(
+            with_addresses(bare, &others(1)),
+            format!("{bare}\n{ADDRESSES}\n\"lab\" = \"lab.example:1\"\n")
+        );
+    }
+}

@@ -1,0 +1,85 @@
+//! `jurat council policy`
+
+use std::{ffi::OsString, path::Path};
+
+use clap::Args;
+use jurat_log::{Policy, TreeSize};
+use jurat_member::Member;
+use jurat_pbft::Epoch;
+use serde::Serialize;
+
+use crate::{
+    Failure,
+    shared::{files, history::read_history, output::Output},
+};
+
+/// Print the policy file of a council, as it is or was
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council policy council > council.policy\n\
+    Without --at and --epoch it is that of the last epoch that is known.")]
+pub(crate) struct Arguments {
+    /// The council's directory or that of one of its nodes, council.json, or a node's URL
+    source: OsString,
+    /// For receipts of a log of this size
+    #[arg(long, value_name = "SIZE", conflicts_with = "epoch")]
+    at: Option<u64>,
+    /// For receipts of this epoch
+    #[arg(long, value_name = "N")]
+    epoch: Option<u64>,
+}
+
+#[derive(Serialize)]
+struct Printed {
+    /// The log's origin.
+    origin: String,
+    /// The epoch of the policy.
+    epoch: u64,
+    /// The text of the policy file.
+    policy: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let history = read_history(&arguments.source)?;
+    let epoch = match (arguments.at, arguments.epoch) {
+        (Some(size), _) => {
+            history.epoch_at(TreeSize::new(size).map_err(|error| Failure::Usage(error.to_string()))?)
+        }
+        (None, Some(epoch)) => Epoch(epoch),
+        (None, None) => history.epoch(),
+    };
+    // The founder's copy has the founders' URLs. Without it the policy verifies just as well.
+    let first = Path::new(&arguments.source).join("policy");
+    let first = first.exists().then(|| files::read_policy(&first)).transpose()?;
+    // The file may be that of another log, or of a later epoch.
+    let is_founder = |log: &jurat_log::PolicyLog| {
+        history.genesis().members().iter().any(|founder| founder.log == log.vkey)
+    };
+    let policy = match first {
+        Some(first)
+            if epoch == Epoch(0)
+                && first.logs().len() == history.genesis().members().len()
+                && first.logs().iter().all(is_founder) =>
+        {
+            first
+        }
+        first => {
+            let logs = first.as_ref().map_or(&[][..], Policy::logs);
+            let url = |founder: &Member| {
+                logs.iter().find(|log| log.vkey == founder.log)?.url.as_ref().map(ToString::to_string)
+            };
+            history.policy_with(epoch, url).map_err(Failure::unreachable)?.ok_or_else(|| {
+                let last = history.epoch();
+                Failure::False(format!(
+                    "the council's history ends with epoch {last}, there is no epoch {epoch}"
+                ))
+            })?
+        }
+    };
+    let printed = Printed {
+        origin: history.genesis().origin().to_string(),
+        epoch: epoch.0,
+        policy: policy.to_string(),
+    };
+    output.result(&printed, || printed.policy.trim_end().to_owned());
+    Ok(())
+}

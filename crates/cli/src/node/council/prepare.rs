@@ -1,0 +1,152 @@
+//! `jurat council prepare`
+
+use std::{net::SocketAddr, path::PathBuf};
+
+use clap::Args;
+use jurat_client::time::rfc3339_seconds;
+use jurat_crypto::Seed;
+use jurat_log::UnixSeconds;
+use jurat_member::{Founder, Genesis, MemberName};
+use jurat_server::{Config, unix_millis};
+use serde::Serialize;
+
+use super::{
+    member_file,
+    node_files::{move_listeners, new_seed, node_toml, reuse_seed, write_key},
+    typed_places::{self, Places},
+};
+use crate::{
+    Failure, names,
+    shared::{files, keys::passphrase::PassphraseArguments, output::Output},
+};
+
+const DAY: u64 = 24 * 60 * 60;
+
+/// Make your node's directory and key, and the member file that founders of a council exchange
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat council prepare press --name press --origin log.example/council \\\n    \
+    --peer press.example:8101 --http https://log.press.example\n\
+    Send press/press.member to the other founders. The key in the directory is for this machine alone.\n\
+    Called again on the same directory, it writes a new member file with the same key, and has\n\
+    the node listen where the new addresses lead."
+)]
+pub(crate) struct Arguments {
+    /// The directory to make; the member file is NAME.member in it
+    dir: PathBuf,
+    /// Your organisation's name among the members
+    #[arg(long)]
+    name: String,
+    /// The log's origin, on which the founders agree: the address under which it will be served, without scheme
+    #[arg(long)]
+    origin: String,
+    /// Where the other members will reach your node
+    #[arg(long, value_name = "HOST:PORT")]
+    peer: String,
+    /// Where your node will serve the log
+    #[arg(long, value_name = "URL")]
+    http: String,
+    /// Where it listens for the others, if not at the port in --peer
+    #[arg(long, value_name = "ADDRESS")]
+    peer_listen: Option<SocketAddr>,
+    /// Where it listens for HTTP [default: the port in --http; 127.0.0.1:8100 for a reverse proxy]
+    #[arg(long, value_name = "ADDRESS")]
+    http_listen: Option<SocketAddr>,
+    /// For how many days a council can be founded with the member file
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=365))]
+    days: u64,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The founder, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Prepared {
+    /// The node's directory, for `jurat run`.
+    #[serde(serialize_with = "crate::names::serialize")]
+    dir: PathBuf,
+    /// The member file, for the other founders.
+    #[serde(serialize_with = "crate::names::serialize")]
+    member: PathBuf,
+    /// The founder's name.
+    name: String,
+    /// Origin of the log to be founded.
+    origin: String,
+    /// Its address for the other members.
+    peer: String,
+    /// The URL at which it serves the log.
+    http: String,
+    /// End of the time in which a council can be founded with the file.
+    expires: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let usage = |error: &dyn std::fmt::Display| Failure::Usage(error.to_string());
+    let name = MemberName::new(arguments.name.as_str()).map_err(|error| usage(&error))?;
+    let origin = typed_places::origin(&arguments.origin)?;
+    let Places { peer, http, peer_listen, http_listen } =
+        Places::new(&arguments.peer, &arguments.http, arguments.peer_listen, arguments.http_listen)?;
+    let until = unix_millis() / 1000 + arguments.days * DAY;
+    let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
+
+    let again = arguments.dir.join("node.toml").exists();
+    let seed = if again { own_seed(arguments, &name, output)? } else { new_seed()? };
+    let founder = Founder::of_seed(name.clone(), peer, http, origin.clone(), until, &seed);
+    let member = founder.member().map_err(|error| usage(&error))?;
+    // Refuse a name that no council can have before anything is written.
+    Genesis::new(origin, vec![member]).map_err(|error| usage(&error))?;
+    if again {
+        move_listeners(&arguments.dir, http_listen, peer_listen)?;
+    } else {
+        files::make_empty_dir(&arguments.dir)?;
+        let passphrase = arguments.passphrase.read()?;
+        write_key(&arguments.dir, &name, &seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
+        let config = node_toml(&name, http_listen, peer_listen, &std::collections::BTreeMap::new());
+        files::write_whole(&arguments.dir.join("node.toml"), config.as_bytes())?;
+    }
+    let path = arguments.dir.join(format!("{name}.member"));
+    member_file::write(&path, &founder)?;
+    let described = founder.description();
+    let prepared = Prepared {
+        dir: arguments.dir.clone(),
+        member: path,
+        name: name.to_string(),
+        origin: founder.origin().to_string(),
+        peer: described.peer.to_string(),
+        http: described.http.to_string(),
+        expires: rfc3339_seconds(until.value()),
+    };
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    output.result(&prepared, || describe(&prepared, &config));
+    Ok(())
+}
+
+/// Returns the seed of a directory that was prepared before.
+fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<Seed, Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let dir = names::shown(&arguments.dir);
+    if config.name != *name || config.follow.is_some() {
+        return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
+    }
+    if config.data.exists() {
+        return Err(Failure::Usage(format!(
+            "{dir} already has the data of a council: use another directory to found a new one"
+        )));
+    }
+    reuse_seed(&config, &arguments.passphrase, output)
+}
+
+fn describe(prepared: &Prepared, config: &Config) -> String {
+    let Prepared { dir, member, name, origin, peer, http, expires } = prepared;
+    let (dir, member) = (names::shown(dir), names::shown(member));
+    let peer_listen = config.peer.as_ref().map_or_else(String::new, |peer| peer.listen.to_string());
+    format!(
+        "{name} is ready to found the council of {origin}\n  \
+         members reach it at  {peer}; it listens on {peer_listen}\n  \
+         readers reach it at  {http}; it listens on {}\n\
+         send {member} to the other founders before {expires}\n\
+         {dir}/node.key is the node's only secret: nobody else needs it\n\
+         when all files are there, one of you runs: jurat council found *.member -o genesis.json",
+        config.http.listen
+    )
+}

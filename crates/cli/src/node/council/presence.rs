@@ -1,0 +1,75 @@
+//! The question whether a member is running somewhere, before another copy of it takes its seat.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use jurat_log::internal::member_urls;
+use jurat_member::CouncilHistory;
+use jurat_server::{Config, Status};
+use tokio::{task::JoinSet, time::sleep};
+
+use crate::{
+    Failure,
+    node::status,
+    shared::{client::Client, files, node_dir::local_url},
+};
+
+/// Time limit for a node's status.
+const TIMEOUT: Duration = Duration::from_secs(4);
+/// Silence in milliseconds after which a member with a link counts as gone. Members speak twice a second.
+const LONG_SILENCE: u64 = 2_000;
+/// Number of times that a node must see the member. Its link may outlast its process for a moment.
+const LOOKS: u32 = 6;
+/// Time between two looks.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Returns the URL of a node that has a link to this member, or is this member.
+pub(super) fn seen_by(
+    config: &Config,
+    history: &CouncilHistory,
+    source: Option<&str>,
+) -> Result<Option<String>, Failure> {
+    let mut urls: BTreeSet<String> = source.map(Into::into).into_iter().collect();
+    urls.insert(local_url(config));
+    let seats = history.members_of(history.epoch());
+    urls.extend(seats.filter_map(|seat| seat.http.as_ref().map(ToString::to_string)));
+    if let Ok(policy) = files::read_policy(&config.council.with_file_name("policy")) {
+        urls.extend(member_urls(&policy, history.genesis().origin()));
+    }
+
+    Ok(crate::runtime()?.block_on(async {
+        let mut asked = JoinSet::new();
+        // The source may be a path, which no client accepts.
+        for client in urls.iter().filter_map(|url| Client::through(config.outgoing.proxy, url, TIMEOUT).ok())
+        {
+            let network = history.genesis().network().to_string();
+            asked.spawn(keeps_seeing(client.alone(), network, config.name.to_string()));
+        }
+        while let Some(answer) = asked.join_next().await {
+            if let Ok(Some(witness)) = answer {
+                return Some(witness);
+            }
+        }
+        None
+    }))
+}
+
+/// Returns the URL of a node that sees the member at every look.
+async fn keeps_seeing(client: Client, network: String, member: String) -> Option<String> {
+    for look in 0..LOOKS {
+        if look > 0 {
+            sleep(PAUSE).await;
+        }
+        let status = status::fetch(&client).await.ok()?;
+        if status.network.as_ref() != Some(&network) || !sees(&status, &member) {
+            return None;
+        }
+    }
+    Some(client.to_string())
+}
+
+fn sees(status: &Status, name: &str) -> bool {
+    let member = status.members.iter().find(|member| member.name == name);
+    member.is_some_and(|member| {
+        member.connected && member.silence.is_some_and(|silence| silence < LONG_SILENCE)
+    })
+}

@@ -1,0 +1,339 @@
+//! `jurat council rejoin`
+
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_api::internal::counts;
+use jurat_member::{CouncilHistory, MemberName};
+use jurat_server::{
+    Config, NodeFiles,
+    internal::{BatchFile, Restored, Salvage},
+};
+use serde::Serialize;
+
+use super::{leave, presence};
+use crate::{
+    Failure, names,
+    node::backup::{self, losses},
+    shared::{
+        confirmation::confirm,
+        files,
+        history::read_history,
+        keys::passphrase::PassphraseArguments,
+        node_data::denied_access,
+        output::Output,
+        remains::{Remains, describe_rejoin, kept_history},
+    },
+};
+
+const FORK_RISK: &str = "entries that no survivor or copy has are lost, and their indexes are used again. A receipt or \
+    checkpoint for them that nobody has shown would prove that the log forked";
+const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
+    processes never run again, and every survivor is honest and has its own latest data";
+
+/// Prepare a stopped node whose data is lost, old or damaged to run again under its name
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council rejoin council/node-2\n\
+    Then start the node: it copies the log from the other members, and gets a new voting key. No policy changes.\n\
+    A solo log, or a council without a quorum of survivors, needs --accept-risk: read docs/recovery.md first.")]
+pub(crate) struct Arguments {
+    /// The node's directory, with its node.toml, genesis and key
+    dir: PathBuf,
+    /// A newer history of the council, if members have changed since the backup: council.json or a node's URL
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    /// All members that lost their data, if the others are no quorum
+    #[arg(long, value_delimiter = ',', value_name = "NAMES")]
+    lost: Vec<String>,
+    /// The lost members that complete the survivors' quorum; each needs its key [default: the first in the council's
+    /// order]
+    #[arg(long, value_delimiter = ',', value_name = "NAMES", requires = "lost")]
+    stand_ins: Vec<String>,
+    /// Receipts, checkpoints, mirrors and backups that the log must reach; a solo log also takes entries from them
+    #[arg(long, num_args = 1.., value_name = "FILE|URL|DIR")]
+    reach: Vec<OsString>,
+    /// Consent to recovery from a disaster, which is recorded in the log; without this, its risk is printed
+    #[arg(long)]
+    accept_risk: bool,
+    /// Go on although the member is running elsewhere; that node then loses its seat
+    #[arg(long)]
+    evict: bool,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The result, as `--json` prints it.
+#[derive(Debug, Default, Serialize)]
+struct Prepared {
+    /// The member's name.
+    name: String,
+    /// True with `--lost`, and for a solo log.
+    disaster: bool,
+    /// The lost members that complete the survivors' quorum; empty without `--lost`.
+    stand_ins: Vec<String>,
+    /// The size of the largest checkpoint that the log must reach.
+    minimum_size: u64,
+    /// The number of entries with which a solo log continues; null in a council.
+    restored_size: Option<u64>,
+    /// The folder with the unusable files; null if there were none.
+    set_aside: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    if let Some(obstacle) = denied_access(&config) {
+        return Err(Failure::Unreachable(obstacle));
+    }
+    let restored = Restored::of(&config);
+    if let Some(restored) = &restored {
+        losses::tell(restored, &arguments.dir, &config, output)?;
+        if config.follow.is_some() {
+            return resume_follower(restored, &config, output);
+        }
+    }
+
+    let history = newest_history(arguments, &config, output)?;
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
+
+    let lost = lost_members(arguments, &files, &history)?;
+    if !arguments.evict {
+        check_stopped(arguments, &config, &history, output)?;
+    }
+    warn_of_other_data(&arguments.dir, &config, output);
+    let mut remains = Remains::open(&arguments.reach, &history)?;
+    let tiles = Some(arguments.dir.join(backup::TILES)).filter(|tiles| restored.is_some() && tiles.exists());
+    let is_solo = history.council().size() == 1;
+    if is_solo {
+        output.complain(
+            "warning: if this log has grown into a council since, this command forks it: name a member with --council",
+        );
+    }
+    if let Some(tiles) = tiles.as_ref().filter(|_| is_solo) {
+        output
+            .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
+        // The log must reach the backup's checkpoint, even if its tiles are damaged.
+        remains.add(&tiles.join("checkpoint"), &history)?;
+        let size = remains.checkpoints.last().map_or(0, |checkpoint| checkpoint.size().value());
+        if BatchFile::beside(tiles).reach() < size {
+            output.complain(
+                "lost: the dates that only `data` had. Existing receipts keep theirs; new ones prove later times",
+            );
+        }
+        remains.add_own(tiles, &history, output);
+    }
+    if lost.is_empty() {
+        confirm(&describe_rejoin(config.name.as_str(), false))?;
+    } else {
+        let risk = if lost.len() >= history.council().quorum() { FORK_RISK } else { QUORUM_RISK };
+        if !arguments.accept_risk {
+            return Err(Failure::Usage(format!(
+                "{risk}. Name the latest receipts, checkpoints and mirrors with --reach, and consent with --accept-risk"
+            )));
+        }
+        output.complain(&format!("warning: {risk}"));
+    }
+
+    let prepared =
+        prepare(&config, &files, &history, lost, &mut remains, output).map_err(Failure::unreachable)?;
+    restored.as_ref().map_or(Ok(()), losses::accept)?;
+    if let Some(tiles) = tiles {
+        // The log has these entries again, and later erasures would not reach this copy.
+        std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
+    }
+    output.result(&prepared, || describe(&prepared));
+    Ok(())
+}
+
+/// Refuses to take the seat of a running node. A solo log has no seat to lose, and needs `--accept-risk` in any case.
+fn check_stopped(
+    arguments: &Arguments,
+    config: &Config,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<(), Failure> {
+    let source = arguments.council.as_ref().and_then(|source| source.to_str());
+    let Some(url) = presence::seen_by(config, history, source)? else { return Ok(()) };
+    let running = format!("{} is running, as {url} reports", config.name);
+    let advice = "To test a backup, run 'jurat doctor' on it";
+    if history.council().size() == 1 {
+        output.complain(&format!("warning: {running}: starting this copy too would fork the log. {advice}"));
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "{running}, and this copy would take its seat: stop that node first, or give --evict. {advice}"
+    )))
+}
+
+/// Warns if the node would start with other data than that which this command prepares.
+fn warn_of_other_data(dir: &Path, config: &Config, output: Output) {
+    if crate::node::run::config_in_environment(dir).is_ok_and(|running| running.data != config.data) {
+        output.complain(&format!(
+            "warning: this prepares {}, as node.toml says, and not JURAT_DATA: start the node without that variable",
+            names::shown(&config.data)
+        ));
+    }
+}
+
+/// Lets a restored follower start. It has no vote, and copies the log by itself.
+fn resume_follower(restored: &Restored, config: &Config, output: Output) -> Result<(), Failure> {
+    let act = format!("{} copies the log again when you start it", config.name);
+    confirm(&act)?;
+    losses::accept(restored)?;
+    output.result(&Prepared { name: config.name.to_string(), ..Prepared::default() }, || act.clone());
+    Ok(())
+}
+
+fn prepare(
+    config: &Config,
+    files: &NodeFiles,
+    history: &CouncilHistory,
+    lost: Vec<MemberName>,
+    remains: &mut Remains,
+    output: Output,
+) -> Result<Prepared, jurat_server::RunError> {
+    let disaster = !lost.is_empty();
+    let stand_ins =
+        lost.iter().take(stand_ins_needed(history, lost.len())).map(ToString::to_string).collect();
+    let is_sound = Salvage::is_sound(config, files)?;
+    let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
+
+    let restored_size = if history.council().size() == 1 {
+        remains.restore(&salvage, history, output)?;
+        Some(salvage.continue_alone(files, &remains.checkpoints)?)
+    } else {
+        if disaster {
+            // An ordinary rejoin may have set the log aside before the disaster was known.
+            for log in salvage.logs_aside().into_iter().chain([config.data.join("log")]) {
+                remains.add_own(&log.join("checkpoint"), history, output);
+            }
+        }
+        salvage.rejoin(is_sound, lost, &remains.checkpoints)?;
+        None
+    };
+
+    Ok(Prepared {
+        name: config.name.to_string(),
+        disaster,
+        stand_ins,
+        minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
+        restored_size,
+        set_aside: salvage.finish()?.map(|aside| names::shown(&aside)),
+    })
+}
+
+/// Returns the longer of the node's own history and the given one. The node needs it to know whom to link with.
+fn newest_history(arguments: &Arguments, config: &Config, output: Output) -> Result<CouncilHistory, Failure> {
+    let kept = kept_history(config)?;
+    let Some(given) = arguments.council.as_ref().map(read_history).transpose()? else { return Ok(kept) };
+    if given.genesis() != kept.genesis() {
+        return Err(Failure::False(format!(
+            "the given history is of network {}, and this node belongs to {}",
+            given.genesis().network(),
+            kept.genesis().network()
+        )));
+    }
+
+    if given.continues(&kept) {
+        files::write_whole(&config.council, given.to_json().as_bytes())?;
+        Ok(given)
+    } else if kept.continues(&given) {
+        output.complain(&format!(
+            "warning: the given history ends with epoch {}: using this node's",
+            given.epoch()
+        ));
+        Ok(kept)
+    } else {
+        Err(Failure::False(format!(
+            "the given history contradicts {}: keep both",
+            names::shown(&config.council)
+        )))
+    }
+}
+
+/// Returns the members that a disaster has hit, with the stand-ins first, or none for an ordinary rejoin.
+fn lost_members(
+    arguments: &Arguments,
+    files: &NodeFiles,
+    history: &CouncilHistory,
+) -> Result<Vec<MemberName>, Failure> {
+    let council = history.council();
+    let own = &files.member.name;
+    if history.seat_with_link(files.member.link.key()).is_none_or(|seat| seat.left.is_some()) {
+        return Err(Failure::False(format!(
+            "this key of {own} is not a member's in epoch {}: a removed member can't rejoin. If it joined later, name a newer history with --council",
+            history.epoch()
+        )));
+    }
+    let ids =
+        arguments.lost.iter().map(|name| leave::member(name, history)).collect::<Result<Vec<_>, _>>()?;
+    if council.size() == 1 {
+        return Ok(vec![own.clone()]);
+    }
+
+    let lost = history.seats().filter(|seat| ids.contains(&seat.id));
+    let lost: Vec<_> = lost.map(|seat| seat.member.name.clone()).collect();
+    let mistake = match council.size() - lost.len() {
+        _ if lost.is_empty() => return Ok(lost),
+        _ if !lost.contains(own) => "--lost does not name this member: a survivor only has to run",
+        0 => "no member has survived: found a log with a new origin: docs/recovery.md, \"A new origin\"",
+        survivors if survivors >= council.quorum() => "the other members are a quorum: rejoin without --lost",
+        _ => return stand_ins_first(lost, &arguments.stand_ins, history),
+    };
+    Err(Failure::Usage(mistake.into()))
+}
+
+/// Returns the number of members that the survivors lack for a quorum.
+fn stand_ins_needed(history: &CouncilHistory, lost: usize) -> usize {
+    let survivors = history.council().size() - lost;
+    if survivors == 0 { 0 } else { history.council().quorum().saturating_sub(survivors) }
+}
+
+/// Moves the named stand-ins to the front of the lost members.
+fn stand_ins_first(
+    mut lost: Vec<MemberName>,
+    named: &[String],
+    history: &CouncilHistory,
+) -> Result<Vec<MemberName>, Failure> {
+    let is_named = |member: &MemberName| named.iter().any(|name| name == member.as_str());
+    let needed = stand_ins_needed(history, lost.len());
+    if !named.is_empty()
+        && (named.len() != needed || lost.iter().filter(|member| is_named(member)).count() != needed)
+    {
+        return Err(Failure::Usage(format!(
+            "--stand-ins must name exactly {needed} of the members in --lost: fewer are no quorum, and more could decide \
+             without a survivor"
+        )));
+    }
+    lost.sort_by_key(|member| !is_named(member));
+    Ok(lost)
+}
+
+fn describe(prepared: &Prepared) -> String {
+    let name = &prepared.name;
+    let mut text = match prepared.restored_size {
+        Some(size) => {
+            format!(
+                "{name} continues after {}, and the log records that: start the node",
+                counts::entries(size)
+            )
+        }
+        None => describe_rejoin(name, prepared.disaster),
+    };
+    if !prepared.stand_ins.is_empty() {
+        let names = prepared.stand_ins.join(", ");
+        text += &format!(
+            "\n  stand-ins  {names}; if the key of one is gone, run this again and name others with --stand-ins"
+        );
+    }
+    if prepared.minimum_size > 0 {
+        text += &format!("\n  minimum    {}", counts::entries(prepared.minimum_size));
+    }
+    if let Some(aside) = &prepared.set_aside {
+        text += &format!("\n  set aside  {aside}");
+    }
+    text
+}

@@ -1,0 +1,33 @@
+//! `jurat council replace`
+
+use clap::Args;
+
+use super::{
+    join::{self, NewcomerArguments},
+    succession::PredecessorArguments,
+};
+use crate::{Failure, shared::output::Output};
+
+/// Prepare a new node that takes a member's place, and write the request
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat council replace node-5 --member node-2 --name node-5 --council http://10.0.0.1:8100 \\\n    \
+    --peer 10.0.0.5:8101 --http 10.0.0.5:8100\n\
+    The council goes on meanwhile, and keeps its size.\n\n\
+    Example: jurat council replace press-2 --member press --name press --council http://10.0.0.1:8100 \\\n    \
+    --peer 10.0.0.5:8101 --http 10.0.0.5:8100 --from press --key spare.key\n\
+    gives your own node new keys, and moves your federation to it. Repeat the command to finish what it lists as to do."
+)]
+pub(crate) struct Arguments {
+    /// The member that leaves, dead or alive
+    #[arg(long, value_name = "NAME")]
+    member: String,
+    #[command(flatten)]
+    newcomer: NewcomerArguments,
+    #[command(flatten)]
+    predecessor: PredecessorArguments,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    join::request(&arguments.newcomer, Some((&arguments.member, &arguments.predecessor)), output)
+}

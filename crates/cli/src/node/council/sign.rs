@@ -1,0 +1,117 @@
+//! `jurat council sign`
+
+use std::{ffi::OsString, path::PathBuf};
+
+use clap::Args;
+use jurat_client::key_file;
+use jurat_crypto::SecretKey;
+use jurat_server::Config;
+use serde::Serialize;
+
+use super::{change_file, invitation};
+use crate::{
+    Failure, names,
+    shared::{history::read_history, keys::passphrase::PassphraseArguments, output::Output},
+};
+
+/// Sign a change of the council as one of its members
+#[derive(Debug, Args)]
+#[command(
+    override_usage = "jurat council sign [OPTIONS] <CHANGE>... <DIR>",
+    after_help = "Example: jurat council sign node-5.change council/node-1\n\
+    Prints what is signed. Signing twice is harmless; copies signed apart are submitted together.\n\n\
+    Example: jurat council sign press.change court.change archive.change mylog\n\
+    invites three organisations to a solo log."
+)]
+pub(crate) struct Arguments {
+    /// The request, as 'jurat council join' or 'leave' wrote it; a solo log signs three requests to join together
+    change: PathBuf,
+    /// The member's directory, with its key
+    // The list begins with the further requests. If `change` were the list, no flag could stand before the directory.
+    #[arg(required = true)]
+    dir: Vec<PathBuf>,
+    /// The council: council.json or a node's URL [default: the member's own node, or its directory]
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The progress of the change, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Progress {
+    /// The signed file; of an invitation, the first.
+    #[serde(serialize_with = "crate::names::serialize")]
+    change: PathBuf,
+    /// Names of the members with valid signatures.
+    signed_by: Vec<String>,
+    /// Names of the other members.
+    missing: Vec<String>,
+    /// The number of members that must sign.
+    quorum: usize,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Some((dir, further)) = arguments.dir.split_last() else {
+        return Err(Failure::Usage("name the member's directory".into()));
+    };
+    let paths = [std::slice::from_ref(&arguments.change), further].concat();
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
+    let history = read_history(arguments.council.as_deref().unwrap_or(dir.as_os_str()))?;
+    if *history.genesis() != genesis {
+        return Err(Failure::False(format!(
+            "the council's genesis is not the one in {}: it is another network's",
+            names::shown(&config.genesis)
+        )));
+    }
+    let mut change = match further {
+        [] => change_file::read(&arguments.change, &history)?,
+        _ => invitation::draw_up(&paths, &config, &history)?,
+    };
+    if invitation::needs_companions(&change, &history) {
+        return Err(Failure::Usage(invitation::THREE_AT_ONCE.into()));
+    }
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let secret = key_file::read(&config.key, passphrase.as_ref().map(|p| p.as_slice()));
+    let SecretKey::Seed { seed, .. } = secret.map_err(Failure::unreachable)? else {
+        return Err(Failure::Usage(format!(
+            "{} holds a single key, not a node's seed",
+            names::shown(&config.key)
+        )));
+    };
+    let vote = history.voting_key(&seed);
+    let Some(id) = history.council().id_of(&vote.verifying_key()) else {
+        let (name, epoch) = (&config.name, history.epoch());
+        return Err(Failure::False(format!(
+            "{name} is not a member in epoch {epoch}, so its signature would not count: have the members sign, each \
+             with its own directory"
+        )));
+    };
+    change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
+    output.say(&change_file::describe(&change, &history));
+    change_file::warn_of_older_readers(&change, &history, output);
+    change.sign(id, &vote, genesis.network());
+    if further.is_empty() {
+        change_file::write(&arguments.change, &history, &change)?;
+    } else {
+        for (path, newcomer) in paths.iter().zip(change.newcomers()) {
+            change_file::write_invited(path, &history, newcomer, &change)?;
+        }
+    }
+
+    let (signed_by, missing) = change_file::support(&change, &history);
+    let quorum = history.council().quorum();
+    let signed = Progress { change: arguments.change.clone(), signed_by, missing, quorum };
+    output.result(&signed, || {
+        let (have, of) = (signed.signed_by.len(), history.council().size());
+        let next = if have >= quorum {
+            let files: Vec<_> = paths.iter().map(|path| names::shown(path)).collect();
+            format!("submit it with: jurat council submit {} --node URL", files.join(" "))
+        } else {
+            format!("{} more must sign, of {}", quorum - have, signed.missing.join(", "))
+        };
+        format!("signed as {}: {have} of {of} members have signed, {quorum} must\n{next}", config.name)
+    });
+    Ok(())
+}

@@ -1,0 +1,248 @@
+//! `jurat council submit`
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::Args;
+use data_encoding::BASE64;
+use jurat_api::internal::{SubmittedChange, Trouble};
+use jurat_client::registry_json::{KeyQuery, KeyShown};
+use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
+use jurat_trust::RulesVersion;
+
+use super::{change_file, invitation, show, succession, wait::Wait};
+use crate::{
+    Failure,
+    node::status,
+    shared::registry,
+    shared::{
+        client::Client, confirmation::confirm, history::fetch_history, output::Output,
+        registry::TypedProposal,
+    },
+};
+
+/// Submit a signed or approved change, and wait until the council has changed
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council submit node-5.change --node http://127.0.0.1:8100\n\
+    Example: jurat council submit node-5.change --proposal $PROPOSAL --node http://127.0.0.1:8100")]
+pub(crate) struct Arguments {
+    /// The signed change; name all copies if they were signed separately. A solo log's invitation is in each of its
+    /// requests
+    #[arg(value_name = "CHANGE", required = true)]
+    changes: Vec<PathBuf>,
+    /// The approved proposal that the change stands on, instead of members' signatures; of a replacement
+    /// the one that adds, then the one that removes
+    #[arg(long, value_name = "ID", num_args = 1, action = clap::ArgAction::Append, value_parser = TypedProposal::new)]
+    proposal: Vec<TypedProposal>,
+    /// A member's node, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL")]
+    node: String,
+    /// How many seconds to wait for the new epoch, while the newcomer makes no progress
+    #[arg(long, default_value_t = 60, value_name = "SECONDS")]
+    timeout: u64,
+}
+
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL: Duration = Duration::from_millis(200);
+/// Minimum time for each request, so that a short wait for the epoch still shows whether the change was taken.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let timeout = Duration::from_secs(arguments.timeout);
+    let client = Client::new(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
+    let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
+    let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
+    let runtime = crate::runtime()?;
+    let (change, history) = runtime.block_on(async {
+        let mut history = fetch_history(&client).await?;
+        let mut change = merged(&arguments.changes, &history)?;
+        change = match (&proposals[..], change.change()) {
+            ([], _) => change,
+            _ if change.invited_at().is_some() => {
+                return Err(Failure::Usage(
+                    "an invitation stands on its signature, not on a proposal".into(),
+                ));
+            }
+            ([add, remove], MembershipChange::Replace { .. }) => change.by_proposals(*add, *remove),
+            ([one], MembershipChange::Add(_) | MembershipChange::Remove(_)) => change.by_proposal(*one),
+            _ => {
+                let needs =
+                    "a replacement stands on two proposals, to add and to remove; any other change on one";
+                return Err(Failure::Usage(needs.into()));
+            }
+        };
+        if !is_executed(&change, &history)? {
+            review(&client, &change, &history, output).await?;
+            history = execute(&client, &change, history, timeout, output).await?;
+        }
+        Ok((change, history))
+    })?;
+
+    show::print(&history, output);
+    succession::continue_after(&change, &arguments.changes, &history, &client, output);
+    runtime.block_on(async {
+        if change.invited_at().is_some() {
+            invitation::conclude(&client, &history, timeout, output).await;
+        }
+        advise(&client, &change, output).await;
+        advise_federation(&client, &change, &history, output).await;
+    });
+    Ok(())
+}
+
+/// Refuses a change that can't be made, and lets the user take back one that can.
+async fn review(
+    client: &Client,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<(), Failure> {
+    // Only the node knows whether a proposal was approved for it.
+    if change.epoch() == history.epoch() || !change.is_renewable(history) {
+        change.follow(history).map_err(|refusal| refused(&refusal, change, history))?;
+    }
+    let fourth = RulesVersion::FOURTH.number();
+    if change.kept_name(history).is_some()
+        && registry::rules_at(client).await.is_some_and(|rules| rules < fourth)
+    {
+        return Err(Failure::False(format!(
+            "a member keeps its name only from version {fourth} of the rules on: adopt them first ('jurat proposal \
+             create --adopt-rules {fourth}'), or choose another name"
+        )));
+    }
+
+    change_file::warn_of_older_readers(change, history, output);
+    // A solo log waits for its newcomers, however long they take.
+    if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
+        && !answers(newcomer).await
+    {
+        let Newcomer { name, http, .. } = newcomer;
+        output.complain(&format!(
+            "warning: no newcomer answers at {http}. If {name} doesn't run, it joins without the log, and counts as a \
+             fault until it has caught up"
+        ));
+    }
+    confirm(&change_file::describe(change, history))
+}
+
+async fn answers(newcomer: &Newcomer) -> bool {
+    let Ok(client) = Client::new(newcomer.http.as_str(), PROBE_TIMEOUT) else { return false };
+    status::fetch(&client.alone()).await.is_ok_and(|status| status.role == "newcomer")
+}
+
+/// Submits the change, and returns the first history that has it.
+async fn execute(
+    client: &Client,
+    change: &CouncilChange,
+    mut history: CouncilHistory,
+    timeout: Duration,
+    output: Output,
+) -> Result<CouncilHistory, Failure> {
+    let body = serde_json::to_vec(&SubmittedChange { change: BASE64.encode(&change.encode()) });
+    let answer = client
+        .post("/api/v1/council/changes", "application/json", body.map_err(Failure::unreachable)?)
+        .await?;
+    if let Err(refusal) = answer.success() {
+        // A node also refuses this very change if it was executed since the history was fetched.
+        history = fetch_history(client).await.unwrap_or(history);
+        if !is_executed(change, &history)? {
+            return Err(refusal.into());
+        }
+    }
+
+    let mut wait = Wait::begin(change, timeout);
+    while !is_executed(change, &history)? {
+        wait.observe(status::fetch(client).await.ok().as_ref(), output)?;
+        tokio::time::sleep(POLL).await;
+        history = fetch_history(client).await?;
+    }
+    Ok(history)
+}
+
+/// Prints the work that a change leaves to the operators.
+async fn advise(client: &Client, change: &CouncilChange, output: Output) {
+    if let Some(Newcomer { name, .. }) = change.change().joins()
+        && let Ok(status) = status::fetch(client).await
+        && !status
+            .members
+            .iter()
+            .chain(&status.learner)
+            .any(|member| member.connected && member.name == name.as_str())
+    {
+        output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
+    }
+    output.say("note: give readers the new history or policy, and make your own pages again");
+    for Trouble { found, advice, .. } in registry::upkeep(client).await {
+        output.say(&format!("note: {found}; {advice}"));
+    }
+}
+
+/// Prints the link key of a newcomer that has no federation. Under older rules, the registry's upkeep names it.
+async fn advise_federation(
+    client: &Client,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+    output: Output,
+) {
+    if change.proposal().is_none()
+        && change.invited_at().is_none()
+        && let Some([link, ..]) = change.change().joins().map(Newcomer::keys)
+        && let Some(seat) = history.seat_with_link(link)
+        && registry::rules_at(client).await >= Some(RulesVersion::FIFTH.number())
+        && let Ok(answer) = client.get(&KeyQuery::Key(link.into()).path()).await
+        && let Ok(body) = answer.success()
+        && serde_json::from_slice::<KeyShown>(&body).is_ok_and(|key| key.federation.is_none())
+    {
+        output.say(&format!(
+            "note: this member can vote, but needs a federation to propose: {}; make this link key an admin key \
+             of one: docs/registry.md, \"Who votes\"",
+            seat.member.link
+        ));
+    }
+}
+
+fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, Failure> {
+    let mut changes = paths.iter().map(|path| match change_file::read_signed(path, history)? {
+        request if invitation::needs_companions(&request, history) => {
+            Err(Failure::False(format!("{} is not signed: {}", path.display(), invitation::THREE_AT_ONCE)))
+        }
+        change => Ok((path, change)),
+    });
+    let Some(first) = changes.next() else { return Err(Failure::Usage("no change given".into())) };
+    let (_, mut change) = first?;
+    for other in changes {
+        let (path, other) = other?;
+        if !change.merge(&other) {
+            let (path, first) = (path.display(), paths[0].display());
+            return Err(Failure::Usage(format!(
+                "{path} and {first} are different changes: submit one at a time"
+            )));
+        }
+    }
+    Ok(change)
+}
+
+/// Returns true if the history has the change, and an error if another one came first. Members renew a change by
+/// proposal after a rejoin.
+fn is_executed(change: &CouncilChange, history: &CouncilHistory) -> Result<bool, Failure> {
+    let mut steps = history.steps().iter().filter(|step| step.change.epoch() >= change.epoch());
+    match steps.find(|step| change.proposal().is_none() || step.change.rejoin().is_none()) {
+        None => Ok(false),
+        Some(step) if step.change.has_effect_of(change) => Ok(true),
+        Some(_) => Err(Failure::False(format!(
+            "epoch {} has ended with another change, the council is in epoch {}: make a new request with the command \
+             that made this one",
+            change.epoch(),
+            history.epoch()
+        ))),
+    }
+}
+
+fn refused(refusal: &ChangeRefusal, change: &CouncilChange, history: &CouncilHistory) -> Failure {
+    match refusal {
+        ChangeRefusal::TooFew { .. } => {
+            let (_, missing) = change_file::support(change, history);
+            Failure::False(format!("{refusal}; not yet signed by {}", missing.join(", ")))
+        }
+        _ => Failure::False(refusal.to_string()),
+    }
+}

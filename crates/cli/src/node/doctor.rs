@@ -1,0 +1,166 @@
+//! `jurat doctor`
+
+mod backup;
+mod checks;
+mod reports;
+
+use std::{net::SocketAddr, path::PathBuf};
+
+use clap::Args;
+use jurat_api::internal::{Trouble, Urgency};
+use jurat_server::{
+    Config,
+    internal::{LaterSettings, Restored},
+};
+use serde::Serialize;
+
+use crate::{
+    Failure,
+    shared::{keys::passphrase::PassphraseArguments, output::Output},
+};
+
+/// Check a node's configuration, clock, disk, ports, members and evidence, and say what to do
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat doctor council/node-1\n\
+    Reads, connects and listens for a moment; changes nothing. Works while the node runs and while it\n\
+    does not. Exit code 1 if anything is wrong, warnings aside.\n\n\
+    Example: jurat doctor --strict /var/lib/jurat/press > /dev/null\n\
+    is for cron: it says nothing unless a person is needed.")]
+pub(crate) struct Arguments {
+    /// The node's directory, with its node.toml, or a backup
+    dir: PathBuf,
+    /// Exit with 1 whenever a person is needed: also for a stopped node, a missing member or a waiting vote
+    #[arg(long)]
+    strict: bool,
+    /// The SOCKS5 proxy that 'jurat run' is given; no member is then reached without it
+    #[arg(long = "proxy", value_name = "ADDRESS", value_parser = crate::shared::network::NodeProxy)]
+    outgoing_proxy: Option<SocketAddr>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The result of a check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Verdict {
+    Ok,
+    /// Worth knowing, but the node works.
+    Warning,
+    /// The node does not work, or must not be trusted.
+    Wrong,
+}
+
+/// A check with its result, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Finding {
+    /// `configuration`, `outgoing` (only if wrong), `data`, `clock`, `disk`, `process`, `council` if the node is
+    /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
+    /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
+    /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
+    /// for each mirrored log, `recovery`, `evidence`, `federation`, `succession`, `mail` if a member or a guest is
+    /// running. A backup has only `backup`, `key` and `log`.
+    check: String,
+    /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
+    verdict: Verdict,
+    /// True if somebody has to act, which fails `--strict`.
+    needs_person: bool,
+    /// The finding, in words.
+    found: String,
+    /// The recommended action; null if all is well.
+    advice: Option<String>,
+}
+
+impl From<Trouble> for Finding {
+    fn from(problem: Trouble) -> Self {
+        let needs_person = problem.needs_person();
+        let verdict = if problem.level == Urgency::Wrong { Verdict::Wrong } else { Verdict::Warning };
+        Self {
+            check: problem.check,
+            verdict,
+            needs_person,
+            found: problem.found,
+            advice: Some(problem.advice),
+        }
+    }
+}
+
+impl Finding {
+    fn ok(check: &'static str, found: impl Into<String>) -> Self {
+        Self {
+            check: check.into(),
+            verdict: Verdict::Ok,
+            needs_person: false,
+            found: found.into(),
+            advice: None,
+        }
+    }
+
+    fn warning(check: &'static str, found: impl Into<String>, advice: impl Into<String>) -> Self {
+        Urgency::Warning.of(check, found, advice).into()
+    }
+
+    fn wrong(check: &'static str, found: impl Into<String>, advice: impl Into<String>) -> Self {
+        Urgency::Wrong.of(check, found, advice).into()
+    }
+
+    fn describe(&self) -> String {
+        let mark = match self.verdict {
+            Verdict::Ok => "ok     ",
+            Verdict::Warning if self.needs_person => "warning",
+            Verdict::Warning => "note   ",
+            Verdict::Wrong => "WRONG  ",
+        };
+        let mut text = format!("{mark}  {:<13} {}", self.check, self.found);
+        if let Some(advice) = &self.advice {
+            text += &format!("\n{:25}{advice}", "");
+        }
+        text
+    }
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // The variables and the ports in a backup's settings are those of the node from which it was made.
+    let written = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let findings = match Restored::of(&written) {
+        Some(mark) => {
+            backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref())
+        }
+        None => of_node(arguments)?,
+    };
+    for finding in &findings {
+        output.result(finding, || finding.describe());
+    }
+
+    if arguments.strict {
+        // Cron mails only what is printed, so this line has to stand alone.
+        let open = findings.iter().filter(|finding| finding.needs_person);
+        let open: Vec<&str> = open.map(|finding| finding.found.as_str()).collect();
+        if !open.is_empty() {
+            return Err(Failure::False(format!("{} needs a person: {}", written.name, open.join("; "))));
+        }
+    }
+    match findings.iter().filter(|finding| finding.verdict == Verdict::Wrong).count() {
+        0 => Ok(()),
+        1 => Err(Failure::False("one thing is wrong".into())),
+        wrong => Err(Failure::False(format!("{wrong} things are wrong"))),
+    }
+}
+
+fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
+    let mut config = crate::node::run::config_in_environment(&arguments.dir)?;
+    config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let mut findings = checks::all(&config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
+    findings.extend(reports::mail(&arguments.dir, &findings));
+
+    if let Ok(Err(error)) =
+        LaterSettings::read(&arguments.dir).map(|later| later.check_data(&arguments.dir, &config))
+    {
+        for finding in
+            findings.iter_mut().filter(|finding| finding.check == "data" && finding.verdict == Verdict::Ok)
+        {
+            *finding = Finding::wrong("data", error.to_string(), "until then the node does not start");
+        }
+    }
+    Ok(findings)
+}

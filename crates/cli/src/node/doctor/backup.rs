@@ -1,0 +1,62 @@
+//! The findings about a backup.
+
+use std::path::Path;
+
+use jurat_api::internal::{Urgency, counts};
+use jurat_server::internal::Restored;
+use zeroize::Zeroizing;
+
+use super::Finding;
+use crate::node::backup::{self, Examined, KeyState};
+
+/// Checks that a backup can restore its node, without asking any node.
+pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec<u8>>>) -> Vec<Finding> {
+    let time = &mark.time;
+    let examined = match backup::examine(dir, passphrase.map(|passphrase| passphrase.as_slice()), None) {
+        Ok(examined) => examined,
+        Err(failure) => {
+            let found = format!("this backup of {time} can't restore its node: {}", failure.message());
+            let first = if passphrase.is_some() { "check the passphrase, or " } else { "" };
+            return vec![Finding::wrong(
+                "backup",
+                found,
+                format!("{first}make a new one with 'jurat backup'"),
+            )];
+        }
+    };
+    let Examined { name, key, log, .. } = &examined;
+
+    let mut findings = vec![if backup::is_in_place_of_node(dir, mark) {
+        let found = format!("{name} is restored from a backup of {time}, and doesn't start yet");
+        Finding::wrong("backup", found, "run 'jurat council rejoin': docs/recovery.md")
+    } else {
+        let sound = "its files are sound, and a copy starts after 'jurat council rejoin'";
+        Finding::ok("backup", format!("this is a backup of {name} as of {time}: {sound}"))
+    }];
+    findings.push(match key {
+        KeyState::Plain => Urgency::Note
+            .of(
+                "key",
+                "it is not sealed, so whoever has the backup can act as the node",
+                "'jurat passphrase' seals it",
+            )
+            .into(),
+        KeyState::Opened => Finding::ok("key", "it is sealed, and this passphrase opens it"),
+        KeyState::Unopened => Finding::warning(
+            "key",
+            "the backup's key is sealed, and was not opened",
+            "give --passphrase-file to check it",
+        ),
+    });
+    findings.extend(log.map(|log| {
+        match log.size {
+            0 => Urgency::Note
+                .of("log", "it has no entries, so it restores the log only with --reach", "make a new backup")
+                .into(),
+            size => Finding::ok("log", format!("{} sound", counts::counted(size, "entry is", "entries are"))),
+        }
+    }));
+    let doubts = examined.doubts().into_iter();
+    findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
+    findings
+}

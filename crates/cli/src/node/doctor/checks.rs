@@ -1,0 +1,380 @@
+//! The checks of `jurat doctor`.
+
+use std::{
+    fs, io,
+    net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use jurat_api::internal::{Trouble, counts};
+use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
+use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
+use jurat_member::{CouncilHistory, Limits};
+use jurat_server::{
+    Config, Loss, MemberStatus, RunError, Status, addresses_of_members,
+    internal::{DiskSpace, Succession, problem_of_disk},
+    losses,
+};
+use jurat_store::DataDirError;
+
+use super::{Finding, reports};
+use crate::{
+    Failure, names,
+    node::status,
+    shared::{
+        client::Client,
+        files,
+        history::fetch_history,
+        node_data::{IF_IT_HAS_RUN, hidden_damage},
+    },
+};
+
+/// Time limit for an answer of the node itself.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Time limit for connecting to a member.
+const CONNECT: Duration = Duration::from_secs(2);
+
+/// Runs all checks, in such an order that the first fault is most likely the cause of the others.
+pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
+    let running = ask_node(config)?;
+    let status = running.as_ref().map(|running| &running.status);
+    let mut findings = vec![configuration(config, passphrase, status.is_some())];
+    if let Err(error) = Outgoing::new(&config.outgoing, PATIENCE) {
+        findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
+    }
+    if let Err(failure) = crate::node::run::log_filter(&config.log.level) {
+        findings.push(Finding::wrong("configuration", failure.message(), "correct log.level in node.toml"));
+    }
+    let (found, history) = data(config, passphrase, status.is_some());
+    findings.extend(found);
+    findings.push(clock(config));
+    findings.push(disk(config));
+    findings.push(process(config, status));
+    match &running {
+        Some(Running { status, problems, writers, .. }) => {
+            findings.extend(reports::of_status(status, problems));
+            findings.extend(writers.iter().map(|writers| Finding::ok("writers", writers)));
+        }
+        None => {
+            findings.push(port("HTTP port", config.http.listen, "http.listen"));
+            let links = config.peer.iter();
+            findings.extend(links.map(|links| port("link port", links.listen, "peer.listen")));
+            let owner =
+                config.owner.listen.filter(|owner| config.follow.is_none() && owner.ip().is_loopback());
+            findings.extend(owner.map(|owner| port("owner port", owner, "owner.listen")));
+            findings.extend(reports::stop(config));
+            findings.extend(Succession::of(config).not_carried_over().map(Finding::from));
+        }
+    }
+    let history = running.as_ref().and_then(|running| running.history.as_ref()).or(history.as_deref());
+    findings.extend(members(config, history, status));
+    findings.extend(mirrors(config));
+    findings.push(evidence(config));
+    findings.extend(damaged_peers(config));
+    findings.extend(false_subjects(config));
+    Ok(findings)
+}
+
+/// The answers of a running node.
+struct Running {
+    status: Status,
+    problems: Vec<Trouble>,
+    history: Option<CouncilHistory>,
+    /// The terms for writers, in words.
+    writers: Option<String>,
+}
+
+fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
+    let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
+    crate::runtime()?.block_on(async {
+        let Ok(whole) = status::fetch_whole(&client).await else { return Ok(None) };
+        let problems = status::problems(&client, &whole).await;
+        let history = fetch_history(&client).await.ok();
+        let writers = status::writers(&client, &whole).await;
+        Ok(Some(Running { status: whole.status, problems, history, writers }))
+    })
+}
+
+fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Finding {
+    // Cron shouldn't need the passphrase to watch a node that has opened its key.
+    if runs && passphrase.is_none() && key_file::is_sealed(&config.key) {
+        return Finding::ok(
+            "configuration",
+            format!("{} has a sealed key, which was not opened", config.name),
+        );
+    }
+    let found = if config.follow.is_some() {
+        let seed = config.read_seed(passphrase).map_err(|error| error.to_string());
+        let log = seed.and_then(|seed| {
+            jurat_server::check_follower_with_key(config, &seed).map_err(|error| error.to_string())
+        });
+        log.map(|log| format!("{} follows the log {log}", config.name))
+    } else {
+        let files = config.read_files(passphrase).map_err(|error| error.to_string());
+        files.map(|files| {
+            let (origin, network) = (files.genesis.origin(), files.genesis.network());
+            format!("{} of the log {origin}, network {network}", config.name)
+        })
+    };
+    match found {
+        Ok(found) => Finding::ok("configuration", found),
+        Err(error) if passphrase.is_none() && key_file::is_sealed(&config.key) => Finding::wrong(
+            "configuration",
+            error,
+            "give --passphrase-file, or set JURAT_PASSPHRASE; without it, the node's data is not checked",
+        ),
+        // The error already says what to do.
+        Err(error) => Finding::wrong("configuration", error, "'jurat run --check' reads it again"),
+    }
+}
+
+/// Examines the data directory of a stopped node, reading all of it. Also returns the history
+/// of the council, as far as the directory has it.
+fn data(
+    config: &Config,
+    passphrase: Option<&[u8]>,
+    runs: bool,
+) -> (Vec<Finding>, Option<Arc<CouncilHistory>>) {
+    let lost = losses(config).into_iter().map(|loss| match loss {
+        Loss::Messages(loss) => Finding::warning("data", loss, "the node starts without it"),
+        Loss::Mark(loss) => {
+            Finding::warning("data", loss, "this alone doesn't stop the node, which writes the file again")
+        }
+        Loss::Index(loss) => Finding::warning(
+            "data",
+            loss,
+            "the node starts only if its journal or other members have the rest",
+        ),
+        Loss::Mirror(loss) => Finding::wrong("mirror", loss, "the node starts, and does not mirror the log"),
+    });
+    let (mut findings, mut history) = (lost.collect::<Vec<_>>(), None);
+    if !runs
+        && config.follow.is_none()
+        && let Ok(files) = config.read_files(passphrase)
+    {
+        if let Some(damage) = hidden_damage(config, &files) {
+            findings.push(Finding::wrong("data", damage, "don't start the node until then"));
+            return (findings, None);
+        }
+        let state =
+            if findings.iter().any(|finding| finding.check == "data") { "can be opened" } else { "is whole" };
+        findings.push(match jurat_server::examine(config, &files) {
+            Ok(Some(known)) => {
+                history = Some(known);
+                Finding::ok("data", format!("{} {state}", names::shown(&config.data)))
+            }
+            Ok(None) => {
+                history = files.council.or_else(|| CouncilHistory::new(files.genesis).ok()).map(Arc::new);
+                Finding::ok("data", format!("there is none yet; {IF_IT_HAS_RUN}"))
+            }
+            Err(RunError::DataDir(DataDirError::InUse { .. })) => Finding::warning(
+                "data",
+                "a process uses it and does not answer",
+                "it may be about to start; its log says more",
+            ),
+            Err(error) => Finding::wrong("data", error.to_string(), "until then the node does not start"),
+        });
+    }
+    (findings, history)
+}
+
+/// Compares the clock with the last batch, which was ordered at a time that the council agreed on.
+fn clock(config: &Config) -> Finding {
+    let now = jurat_server::unix_millis();
+    let path = config.data.join("log").join("checkpoint");
+    let last = files::read_up_to(&path, MAX_NOTE_BYTES, "checkpoint").ok().and_then(|bytes| {
+        let note = Note::parse(&bytes).ok()?;
+        BatchStamp::of(&Checkpoint::parse(note.text()).ok()?).ok()?
+    });
+    let shown = rfc3339(now);
+    match last {
+        Some(last) if last.time.0 > now.saturating_add(Limits::default().max_behind_log()) => {
+            Finding::warning(
+                "clock",
+                format!(
+                    "{shown}, which is {} s behind the last batch in the log",
+                    (last.time.0 - now) / 1000
+                ),
+                "set it, for example with NTP; if it is right and was ahead before, entries are ordered all the same",
+            )
+        }
+        Some(_) => Finding::ok("clock", format!("{shown}, not behind the last batch in the log")),
+        None => Finding::ok("clock", format!("{shown}; there is no batch to compare it with")),
+    }
+}
+
+fn disk(config: &Config) -> Finding {
+    let there = config.data.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
+    let shown = names::shown(there);
+    if let Err(error) = tempfile::tempfile_in(there) {
+        return Finding::wrong(
+            "disk",
+            format!("can't write in {shown}: {error}"),
+            "the node's user must own its data",
+        );
+    }
+    let room = match crate::shared::node_data::free_bytes(there) {
+        Ok(room) => room,
+        Err(error) => return Finding::wrong("disk", format!("{shown}: {error}"), "look at the disk"),
+    };
+    let found = format!("{} MiB free for {shown}", room >> 20);
+    let disk = DiskSpace::of(there);
+    if disk.is_some_and(DiskSpace::is_full) {
+        return Finding::wrong("disk", found, "make room: until then the node only serves reads");
+    }
+    match disk.and_then(problem_of_disk) {
+        Some(problem) => Trouble { found, ..problem }.into(),
+        None => Finding::ok("disk", found),
+    }
+}
+
+fn process(config: &Config, status: Option<&Status>) -> Finding {
+    match status {
+        Some(status) if status.name == config.name.as_str() => {
+            Finding::ok("process", format!("has run for {} s, as {}", status.uptime, status.role))
+        }
+        Some(status) => Finding::wrong(
+            "process",
+            format!("{} answers at {}, not {}", status.name, config.http.listen, config.name),
+            "give each node its own http.listen",
+        ),
+        None => Finding::warning(
+            "process",
+            format!("nobody answers at http://{}", config.http.listen),
+            "if its data is in order, start it with 'jurat run'; if it runs, its log says why it does not answer",
+        ),
+    }
+}
+
+/// Checks that the node, which is not running, can listen on a port that it needs.
+fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
+    match TcpListener::bind(address) {
+        Ok(_) => Finding::ok(check, format!("{address} is free")),
+        Err(error) => {
+            Finding::wrong(check, format!("{address}: {error}"), format!("free it, or change {key}"))
+        }
+    }
+}
+
+/// Checks that the other members are connected, or can be reached where the node would dial them.
+fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
+    let reach = |address: &str| -> io::Result<()> {
+        jurat_client::internal::check_reachable(
+            address.rsplit_once(':').map_or(address, |(host, _)| host),
+            false,
+        )?;
+        let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+        for address in address.to_socket_addrs()? {
+            match TcpStream::connect_timeout(&address, CONNECT) {
+                Ok(_) => return Ok(()),
+                Err(error) => last = error,
+            }
+        }
+        Err(last)
+    };
+    let finding = |(name, addresses): (String, Vec<String>)| {
+        let is_it = |member: &MemberStatus| member.connected && member.name == name;
+        if status.is_some_and(|status| status.members.iter().any(is_it)) {
+            return Some(Finding::ok("member", format!("{name} is connected")));
+        }
+        let mut failures = Vec::new();
+        for address in &addresses {
+            match reach(address) {
+                Ok(()) => return Some(Finding::ok("member", format!("{name} listens at {address}"))),
+                Err(error) => failures.push(format!("{address}: {error}")),
+            }
+        }
+        // Members call a newcomer, which may not know where they are.
+        let advice =
+            "is it down, or a firewall between? If it has moved, its operator announces the new address";
+        (!failures.is_empty()).then(|| {
+            Finding::warning(
+                "member",
+                format!("{name} can't be reached at {}", failures.join(", nor at ")),
+                advice,
+            )
+        })
+    };
+    if let Some(proxy) = config.outgoing.proxy {
+        if let Err(error) = jurat_client::internal::check_private(&proxy.ip().to_string()) {
+            return vec![Finding::wrong("proxy", error.to_string(), "name a proxy on this machine")];
+        }
+        // With a proxy, no name may be looked up and nobody may be reached without it.
+        return vec![match TcpStream::connect_timeout(&proxy, CONNECT) {
+            Ok(_) => Finding::ok("proxy", format!("somebody listens at {proxy}")),
+            Err(error) => {
+                Finding::wrong("proxy", format!("{proxy}: {error}"), "start it: without it the node does not")
+            }
+        }];
+    }
+    let known = history.filter(|_| config.follow.is_none());
+    known.into_iter().flat_map(|history| addresses_of_members(config, history)).filter_map(finding).collect()
+}
+
+/// Checks that each mirrored log can be read.
+fn mirrors(config: &Config) -> Vec<Finding> {
+    let dir = jurat_store::MirrorDir::new(std::sync::Arc::new(jurat_store::StdFs), &config.mirrors);
+    let finding = |log: jurat_store::MirroredLog| {
+        Finding::ok("mirror", format!("{}, from {} sources", log.origin(), log.sources().len()))
+    };
+    // Faults of the other mirrors were already reported.
+    dir.logs().into_iter().flatten().flatten().map(finding).collect()
+}
+
+/// Looks for evidence of forks of other logs and against members, wherever the node keeps it.
+fn evidence(config: &Config) -> Finding {
+    let mut dirs: Vec<PathBuf> = list(&config.data.join("evidence"));
+    dirs.extend(
+        [&config.mirrors, &config.witness]
+            .into_iter()
+            .flat_map(|root| list(root))
+            .map(|log| log.join("forks")),
+    );
+    let mut found: Vec<PathBuf> = dirs.iter().flat_map(|dir| list(dir)).collect();
+    found.retain(|path| path.extension().is_some_and(|extension| extension == "evidence"));
+    match found.first() {
+        None => Finding::ok("evidence", "no log has forked here, and no member contradicted itself"),
+        Some(first) => Finding::wrong(
+            "evidence",
+            format!(
+                "{} a fork or a member's contradiction, such as {}",
+                counts::counted(found.len(), "file that proves", "files that prove"),
+                names::shown(first)
+            ),
+            "'jurat evidence show' says whose; send it to all who rely on the log",
+        ),
+    }
+}
+
+/// Looks for signed checkpoints whose subject maps don't follow from the followed log's entries.
+fn false_subjects(config: &Config) -> Option<Finding> {
+    let mut files = list(&config.witness).into_iter().flat_map(|log| list(&log.join("false-subjects")));
+    let first = files.find(|path| path.extension().is_some_and(|extension| extension == "evidence"))?;
+    Some(Finding::wrong(
+        "evidence",
+        format!("the followed log has signed a false subject map: {}", names::shown(&first)),
+        "don't rely on the log's proofs about files; send this checkpoint to all who do, for 'jurat evidence verify --log'",
+    ))
+}
+
+/// Looks for peer files that were set aside.
+fn damaged_peers(config: &Config) -> Option<Finding> {
+    let files = list(&config.mirrors).into_iter().flat_map(|log| list(&log));
+    let is_aside = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("peers.damaged-"))
+    };
+    let aside = files.filter(is_aside).collect::<Vec<_>>();
+    let first = aside.first()?;
+    Some(Finding::wrong(
+        "peers",
+        format!("{} peer files were damaged and set aside, such as {}", aside.len(), names::shown(first)),
+        "'jurat peer list' shows who is left; add the others again, then remove the file",
+    ))
+}
+
+/// Returns the files in a directory, or nothing if it is not a directory.
+fn list(dir: &Path) -> Vec<PathBuf> {
+    fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}

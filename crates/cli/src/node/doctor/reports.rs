@@ -1,0 +1,63 @@
+//! Findings that the node itself reports. They are passed on whole, so that `doctor` never disagrees with it.
+
+use std::path::Path;
+
+use jurat_api::internal::{Trouble, counts};
+use jurat_server::{Config, Status, internal::last_stop};
+
+use super::Finding;
+use crate::shared::owner;
+
+/// Returns a running node's problems, after the parts of its status that have none.
+pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if let Some(following) = &status.following {
+        for source in &following.sources {
+            let name = &source.source;
+            if !problems.iter().any(|problem| problem.check == "source" && problem.found.starts_with(name)) {
+                let size = source.log_size.map_or("shown no entries".into(), counts::entries);
+                findings.push(Finding::ok("source", format!("{name} has {size}")));
+            }
+        }
+    } else if problems.iter().all(|problem| problem.check != "council") {
+        let size = status.members.len();
+        findings.push(Finding::ok(
+            "council",
+            format!("{size} of {size} members connected, {} needed", status.quorum),
+        ));
+    }
+    if let Some(publishing) = status.publishing.as_ref().filter(|publishing| publishing.last_error.is_none())
+    {
+        let found = format!("{} at {}", counts::entries(publishing.log_size.unwrap_or(0)), publishing.to);
+        findings.push(Finding::ok("publishing", found));
+    }
+
+    // The check of the disk has the exact figure, which the node doesn't publish.
+    findings.extend(problems.iter().filter(|problem| problem.check != "disk").cloned().map(Finding::from));
+    findings
+}
+
+/// Returns the state of a running node's mail, without the alarms that are among the `earlier` findings.
+pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
+    let health = match owner::health(dir) {
+        Ok(Some(health)) => health,
+        Err(failure) if owner::is_unavailable(failure.message()) => {
+            return vec![Finding::warning("mail", failure.message(), "the node's log has the details")];
+        }
+        // The node has no mail, or is not running, as another finding says.
+        _ => return Vec::new(),
+    };
+
+    let mut warnings = owner::warnings(&health);
+    warnings.retain(|warning| earlier.iter().all(|finding| finding.found != *warning));
+    if warnings.is_empty() {
+        return vec![Finding::ok("mail", owner::last_contact(&health))];
+    }
+    warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect()
+}
+
+/// Returns the reason for which a node stopped by itself.
+pub(super) fn stop(config: &Config) -> Option<Finding> {
+    let found = format!("the node stopped by itself at {}", last_stop(config)?);
+    Some(Finding::wrong("last stop", found, "remove the cause; this finding stays until the node runs again"))
+}

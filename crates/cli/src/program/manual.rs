@@ -1,0 +1,39 @@
+//! `jurat manual`
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+
+use crate::{Failure, names, shared::output::Output};
+
+/// Write the manual pages, one for each command
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat manual /usr/local/share/man/man1\n\
+    'man jurat-council-prepare' then shows what 'jurat council prepare --help' says.")]
+pub(crate) struct Arguments {
+    /// The directory for them, which is made if it is missing
+    dir: PathBuf,
+}
+
+pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let dir = &arguments.dir;
+    write_pages(dir)
+        .map_err(|error| Failure::Unreachable(format!("can't write to {}: {error}", names::shown(dir))))?;
+    output.say(&format!("the manual begins with {}", names::shown(&dir.join("jurat.1"))));
+    Ok(())
+}
+
+/// Existing pages are replaced once the new ones are complete.
+fn write_pages(dir: &Path) -> io::Result<()> {
+    fs::create_dir_all(dir)?;
+    let pages = tempfile::Builder::new().prefix(".jurat-").tempdir_in(dir)?;
+    clap_mangen::generate_to(crate::command(), pages.path())?;
+    for page in fs::read_dir(pages.path())? {
+        let page = page?;
+        fs::rename(page.path(), dir.join(page.file_name()))?;
+    }
+    pages.close()
+}

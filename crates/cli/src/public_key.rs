@@ -1,3 +1,0 @@
-//! Public keys in the formats of other programs, as commands take them.
-
-pub(super) use jurat_attest::internal::PublicKey;

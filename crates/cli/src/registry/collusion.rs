@@ -1,0 +1,148 @@
+//! `jurat collusion`
+
+use clap::{Args, Subcommand};
+use jurat_api::internal::{WholeCollusionReport, counts};
+use jurat_client::registry_json::{
+    AsOf, CollusionReport, PartnerReport, Query, ReciprocityReport, RiskAnswer,
+};
+use jurat_trust::FederationId;
+
+use crate::{
+    Failure,
+    shared::{
+        operation_arguments::federation_id,
+        output::{Output, table},
+        registry::{RegistryArguments, TypedProposal},
+    },
+};
+
+/// Find federations that mostly approve and witness for each other
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Report(ReportArguments),
+    Show(ShowArguments),
+    Risk(RiskArguments),
+}
+
+/// List pairs of federations that mostly serve each other
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat collusion report --node http://127.0.0.1:8100")]
+pub(crate) struct ReportArguments {
+    #[command(flatten)]
+    registry: RegistryArguments,
+}
+
+/// Show what a federation and its partners did for each other
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat collusion show fed:lab --node http://127.0.0.1:8100")]
+pub(crate) struct ShowArguments {
+    /// The federation whose partners to show
+    #[arg(value_parser = federation_id)]
+    federation: FederationId,
+    #[command(flatten)]
+    registry: RegistryArguments,
+}
+
+/// Show how an approval would change what two federations do for each other
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat collusion risk PROPOSAL --approver fed:press --node http://127.0.0.1:8100"
+)]
+pub(crate) struct RiskArguments {
+    /// The proposal's id, or its beginning
+    #[arg(value_parser = TypedProposal::new)]
+    proposal: TypedProposal,
+    /// The federation that would approve it
+    #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
+    approver: FederationId,
+    #[command(flatten)]
+    registry: RegistryArguments,
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::Report(arguments) => {
+            let report: AsOf<WholeCollusionReport> = arguments.registry.open()?.ask(&Query::Collusion)?;
+            output.result(&report, || describe(&report));
+        }
+        Command::Show(arguments) => {
+            let query = Query::Reciprocity(arguments.federation.clone());
+            let report: AsOf<ReciprocityReport> = arguments.registry.open()?.ask(&query)?;
+            output.result(&report, || describe_partners(&report.answer));
+        }
+        Command::Risk(arguments) => {
+            let registry = arguments.registry.open()?;
+            let (proposal, approver) = (arguments.proposal.find(&registry)?, arguments.approver.clone());
+            let risk: AsOf<RiskAnswer> = registry.ask(&Query::Risk { proposal, approver })?;
+            output.result(&risk, || describe_risk(&risk.answer));
+        }
+    }
+    Ok(())
+}
+
+fn describe(report: &AsOf<WholeCollusionReport>) -> String {
+    let CollusionReport { federations, window_days, health, rings } = &report.answer.report;
+    let mut text = format!(
+        "{health}: {} over {}, {}",
+        counts::counted(federations, "federation", "federations"),
+        counts::counted(window_days, "day", "days"),
+        counts::counted(rings.len(), "ring", "rings")
+    );
+    for pair @ (one, other) in rings {
+        text += &format!("\n  {one} and {other} flag each other");
+        if report.answer.behind_strangers.contains(pair) {
+            text += " if the strangers in their deals are ignored; their proposals are not refused";
+        }
+    }
+    text + &format!("\nas of {}, {}", counts::entries(report.log_size), report.time)
+}
+
+fn describe_partners(report: &ReciprocityReport) -> String {
+    let ReciprocityReport { federation, window_days, partners } = report;
+    if partners.is_empty() {
+        return format!("{federation} did nothing that concerned others in the last {window_days} days");
+    }
+    let header = [
+        "PARTNER",
+        "MUTUAL PROPOSALS",
+        "OF ALL",
+        "SHARE",
+        "APPROVALS GIVEN",
+        "RECEIVED",
+        "RATIO",
+        "FLAGGED FOR",
+    ];
+    table(header, partners.iter().map(row))
+}
+
+fn row(partner: &PartnerReport) -> [String; 8] {
+    let flags = [(partner.proposals_flagged, "proposals"), (partner.approvals_flagged, "approvals")];
+    let flags: Vec<&str> = flags.into_iter().filter(|(flagged, _)| *flagged).map(|(_, name)| name).collect();
+    [
+        partner.partner.to_string(),
+        partner.mutual_proposals.to_string(),
+        partner.all_proposals.to_string(),
+        partner.mutual_share.to_string(),
+        partner.approvals_given.to_string(),
+        partner.approvals_received.to_string(),
+        partner.approval_ratio.to_string(),
+        flags.join(", "),
+    ]
+}
+
+/// Describes a risk in words.
+pub(crate) fn describe_risk(risk: &RiskAnswer) -> String {
+    let approver = &risk.approver;
+    match (risk.risk.as_str(), risk.ratio) {
+        ("none", _) => format!("{approver}: no risk, it is its own proposal"),
+        ("low-not-enough-history", _) => {
+            format!("{approver}: low risk, there is too little between it and the proposer to say more")
+        }
+        (risk, Some(ratio)) => {
+            format!(
+                "{approver}: {risk} risk, approvals between it and the proposer would have a ratio of {ratio}"
+            )
+        }
+        (risk, None) => format!("{approver}: {risk} risk"),
+    }
+}

@@ -1,0 +1,55 @@
+//! `jurat federation`
+
+mod enrolment;
+mod keys;
+mod list;
+mod register;
+mod request_file;
+mod show;
+mod teams;
+mod typed_key;
+
+use clap::Subcommand;
+
+pub(crate) use enrolment::show_request;
+pub(crate) use request_file::{RequestFile, RequestLine};
+
+use crate::{Failure, shared::output::Output};
+
+/// Register a federation, and manage its rules, teams and keys
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    List(list::Arguments),
+    Show(show::Arguments),
+    Register(register::Arguments),
+    Configure(register::ConfigureArguments),
+    AddTeam(teams::AddArguments),
+    EnableTeam(teams::EnableArguments),
+    DisableTeam(teams::DisableArguments),
+    AddKeys(keys::AddArguments),
+    Enrol(enrolment::RequestArguments),
+    AddAttestors(enrolment::AddArguments),
+    RotateKey(Box<keys::RotateArguments>),
+    RetireKey(keys::RetireArguments),
+    RevokeKey(keys::RevokeArguments),
+    Dissolve(register::DissolveArguments),
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::List(arguments) => list::run(arguments, output),
+        Command::Show(arguments) => show::run(arguments, output),
+        Command::Register(arguments) => register::run(arguments, output),
+        Command::Configure(arguments) => register::configure(arguments, output),
+        Command::AddTeam(arguments) => teams::add(arguments, output),
+        Command::EnableTeam(arguments) => teams::enable(arguments, output),
+        Command::DisableTeam(arguments) => teams::disable(arguments, output),
+        Command::AddKeys(arguments) => keys::add(arguments, output),
+        Command::Enrol(arguments) => enrolment::request(arguments, output),
+        Command::AddAttestors(arguments) => enrolment::add(arguments, output),
+        Command::RotateKey(arguments) => keys::rotate(arguments, output),
+        Command::RetireKey(arguments) => keys::retire(arguments, output),
+        Command::RevokeKey(arguments) => keys::revoke(arguments, output),
+        Command::Dissolve(arguments) => register::dissolve(arguments, output),
+    }
+}

@@ -1,0 +1,227 @@
+//! `jurat federation enrol` and `add-attestors`: a colleague asks to be an attestor, and an admin agrees.
+
+use std::{
+    collections::BTreeMap,
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_client::registry_json::{FederationShown, Query};
+use jurat_crypto::{NetworkId, VerifyingKey};
+use jurat_log::internal::fingerprint;
+use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, RulesVersion};
+use serde::Serialize;
+
+use super::{keys::sorted, request_file::RequestFile};
+use crate::{
+    Failure, names,
+    registry::operation::{AskArguments, ask_with_requests, client_of, history_of},
+    shared::{
+        keys::{key_names::hex, passphrase::PassphraseArguments, signer},
+        operation_arguments::{By, federation_id, public_key},
+        output::Output,
+        registry::{OpenRegistry, ask_node, rules_at},
+    },
+};
+
+const NEEDS_LATER_RULES: &str = "a request to enrol needs version 5 of the registry's rules ('jurat proposal create \
+    --adopt-rules 5'); until the council adopts them, see 'jurat federation add-attestors --help'";
+
+/// Ask a federation to vouch for your key: write a request for its admin
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat federation enrol fed:lab --key ana.key --node http://127.0.0.1:8100\n\
+    writes ana.enrol. The file is not secret, and does not expire. Once an admin submits it, the key's name is\n\
+    public for ever."
+)]
+pub(crate) struct RequestArguments {
+    /// The federation
+    #[arg(value_parser = federation_id)]
+    federation: FederationId,
+    /// Your key file, the public half of a key in ssh-agent, or a guest's directory
+    #[arg(short = 'k', long, value_name = "FILE")]
+    key: PathBuf,
+    /// A node of the network, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL", required_unless_present = "council")]
+    node: Option<String>,
+    /// The network, so that no node is asked: council.json, genesis.json or a directory with one of them
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    /// Where to write the request [default: the key file's name, with .enrol]
+    #[arg(short, long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// A written request, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Requested {
+    /// The file with the request.
+    #[serde(serialize_with = "crate::names::serialize")]
+    file: PathBuf,
+    /// The federation that is asked.
+    federation: FederationId,
+    /// The name of the key.
+    name: String,
+    /// The fingerprint of the key.
+    fingerprint: String,
+}
+
+pub(super) fn request(arguments: &RequestArguments, output: Output) -> Result<(), Failure> {
+    let RequestArguments { federation, key: path, node, council, out, passphrase } = arguments;
+    let signer = signer::open(path, passphrase)?;
+    let name = signer.vkey()?.name().clone();
+    let key = signer.verifying_key();
+    let client = client_of(node.as_deref())?;
+    let history = history_of(council.as_deref(), client.as_ref())?;
+    if history.seats().any(|seat| *seat.member.link.key() == key) {
+        return Err(Failure::Usage(
+            "a key has one role for ever, and this is a member's link key: make another with 'jurat keygen'"
+                .into(),
+        ));
+    }
+    let network = history.genesis().network();
+    let signature = signer.sign_for(network, &EnrolmentRequest::message(&name, &key, network, federation))?;
+    // A follower has no registry to ask.
+    if let Some(client) = &client
+        && let Some(rules) = crate::runtime()?.block_on(rules_at(client))
+    {
+        // Anyone could register a mistyped id later, and use the request.
+        ask_node::<FederationShown>(client, &Query::Federation(federation.clone()))?;
+        if rules < RulesVersion::FIFTH.number() {
+            output.complain(NEEDS_LATER_RULES);
+        }
+    }
+
+    let by_default = || Path::new(path.file_name().unwrap_or("key".as_ref())).with_extension("enrol");
+    let path = out.clone().unwrap_or_else(by_default);
+    let request = EnrolmentRequest::new(name, key, signature);
+    let file = RequestFile { network, federation: federation.clone(), request };
+    file.write(&path)?;
+    show_request(&path, &file, output);
+    Ok(())
+}
+
+pub(crate) fn show_request(
+    path: &Path,
+    RequestFile { federation, request, .. }: &RequestFile,
+    output: Output,
+) {
+    let requested = Requested {
+        file: path.into(),
+        federation: federation.clone(),
+        name: request.name.to_string(),
+        fingerprint: fingerprint(&request.key),
+    };
+    output.result(&requested, || {
+        let (Requested { name, fingerprint, .. }, file) = (&requested, names::shown(path));
+        format!(
+            "{file}: {name} asks to attest for {federation}\n  fingerprint {fingerprint}\n\
+             an admin compares the fingerprint, and then runs this with their key file or node directory:\n  \
+             jurat federation add-attestors {file} --as {federation} --key ADMIN"
+        )
+    });
+}
+
+/// Vouch for keys that sign attestations
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat federation add-attestors ana.enrol ben.enrol --as fed:lab --key admin.key \\\n    \
+    --node http://127.0.0.1:8100\n\
+    Colleagues write their requests with 'jurat federation enrol', and 'jurat operation show FILE' shows one.\n\
+    A key without a request has to sign too. Before version 5 of the rules, that is the only way: name the public key,\n\
+    add --sign-only ana.json, and have its holder run 'jurat operation submit ana.json --sign ana.key --node URL'."
+)]
+pub(crate) struct AddArguments {
+    /// A request to enrol; or a vkey, hex, or a file with one of them
+    #[arg(value_name = "KEY", value_parser = Attestor::read, required = true)]
+    attestors: Vec<Attestor>,
+    #[command(flatten)]
+    by: By,
+    #[command(flatten)]
+    ask: AskArguments,
+}
+
+#[derive(Debug, Clone)]
+enum Attestor {
+    /// A key that signs the operation.
+    Key(VerifyingKey),
+    /// A request, with the name of its file.
+    Request(String, Box<RequestFile>),
+}
+
+impl Attestor {
+    fn read(text: &str) -> Result<Self, String> {
+        match RequestFile::read(Path::new(text))? {
+            Some(file) => Ok(Self::Request(text.into(), file.into())),
+            None => public_key(text).map(Self::Key),
+        }
+    }
+}
+
+pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
+    let AddArguments { attestors, by, ask } = arguments;
+    let (mut signers, mut files) = (Vec::new(), Vec::new());
+    for attestor in attestors {
+        match attestor {
+            Attestor::Key(key) => signers.push(*key),
+            Attestor::Request(path, file) => files.push((path.as_str(), &**file)),
+        }
+    }
+    let requests = if files.is_empty() { Vec::new() } else { new_requests(&files, arguments, output)? };
+
+    let enrol = |requests: &[EnrolmentRequest]| {
+        let keys: Vec<_> =
+            requests.iter().map(|request| request.key).chain(signers.iter().copied()).collect();
+        let act = Act::AddAttestors { keys: sorted(&keys) };
+        ask_with_requests(&by.federation, act, requests, ask, output).map(drop)
+    };
+    if signers.is_empty() && requests.is_empty() {
+        Err(Failure::False("no request is new, so nothing has changed".into()))
+    } else if signers.is_empty() && ask.can_repeat() {
+        requests.chunks(MAX_KEYS).try_for_each(enrol)
+    } else {
+        enrol(&requests)
+    }
+}
+
+/// Checks all requests before any is submitted, and leaves out those that the federation has granted before.
+fn new_requests(
+    files: &[(&str, &RequestFile)],
+    AddArguments { by, ask, .. }: &AddArguments,
+    output: Output,
+) -> Result<Vec<EnrolmentRequest>, Failure> {
+    let client = ask.client()?;
+    let network = ask.history(client.as_ref())?.genesis().network();
+    let mut requests = BTreeMap::new();
+    for (path, file) in files {
+        check_addressee(file, network, &by.federation)
+            .map_err(|reason| Failure::False(format!("{path} {reason}")))?;
+        requests.insert(hex(&file.request.key), (path, &file.request));
+    }
+
+    if let Some(client) = client {
+        if ask.rules()? < RulesVersion::FIFTH.number() {
+            return Err(Failure::False(NEEDS_LATER_RULES.into()));
+        }
+        for known in OpenRegistry::Node(client).attestors(&by.federation)?.answer.attestors {
+            if let Some((path, _)) = requests.remove(&known.key) {
+                let standing = known.revocation_in_words().unwrap_or_else(|| "enrolled already".into());
+                output.complain(&format!("{path} is left out: its key was {standing}"));
+            }
+        }
+    }
+    Ok(requests.into_values().map(|(_, request)| request.clone()).collect())
+}
+
+fn check_addressee(file: &RequestFile, network: NetworkId, federation: &FederationId) -> Result<(), String> {
+    if file.network != network {
+        Err(format!("is for another network, {}: ask for a new request", file.network))
+    } else if file.federation != *federation {
+        Err(format!("asks to join {}, not {federation}: ask for a new request", file.federation))
+    } else {
+        Ok(())
+    }
+}

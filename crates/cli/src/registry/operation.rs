@@ -1,0 +1,40 @@
+//! `jurat operation`, and code shared by all commands that submit operations to the registry.
+
+mod asking;
+mod file;
+mod needs;
+mod show;
+mod sign;
+mod submit;
+mod words;
+
+use std::path::Path;
+
+use clap::Subcommand;
+use jurat_crypto::Digest;
+
+pub(crate) use asking::{AskArguments, ask, ask_with_requests, client_of, history_of};
+pub(crate) use words::{action_in_words, resolution_in_words};
+
+use crate::{Failure, shared::output::Output};
+
+/// Collect signatures for an operation of the registry, and submit it
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Show(show::Arguments),
+    Sign(sign::Arguments),
+    Submit(submit::Arguments),
+}
+
+pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::Show(arguments) => show::run(arguments, output),
+        Command::Sign(arguments) => sign::run(arguments, output),
+        Command::Submit(arguments) => submit::run(arguments, output),
+    }
+}
+
+/// Returns the leaf hash of the operation in a file, if there is one.
+pub(crate) fn leaf_hash(path: &Path) -> Option<Digest> {
+    file::OperationFile::read(path).ok()?.to_entry().ok().map(|entry| entry.leaf_hash())
+}

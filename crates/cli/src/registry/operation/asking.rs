@@ -1,0 +1,490 @@
+//! Requests to the registry: an operation is built and signed, then submitted or written to a file for others
+//! to sign.
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+    sync::OnceLock,
+    time::Duration,
+};
+
+use clap::Args;
+use data_encoding::HEXLOWER;
+use jurat_attest::{
+    Signer,
+    internal::{SignatureChecker, check_log, check_receipt_place},
+};
+use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
+use jurat_crypto::Digest;
+use jurat_member::CouncilHistory;
+use jurat_trust::{
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
+    SequenceDomain, SignedOperation,
+};
+use serde::Serialize;
+
+use super::{
+    file::OperationFile,
+    needs::{Need, needs},
+};
+use crate::{
+    Failure,
+    files::attest::write_receipt,
+    names,
+    shared::{
+        client::{Client, LoggedReceipt, warn_of_other_log},
+        defaults::Defaults,
+        history::{fetch_history, read_history},
+        keys::{passphrase::PassphraseArguments, signer},
+        output::Output,
+        registry::ask_node,
+    },
+};
+
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
+/// receipt.
+const TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Arguments for signing an operation and submitting it.
+#[derive(Debug, Args)]
+pub(crate) struct AskArguments {
+    /// A key file that signs, the public half of a key in ssh-agent, or a node's directory for its link key, which
+    /// implies --node and --as; repeatable
+    #[arg(short = 'k', long = "key", value_name = "FILE")]
+    keys: Vec<PathBuf>,
+    /// The node to submit to, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL", required_unless_present = "sign_only")]
+    pub(crate) node: Option<String>,
+    /// Submit nothing: write the operation to a file that others sign too
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "policy"])]
+    pub(crate) sign_only: Option<PathBuf>,
+    /// The network, if no node is asked: council.json, genesis.json or a directory with one of them
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    /// The operation's sequence [default: the next one, as the node says]
+    #[arg(long, value_name = "N")]
+    sequence: Option<u64>,
+    /// Keep the receipt
+    #[arg(long, value_name = "FILE")]
+    receipt: Option<PathBuf>,
+    /// Refuse a receipt that this history or policy does not accept
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+    #[arg(skip)]
+    client: Box<OnceLock<Result<Option<Client>, Failure>>>,
+}
+
+/// Identifies an operation.
+#[derive(Debug, Serialize)]
+struct Identity {
+    /// The operation's id: the digest of the signed message.
+    operation: String,
+    /// Only for an operation that makes a proposal: the proposal's id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    proposal: Option<String>,
+    /// The federation that submitted it; `-` with sequence 0 for `jurat revoke`, and for a vote by a link key.
+    federation: FederationId,
+    /// The domain in which its sequence is counted.
+    domain: SequenceDomain,
+    /// Its number in that domain.
+    sequence: u64,
+    /// The operation's effect, in words.
+    does: String,
+}
+
+impl Identity {
+    fn of(file: &OperationFile) -> Self {
+        let Operation { federation, sequence, act } = file.operation();
+        Self {
+            operation: file.id().to_string(),
+            proposal: matches!(act, Act::Propose(_)).then(|| ProposalId(file.id()).to_string()),
+            federation: federation.clone(),
+            domain: act.domain(),
+            sequence: *sequence,
+            does: file.does(),
+        }
+    }
+}
+
+/// An operation in a file, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Written {
+    /// The file with the operation.
+    #[serde(serialize_with = "crate::names::serialize")]
+    file: PathBuf,
+    #[serde(flatten)]
+    identity: Identity,
+    /// The keys that signed; all signatures are valid.
+    signed_by: Vec<String>,
+}
+
+/// An operation in the log, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Taken {
+    #[serde(flatten)]
+    identity: Identity,
+    /// The entry's place in the log.
+    index: u64,
+    /// The entry's leaf hash.
+    leaf_hash: String,
+    /// The log size in the checkpoint.
+    log_size: u64,
+    /// Time at which the council ordered the batch that the checkpoint names.
+    batch_time: Option<String>,
+    /// The members that cosigned the checkpoint, according to the node.
+    cosigners: Vec<String>,
+    /// Path of the receipt, or null.
+    #[serde(serialize_with = "crate::names::serialize_optional")]
+    receipt: Option<PathBuf>,
+}
+
+impl AskArguments {
+    /// Returns the command's one client, if a node is named.
+    pub(crate) fn client(&self) -> Result<Option<Client>, Failure> {
+        let connect = || {
+            let Some(client) = client_of(self.node.as_deref())? else { return Ok(None) };
+            // A node of another network would give misleading answers long before anything is signed.
+            self.keys.iter().try_for_each(|key| signer::check_node(key, &client))?;
+            Ok(Some(client))
+        };
+        self.client.get_or_init(connect).clone()
+    }
+
+    /// Returns true if the arguments can serve for several operations in a row.
+    pub(crate) const fn can_repeat(&self) -> bool {
+        self.sign_only.is_none() && self.sequence.is_none() && self.receipt.is_none()
+    }
+
+    /// Returns true if a node's link key will be the only signer, so that no team can sign.
+    pub(crate) fn is_by_node_alone(&self) -> bool {
+        self.sign_only.is_none() && self.has_only_link_key()
+    }
+
+    /// Returns true if the only given key is a node's directory.
+    pub(crate) fn has_only_link_key(&self) -> bool {
+        matches!(self.keys.as_slice(), [only] if only.is_dir())
+    }
+
+    /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
+    pub(crate) fn rules(&self) -> Result<u8, Failure> {
+        Ok(match (self.client()?, &self.council) {
+            (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
+            (None, Some(council)) => read_history(council)?.genesis().rules_version().number(),
+            (None, None) => RegistryRules::First.number(),
+        })
+    }
+
+    /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
+    pub(crate) fn require_fourth_rules(&self, what: &str) -> Result<(), Failure> {
+        if self.node.is_some() { require_fourth_rules(self.rules()?, what) } else { Ok(()) }
+    }
+
+    /// Reads the key of a command that takes exactly one.
+    pub(crate) fn only_key(&self) -> Result<Signer, Failure> {
+        let [path] = self.keys.as_slice() else {
+            return Err(Failure::Usage("give exactly one --key".into()));
+        };
+        signer::open(path, &self.passphrase)
+    }
+
+    /// Signs a complete operation with one key, and submits it or writes it to its file.
+    pub(crate) fn sign_and_deliver(
+        &self,
+        operation: Operation,
+        signer: &Signer,
+        output: Output,
+    ) -> Result<(), Failure> {
+        let client = self.client()?;
+        let network = self.history(client.as_ref())?.genesis().network();
+        let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        let mut file = OperationFile { network, signed };
+        file.sign(signer)?;
+        self.deliver(&mut file, client, output)
+    }
+
+    fn deliver(
+        &self,
+        file: &mut OperationFile,
+        client: Option<Client>,
+        output: Output,
+    ) -> Result<(), Failure> {
+        match (&self.sign_only, client) {
+            (Some(path), client) => {
+                file.write_new(path, output)?;
+                show_written(path, file, client.as_ref(), output)
+            }
+            (None, Some(client)) => {
+                let node = self.node.as_deref().unwrap_or_default();
+                submit(file, node, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
+            }
+            (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
+        }
+    }
+
+    /// Returns the history of the network that the operation is for.
+    pub(crate) fn history(&self, client: Option<&Client>) -> Result<CouncilHistory, Failure> {
+        history_of(self.council.as_deref(), client)
+    }
+
+    /// Returns the given sequence, or the one after the last.
+    fn sequence(&self, client: Option<&Client>, by: &FederationId, act: &Act) -> Result<u64, Failure> {
+        match (self.sequence, client) {
+            (Some(sequence), _) => Ok(sequence),
+            // A registration has no earlier operation.
+            (None, _) if matches!(act, Act::Register(_)) => Ok(1),
+            (None, Some(client)) => Ok(last_sequence(client, by, act)?.saturating_add(1)),
+            (None, None) => Err(Failure::Usage(
+                "say the operation's sequence: --node URL to ask for the next one, or --sequence N".into(),
+            )),
+        }
+    }
+}
+
+pub(crate) fn client_of(node: Option<&str>) -> Result<Option<Client>, Failure> {
+    Ok(node.map(|node| Client::new(node, TIMEOUT)).transpose()?)
+}
+
+/// Returns the history that the user named, or else that of the node.
+pub(crate) fn history_of(
+    council: Option<&OsStr>,
+    client: Option<&Client>,
+) -> Result<CouncilHistory, Failure> {
+    match (council, client) {
+        (Some(council), _) => read_history(council),
+        (None, Some(client)) => crate::runtime()?.block_on(fetch_history(client)),
+        (None, None) => Err(Failure::Usage(
+            "say which network it is for: --node URL, or --council with its council.json".into(),
+        )),
+    }
+}
+
+/// Returns the federation's last sequence in the domain of an act, or 0.
+fn last_sequence(client: &Client, by: &FederationId, act: &Act) -> Result<u64, Failure> {
+    let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
+    Ok(last.answer.sequences.get(&act.domain()).copied().unwrap_or(0))
+}
+
+/// Submits an act of a federation.
+pub(crate) fn ask(
+    by: &FederationId,
+    act: Act,
+    arguments: &AskArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    ask_with_requests(by, act, &[], arguments, output).map(drop)
+}
+
+/// Like [`ask`], with any requests to enrol. Returns the operation's id.
+pub(crate) fn ask_with_requests(
+    by: &FederationId,
+    act: Act,
+    requests: &[EnrolmentRequest],
+    arguments: &AskArguments,
+    output: Output,
+) -> Result<Digest, Failure> {
+    let client = arguments.client()?;
+    let network = arguments.history(client.as_ref())?.genesis().network();
+    let sequence = arguments.sequence(client.as_ref(), by, &act)?;
+    let operation = Operation { federation: by.clone(), sequence, act };
+    let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
+    let mut file = OperationFile { network, signed };
+    for request in requests {
+        file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
+    }
+    if arguments.keys.is_empty() {
+        sign_by_default(&mut file, client.as_ref(), &arguments.passphrase, output)?;
+    } else {
+        sign(&mut file, &arguments.keys, &arguments.passphrase)?;
+    }
+    arguments.deliver(&mut file, client, output).map(|()| file.id())
+}
+
+/// Fails with advice if the rules in force are older than the fourth.
+fn require_fourth_rules(rules: u8, what: &str) -> Result<(), Failure> {
+    let fourth = RulesVersion::FOURTH;
+    if rules >= fourth.number() {
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "{what} needs version {fourth} of the registry's rules, and this log has version {rules}: its council has to \
+         adopt them first ('jurat proposal create --adopt-rules {fourth}')"
+    )))
+}
+
+/// Signs with all of these keys.
+pub(super) fn sign(
+    file: &mut OperationFile,
+    keys: &[PathBuf],
+    passphrase: &PassphraseArguments,
+) -> Result<(), Failure> {
+    keys.iter().try_for_each(|path| file.sign(&signer::open(path, passphrase)?))
+}
+
+/// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
+fn sign_by_default(
+    file: &mut OperationFile,
+    client: Option<&Client>,
+    passphrase: &PassphraseArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let keys = Defaults::read()?.federation_keys;
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let known = known_federation(file, client)?;
+    for path in keys {
+        let signer = signer::open(&path, passphrase)?;
+        let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
+        if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
+            file.sign(&signer)?;
+        }
+    }
+    if file.signed.signatures().is_empty() {
+        let why = if client.is_some() {
+            "none is a present key that the operation needs"
+        } else {
+            "only a node knows which are needed"
+        };
+        output.complain(&format!("no default key has signed, because {why}: name the keys with --key"));
+    }
+    Ok(())
+}
+
+/// Returns the federation that the user acts for, if there is a node that knows it.
+fn known_federation(
+    file: &OperationFile,
+    client: Option<&Client>,
+) -> Result<Option<FederationShown>, Failure> {
+    let federation = &file.operation().federation;
+    match client {
+        Some(client) if file.has_federation() => {
+            let known: AsOf<FederationShown> = ask_node(client, &Query::Federation(federation.clone()))?;
+            Ok(Some(known.answer))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Prints the content of a file, and the signatures that are still needed, as far as they are known.
+pub(super) fn show_written(
+    path: &Path,
+    file: &OperationFile,
+    client: Option<&Client>,
+    output: Output,
+) -> Result<(), Failure> {
+    let known = known_federation(file, client)?;
+    if known.is_some() {
+        let needs = needs(file, known.as_ref());
+        for key in file.signers().iter().filter(|key| !needs.iter().any(|need| need.has(key))) {
+            output.complain(&format!(
+                "key {} has signed, but is no present key that the operation needs. Unless its grace period lets it sign this, \
+                 the registry refuses the operation: then delete {} and create it again",
+file.key_names().describe(key),
+                names::shown(path)
+            ));
+        }
+    }
+    let written = Written { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
+    output.result(&written, || {
+        let (needs, names) = (needs(file, known.as_ref()), file.key_names());
+        let mut text = file.describe();
+        text += &needs.iter().map(|need| format!("\n  {}", need.describe(&names))).collect::<String>();
+        let path = names::shown(path);
+        // Without the federation, more signatures may be needed than those of the keys in the operation.
+        let act = &file.operation().act;
+        let complete = known.is_some() || !file.has_federation() || matches!(act, Act::RotateKey(_));
+        if !complete || !needs.iter().all(Need::is_met) {
+            text += &format!("\nothers sign with: jurat operation sign {path} --key FILE");
+        }
+        text + &format!("\nsubmit it with:   jurat operation submit {path} --node URL")
+    });
+    Ok(())
+}
+
+/// Adds the commands that help to a refusal, and describes its keys for people.
+fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
+    if matches!(file.operation().act, Act::Propose(_)) && refusal.contains("is not registered") {
+        refusal += "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\"";
+    }
+    if matches!(file.operation().act, Act::AddAttestors { .. }) && refusal.contains("must sign too") {
+        refusal += ", or its holder sends you a request ('jurat federation enrol')";
+    }
+    if file.operation().as_ballot().is_some() {
+        refusal = refusal.replace("federation - ", "this member ");
+    }
+    if refusal.contains("is not operational") {
+        refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
+    }
+    file.with_fingerprints(refusal)
+}
+
+/// Submits an operation and waits for its receipt.
+pub(super) fn submit(
+    file: &OperationFile,
+    node: &str,
+    client: &Client,
+    receipt: Option<&Path>,
+    policy: Option<&Path>,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut anchor = policy.map(crate::shared::signers::read_file).transpose()?;
+    receipt.map(check_receipt_place).transpose()?;
+    let runtime = crate::runtime()?;
+    if let Some(anchor) = &mut anchor {
+        runtime.block_on(check_log(client, anchor))?;
+    }
+    warn_of_other_log(Some(node), || runtime.block_on(fetch_history(client)));
+    let Operation { federation, sequence, act } = file.operation();
+    if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
+        require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
+    }
+    let is_repeated =
+        *sequence > 0 && last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
+    if crate::shared::confirmation::is_final(act) && !is_repeated {
+        crate::shared::confirmation::confirm(&file.summary())?;
+    }
+    let body = file.signed.encode();
+    let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
+    let path = "/api/v1/operations?wait=receipt";
+    let answer = runtime.block_on(client.post(path, "application/octet-stream", body))?;
+    let accepted =
+        answer.success().map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
+    let line: LoggedReceipt = serde_json::from_slice(&accepted)
+        .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
+    line.check(&leaf, None).map_err(Failure::False)?;
+    SignatureChecker::new(anchor.as_ref()).check(&line)?;
+    if let Some(path) = receipt {
+        write_receipt(path, &line.receipt, output)?;
+    }
+    if is_repeated {
+        output.complain("this operation was in the log already, so nothing has changed now");
+    }
+    let taken = Taken {
+        identity: Identity::of(file),
+        index: line.index,
+        leaf_hash: line.leaf_hash,
+        log_size: line.log_size,
+        batch_time: line.batch_time,
+        cosigners: line.cosigners,
+        receipt: receipt.map(Path::to_owned),
+    };
+    output.result(&taken, || {
+        let mut text = format!(
+            "{}\n  entry {} of {}, cosigned by {}",
+            file.summary(),
+            taken.index,
+            taken.log_size,
+            taken.cosigners.join(", ")
+        );
+        if let Some(id) = &taken.identity.proposal {
+            text += &format!("\n  proposal {id}");
+        }
+        if let Some(receipt) = &taken.receipt {
+            text += &format!("\n  receipt  {}", names::shown(receipt));
+        }
+        text
+    });
+    Ok(())
+}

@@ -1,0 +1,94 @@
+//! `jurat operation show`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_client::registry_json::{FederationShown, Query, Summary};
+use jurat_trust::{FederationId, SequenceDomain};
+use serde::Serialize;
+
+use super::{
+    file::OperationFile,
+    needs::{Need, needs},
+    words,
+};
+use crate::{
+    Failure,
+    registry::federation::{RequestFile, show_request},
+    shared::{output::Output, registry::RegistrySource},
+};
+
+/// Explain an operation in a file, and show who signed it
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
+    Without a node or log, the keys that the federation has are not known, nor how many of them must sign.")]
+pub(crate) struct Arguments {
+    /// The operation, as a command with --sign-only wrote it; or a request to enrol
+    file: PathBuf,
+    #[command(flatten)]
+    source: RegistrySource,
+}
+
+/// An operation, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Shown {
+    /// The operation's id: the digest of the signed message.
+    operation: String,
+    /// Id of the network that it is for.
+    network: String,
+    /// The federation that submits it.
+    federation: FederationId,
+    /// The domain in which its sequence is counted.
+    domain: SequenceDomain,
+    /// Its number in that domain.
+    sequence: u64,
+    /// The operation's effect, line by line.
+    does: Vec<String>,
+    /// The keys that signed; all signatures are valid.
+    signed_by: Vec<String>,
+    /// The signatures that it needs, as far as they are known.
+    needs: Vec<Need>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if let Some(request) = RequestFile::read(&arguments.file).map_err(Failure::False)? {
+        show_request(&arguments.file, &request, output);
+        return Ok(());
+    }
+
+    let file = OperationFile::read(&arguments.file)?;
+    let operation = file.operation();
+    let registry = arguments.source.open_if_given()?;
+    if let Some(registry) = &registry {
+        let network = registry.ask::<Summary>(&Query::Summary)?.answer.network;
+        if network != file.network.to_string() {
+            output.complain(&format!(
+                "the operation is for network {}, and can't be submitted to this one, {network}",
+                file.network
+            ));
+        }
+    }
+    let federation = match registry {
+        Some(registry) if file.has_federation() => {
+            Some(registry.ask::<FederationShown>(&Query::Federation(operation.federation.clone()))?.answer)
+        }
+        _ => None,
+    };
+    let shown = Shown {
+        operation: file.id().to_string(),
+        network: file.network.to_string(),
+        federation: operation.federation.clone(),
+        domain: operation.act.domain(),
+        sequence: operation.sequence,
+        does: words::explain(operation),
+        signed_by: file.signers(),
+        needs: needs(&file, federation.as_ref()),
+    };
+    output.result(&shown, || {
+        let names = file.key_names();
+        let signed = shown.signed_by.iter().map(|key| format!("\n  signed by {}", names.describe(key)));
+        let needs = shown.needs.iter().map(|need| format!("\n  {}", need.describe(&names)));
+        file.describe() + &signed.chain(needs).collect::<String>()
+    });
+    Ok(())
+}

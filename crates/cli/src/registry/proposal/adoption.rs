@@ -1,0 +1,262 @@
+//! The way to newer rules. Those before the fifth treat the adoption as a deal between the federations that it names, so
+//! these need teams, and must do without a witness if the remaining operators are absent.
+
+use jurat_client::registry_json::{FederationShown, Query, Summary};
+use jurat_server::MemberStatus;
+use jurat_trust::{FederationId, KeyRole, RegistryRules, RulesVersion, Status};
+
+use super::create::Arguments;
+use crate::{
+    Failure,
+    node::status,
+    registry::operation::{AskArguments, history_of},
+    shared::{
+        client::Client,
+        output::Output,
+        registry::{OpenRegistry, ask_node, seats_without_vote},
+    },
+};
+
+/// The team that a federation without any adds.
+const NEW_TEAM: &str = "board";
+
+/// Returns the running members whose programs don't know these rules, and the absent ones that may not.
+fn unprepared(members: &[MemberStatus], rules: RulesVersion) -> [Vec<&str>; 2] {
+    let knows = |member: &MemberStatus| member.registry_rules.is_some_and(|known| known >= rules.number());
+    let lacking = members.iter().filter(|member| !knows(member));
+    let (older, silent): (Vec<_>, Vec<_>) =
+        lacking.partition(|member| member.connected && member.version.is_some());
+    [older, silent].map(|members| members.into_iter().map(|member| &*member.name).collect())
+}
+
+/// Refuses to propose rules that a member's program does not know: it would stop where the others adopt them.
+pub(super) fn check_members(rules: RulesVersion, ask: &AskArguments, output: Output) -> Result<(), Failure> {
+    let Some(client) = ask.client()? else { return Ok(()) };
+    let members = crate::runtime()?.block_on(status::fetch(&client))?.members;
+    output.say("Upgrade all followers before the last approval: this command can only check the members.");
+    let [older, silent] = unprepared(&members, rules);
+    if !silent.is_empty() {
+        output.complain(&format!(
+            "not connected to this node: {}; upgrade them before they connect again if their programs don't know \
+             version {rules} of the rules, or they stop",
+            silent.join(", ")
+        ));
+    }
+    if older.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "the programs of {} don't know version {rules} of the rules, and would stop: upgrade them first",
+        older.join(", ")
+    )))
+}
+
+/// Prints all steps of an adoption and fails, unless the command and the named federations are ready for it.
+pub(super) fn require_preparation(
+    rules: RulesVersion,
+    arguments: &Arguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let Arguments { by, team, affects, ask, .. } = arguments;
+    let Some(client) = ask.client()? else { return Ok(()) };
+    let Summary { rules: in_force, .. } = ask_node(&client, &Query::Summary)?.answer;
+    if in_force >= rules.number() && ask.sign_only.is_none() {
+        return Err(Failure::False(format!(
+            "version {in_force} of the rules is in force, so {rules} can't be adopted"
+        )));
+    }
+    if in_force >= RulesVersion::FIFTH.number() {
+        return Ok(());
+    }
+
+    let has_team = team.is_some() && !ask.is_by_node_alone();
+    let failure = if team.is_some() { Failure::False } else { Failure::Usage };
+    let named = [&by.federation].into_iter().chain(affects.iter().filter(|id| **id != by.federation));
+    let named = named.map(|id| Ok(ask_node(&client, &Query::Federation(id.clone()))?.answer));
+    let named: Vec<FederationShown> = named.collect::<Result<_, Failure>>()?;
+    // A file may be signed before the others are ready.
+    if has_team && (ask.sign_only.is_some() || named.iter().all(|federation| federation.operational)) {
+        return Ok(());
+    }
+
+    let reachable = reachable_rules(rules, client, &named, output).map_err(|error| match error {
+        Failure::False(message) => failure(message),
+        other => other,
+    })?;
+    output.say(&steps(reachable, in_force, arguments, &named).join("\n"));
+    if reachable < rules {
+        output.say(&format!(
+            "Version {reachable} gives the votes to the present members. Then ask for {rules} again."
+        ));
+    }
+    Err(failure(format!("nothing is proposed yet: version {in_force} of the rules needs the printed steps")))
+}
+
+/// Returns the rules that the named federations can adopt in one step. Fails, before anyone changes a setting, if they
+/// are too few.
+fn reachable_rules(
+    rules: RulesVersion,
+    client: Client,
+    named: &[FederationShown],
+    output: Output,
+) -> Result<RulesVersion, Failure> {
+    let Summary { rules: in_force, council, .. } = ask_node(&client, &Query::Summary)?.answer;
+    let history = history_of(None, Some(&client))?;
+    let lone = crate::runtime()?.block_on(seats_without_vote(&client));
+    let registry = OpenRegistry::Node(client);
+
+    // A founder's or a successor's seat shows in its link key. One that a proposal gave shows only in `council`.
+    let (mut present, mut former) = (Vec::new(), Vec::new());
+    for seat in history.seats() {
+        let key = registry.key(seat.member.link.key())?.answer;
+        let holders = if seat.is_member_in(history.epoch()) { &mut present } else { &mut former };
+        holders.extend(key.federation.filter(|_| key.role == Some(KeyRole::Admin)).map(|holder| holder.id));
+    }
+    let counts_members = in_force >= RulesVersion::FOURTH.number();
+    let mut dissolved = Vec::new();
+    for id in &council {
+        let shown: FederationShown = registry.ask(&Query::Federation(id.clone()))?.answer;
+        if shown.status == Status::Dissolved && in_force >= RegistryRules::Second.number() {
+            dissolved.push(id);
+        } else if !present.contains(id) && (counts_members || !former.contains(id)) {
+            present.push(id.clone());
+        }
+    }
+    present.retain(|id| !dissolved.contains(&id));
+
+    let is_named = |id: &&FederationId| named.iter().any(|federation| federation.id == **id);
+    let quorum = |seats: usize| jurat_pbft::quorum(seats.saturating_sub(dissolved.len()).max(1));
+    let of_members = quorum(history.council().size()).saturating_sub(present.iter().filter(is_named).count());
+    let recorded = council.iter().filter(is_named).filter(|id| present.contains(id)).count();
+    let of_records = if counts_members { of_members } else { quorum(council.len()).saturating_sub(recorded) };
+    if of_records == 0 {
+        return Ok(rules);
+    }
+    if of_members == 0 && rules >= RulesVersion::FOURTH {
+        return Ok(RulesVersion::FOURTH);
+    }
+
+    for link in lone {
+        let name = link.split('+').next().unwrap_or_default();
+        let (id, name, link) = (quoted(&format!("fed:{name}-seat")), quoted(name), quoted(&link));
+        output.say(&format!(
+            "The member {name} has no federation to name. Its operator can add its link key to one, or run:\n  \
+             jurat federation register {id} --name {name} --recoverable --admin {link} --key NODE-DIRECTORY"
+        ));
+    }
+    let others: Vec<_> = present.iter().filter(|id| !is_named(id)).map(FederationId::as_str).collect();
+    Err(Failure::False(format!(
+        "version {in_force} of the rules needs --affects for {} more of the members' federations ({}); the proposal waits \
+         for all that it names, so leave out absent operators",
+        of_records.min(of_members).max(1),
+        others.join(", ")
+    )))
+}
+
+/// Returns the commands of all operators. The first federation is the proposer.
+fn steps(rules: RulesVersion, in_force: u8, arguments: &Arguments, named: &[FederationShown]) -> Vec<String> {
+    let mut lines = vec![
+        "Each operator runs the lines of their own federation, in this order. ADMIN is their node's directory, or an".into(),
+        "admin key with --node. TEAM-KEY is a key of the named team, and ID is the id that the proposal gets.".into(),
+    ];
+    lines.extend(named.iter().flat_map(preparation));
+
+    let affects: String =
+        named[1..].iter().map(|other| format!(" --affects {}", quoted(other.id.as_str()))).collect();
+    let description = quoted(arguments.description.as_str());
+    lines.push(format!(
+        "  jurat proposal create --adopt-rules {rules} --description {description}{affects} {}",
+        by_team(&named[0])
+    ));
+    // Under the first rules, proposing is not approving.
+    let approvers = named.iter().skip((in_force >= RegistryRules::Second.number()).into());
+    lines.extend(approvers.map(|approver| format!("  jurat proposal approve ID {}", by_team(approver))));
+
+    if named.iter().any(|federation| federation.requires_external_witness) {
+        lines.push(
+            "Afterwards, 'jurat federation configure --witness true' has your deals need a witness again."
+                .into(),
+        );
+    }
+    lines
+}
+
+fn preparation(federation: &FederationShown) -> Vec<String> {
+    let admin = by_admin(federation);
+    let active = federation.teams.iter().filter(|team| team.active).count();
+    let mut settings = String::new();
+    if active.max(1) < federation.min_team_count.into() {
+        settings += &format!(" --min-teams {}", active.max(1));
+    }
+    if federation.requires_external_witness {
+        settings += " --witness false";
+    }
+
+    let mut lines = Vec::new();
+    if !settings.is_empty() {
+        lines.push(format!("  jurat federation configure{settings} {admin}"));
+    }
+    let (team, key) = signing_team(federation);
+    if federation.teams.is_empty() {
+        lines.push(format!("  jurat keygen --name {team} -o {key}"));
+        lines.push(format!("  jurat federation add-team {team} --member {key} {admin} --key {key}"));
+    } else if active == 0 {
+        lines.push(format!("  jurat federation enable-team {team} {admin}"));
+    }
+    lines
+}
+
+/// Returns the team that will sign for a federation, and its key files.
+fn signing_team(federation: &FederationShown) -> (String, String) {
+    if let Some(team) = federation.teams.iter().min_by_key(|team| !team.active) {
+        return (quoted(team.id.as_str()), vec!["TEAM-KEY"; team.threshold.into()].join(" --key "));
+    }
+    let name =
+        federation.id.as_str().trim_start_matches("fed:").replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+    (NEW_TEAM.into(), format!("{NEW_TEAM}-{name}.key"))
+}
+
+fn by_admin(federation: &FederationShown) -> String {
+    format!("--as {}{}", quoted(federation.id.as_str()), " --key ADMIN".repeat(federation.threshold.into()))
+}
+
+fn by_team(federation: &FederationShown) -> String {
+    let (team, key) = signing_team(federation);
+    format!("{} --team {team} --key {key}", by_admin(federation))
+}
+
+/// Quotes a word for a shell, since others have chosen the ids.
+fn quoted(word: &str) -> String {
+    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || ":._-".contains(c));
+    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn members_that_would_stop_are_known_by_what_they_say() {
+        let member = |name: &str, version: Option<&str>, registry_rules: Option<u8>| {
+            let member = json!({
+                "name": name, "connected": true, "lag": 0, "silence": 0, "version": version,
+                "registry_rules": registry_rules,
+            });
+            serde_json::from_value::<MemberStatus>(member).unwrap()
+        };
+        let members = [
+            member("new", Some("0.1.0"), Some(3)),
+            member("newer", Some("0.2.0"), Some(4)),
+            member("old", Some("0.1.0"), Some(2)),
+            member("older", Some("0.1.0"), None),
+            member("down", None, None),
+            MemberStatus { connected: false, ..member("stopped", Some("0.1.0"), Some(2)) },
+        ];
+        assert_eq!(
+            unprepared(&members, RulesVersion::numbered(3).unwrap()),
+            [vec!["old", "older"], vec!["down", "stopped"]]
+        );
+    }
+}

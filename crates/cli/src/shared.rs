@@ -1,0 +1,22 @@
+//! Code that several groups of commands use. It imports no command, as `cargo xtask tidy` checks.
+
+pub(crate) mod advice;
+pub(crate) mod client;
+pub(crate) mod confirmation;
+pub(crate) mod defaults;
+pub(crate) mod files;
+#[cfg(unix)]
+pub(crate) mod handover;
+pub(crate) mod history;
+pub(crate) mod keys;
+pub(crate) mod log_source;
+pub(crate) mod network;
+pub(crate) mod node_data;
+pub(crate) mod node_dir;
+pub(crate) mod operation_arguments;
+pub(crate) mod output;
+pub(crate) mod owner;
+pub(crate) mod registry;
+pub(crate) mod remains;
+pub(crate) mod signers;
+pub(crate) mod writers;

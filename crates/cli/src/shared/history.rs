@@ -1,0 +1,92 @@
+//! Sources of a council's history: a file, a node's directory, or a node.
+
+pub(crate) mod anchor;
+pub(crate) mod spoken_id;
+
+use std::{ffi::OsStr, path::Path, time::Duration};
+
+use jurat_client::internal::without_passwords;
+use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
+use jurat_server::Config;
+use jurat_verify::internal::parse_history;
+
+pub(crate) use self::spoken_id::TypedNetwork;
+use crate::{
+    Failure, names,
+    shared::{client::Client, files, node_dir::local_url},
+};
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Reads and verifies a council's history: from a node's URL, from `council.json` or `genesis.json`, or from a
+/// directory with one of them or with a published log. If the node of a directory is running, it is asked, since it knows more.
+pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
+    let source = source.as_ref();
+    let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
+    if let Some(url) = source.to_str().filter(is_url) {
+        let client = Client::new(url, TIMEOUT)?;
+        let history = crate::runtime()?.block_on(fetch_history(&client));
+        return history.map_err(|failure| failure.about(&format!("no council's history from {client}")));
+    }
+    let path = Path::new(source);
+    if !path.is_dir() {
+        return of_file(path);
+    }
+    let mut places =
+        ["council.json", "genesis.json", "api/v1/council"].map(|name| path.join(name)).into_iter();
+    let place = places.find(|place| place.try_exists().unwrap_or(true)).ok_or_else(|| {
+        let shown = names::shown(path);
+        Failure::Unreachable(format!(
+            "{shown} has no council's history: no council.json, genesis.json or api/v1/council"
+        ))
+    })?;
+    let known = of_file(&place)?;
+    let told = Config::read(path).ok().map(|config| read_history(local_url(&config)));
+    match told {
+        Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),
+        _ => Ok(known),
+    }
+}
+
+/// Like [`read_history`], but refuses the history of a network other than the pinned one.
+pub(crate) fn read_pinned_history(
+    source: impl AsRef<OsStr>,
+    pinned: Option<TypedNetwork>,
+) -> Result<CouncilHistory, Failure> {
+    let history = read_history(&source)?;
+    check_network(&history, Path::new(&source), pinned)?;
+    Ok(history)
+}
+
+pub(crate) fn check_network(
+    history: &CouncilHistory,
+    source: &Path,
+    pinned: Option<TypedNetwork>,
+) -> Result<(), Failure> {
+    let network = history.genesis().network();
+    match pinned {
+        Some(pinned) if !pinned.is(network) => Err(Failure::False(format!(
+            "{} begins with the genesis of network {network}, not of {pinned}",
+            without_passwords(&names::shown(source))
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
+pub(crate) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
+    let body = client.get("/api/v1/council").await?.success()?;
+    CouncilHistory::from_json(&body)
+        .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
+}
+
+fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
+    let json = files::read_text(path, MAX_HISTORY_BYTES, "council's history")?;
+    if !json.trim_ascii_start().starts_with(b"{") {
+        return Err(Failure::False(format!(
+            "{} is neither a genesis nor a council's history: name a node's URL, its directory, or council.json",
+            path.display()
+        )));
+    }
+    parse_history(&json).map_err(|failure| failure.map(|reason| format!("{} is {reason}", path.display())))
+}

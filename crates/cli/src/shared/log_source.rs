@@ -1,0 +1,227 @@
+//! The flags that name a log: a URL, a directory of tiles, or a node's directory.
+
+pub(crate) mod redactions;
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread,
+    time::Duration,
+};
+
+use clap::Args;
+use jurat_client::internal::{Servers, is_url, without_passwords};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
+use jurat_server::Config;
+pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
+use jurat_verify::{
+    Anchor, Location, Source,
+    internal::{Lookup, Node},
+};
+
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        history::read_history,
+        operation_arguments::now,
+        output::Output,
+        signers::{self, SignerArguments},
+    },
+};
+
+/// Number of looks for entries that a node has not stored yet. A busy node stores its log every 10 seconds.
+const LOOKS: u32 = 150;
+/// Time between two looks.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Arguments that select a log, and how much of it.
+#[derive(Debug, Args)]
+pub(crate) struct LogArguments {
+    /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
+    /// a node's directory
+    #[arg(long, alias = "node", value_name = "URL|DIR")]
+    pub(crate) log: OsString,
+    /// The log as of this signed checkpoint, or of the one in this receipt, and not of its latest
+    #[arg(long, value_name = "FILE")]
+    checkpoint: Option<PathBuf>,
+}
+
+/// Arguments that select a log, and the signers of its checkpoint.
+#[derive(Debug, Args)]
+pub(crate) struct CheckedLogArguments {
+    #[command(flatten)]
+    log: LogArguments,
+    #[command(flatten)]
+    signers: SignerArguments,
+}
+
+impl CheckedLogArguments {
+    pub(crate) fn open(&self) -> Result<OpenedLog, Failure> {
+        self.log.open_signed(&self.signers)
+    }
+}
+
+impl LogArguments {
+    /// Selects the latest checkpoint of a log.
+    pub(crate) fn latest_of(log: impl Into<OsString>) -> Self {
+        Self { log: log.into(), checkpoint: None }
+    }
+
+    /// Selects the checkpoint in a file, or the latest one of the log.
+    pub(crate) fn of(log: impl Into<OsString>, checkpoint: Option<PathBuf>) -> Self {
+        Self { log: log.into(), checkpoint }
+    }
+
+    /// Opens the log at this size, for which the node that serves it must have a checkpoint.
+    pub(crate) fn open_at(&self, size: u64, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
+        let mut log = self.open(anchor)?;
+        if log.checkpoint.size().value() == size {
+            return Ok(log);
+        }
+        let last =
+            size.checked_sub(1).ok_or_else(|| Failure::Usage("a log of size 0 has no checkpoint".into()))?;
+        let note = first_covering(&log, last)?;
+        let checkpoint = Checkpoint::parse(note.text())
+            .map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
+        if checkpoint.size().value() != size {
+            return Err(Failure::False(format!(
+                "there is no checkpoint of size {size}; the first that covers its entries is of size {}",
+                checkpoint.size()
+            )));
+        }
+        anchor.map(|anchor| anchor.endorse(&note)).transpose()?;
+        log.confirm(&checkpoint)?;
+        (log.note, log.checkpoint) = (note, checkpoint);
+        Ok(log)
+    }
+
+    /// Opens the log. An anchor must accept its checkpoint.
+    pub(crate) fn open(&self, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
+        let mut source = tiles(&self.log)?;
+        let latest = source.latest()?;
+        let note = match &self.checkpoint {
+            Some(file) => read_checkpoint(file)?,
+            None => latest.clone(),
+        };
+        anchor.map(|anchor| anchor.endorse(&note)).transpose()?;
+        OpenedLog::new(source, &latest, note)
+    }
+
+    /// Gives a running node some seconds to store a log of this size. It is no failure if the entries don't come.
+    pub(crate) fn await_size(
+        &self,
+        size: u64,
+        may_go_on: impl Fn() -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        for _ in 0..LOOKS {
+            if self.open(None).map_or(0, |log| log.size().value()) >= size {
+                break;
+            }
+            may_go_on()?;
+            thread::sleep(PAUSE);
+        }
+        Ok(())
+    }
+
+    /// Opens the log. The named policy or council must accept its checkpoint.
+    pub(crate) fn open_signed(&self, signers: &SignerArguments) -> Result<OpenedLog, Failure> {
+        let mut anchor = signers.read()?;
+        anchor.iter_mut().try_for_each(|anchor| signers::update(anchor, &self.log))?;
+        self.open(anchor.as_ref())
+    }
+
+    /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
+    pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
+        tiles(&self.log)?.open_certified()
+    }
+}
+
+/// Reads a checkpoint from a file of its own, or from a receipt.
+pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
+    let bytes = files::read_bounded(path, MAX_RECEIPT_BYTES.max(MAX_NOTE_BYTES), "checkpoint")?;
+    let bytes = files::restore_signed(bytes, |bytes| files::is_receipt(bytes) || files::is_note(bytes));
+    let no_checkpoint = |error: &dyn std::fmt::Display| {
+        Failure::False(format!("{} is neither a checkpoint nor a receipt: {error}", path.display()))
+    };
+    match Receipt::parse(&bytes) {
+        Ok(receipt) => Note::parse(receipt.checkpoint().as_bytes()),
+        Err(_) => Note::parse(&bytes),
+    }
+    .map_err(|error| no_checkpoint(&error))
+}
+
+/// Returns the first checkpoint that covers an entry, which is the one in its receipt.
+fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failure> {
+    let receipt = log.source.receipt(&log.hash_of(&log.entry(index)?))?.ok_or_else(|| {
+        Failure::unreachable(
+            "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint",
+        )
+    })?;
+    let nonsense = |error: &dyn std::fmt::Display| {
+        Failure::Unreachable(format!("the node's receipt makes no sense: {error}"))
+    };
+    let receipt = Receipt::parse(receipt.as_bytes()).map_err(|error| nonsense(&error))?;
+    Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| nonsense(&error))
+}
+
+/// Returns the source for a URL or else a directory.
+pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
+    if log.to_str().is_some_and(|log| is_url(log) || Servers::parse(log).is_ok()) {
+        return Ok(Arc::new(Location::new(log)?));
+    }
+
+    let mut dir = PathBuf::from(log);
+    let is_of_node = dir.join("node.toml").exists();
+    if is_of_node {
+        dir = Config::read(&dir).map_err(Failure::unreachable)?.data.join("log");
+    }
+    if matches!(dir.try_exists(), Ok(false)) {
+        let dir = without_passwords(&names::shown(&dir));
+        return Err(Failure::Unreachable(format!(
+            "there is no checkpoint: the directory {dir} does not exist"
+        )));
+    }
+    let tiles = Location::new(dir)?;
+    Ok(if is_of_node { Arc::new(NodeFiles { dir: log.into(), tiles }) } else { Arc::new(tiles) })
+}
+
+/// A node's directory, which has the council's history apart from the log.
+struct NodeFiles {
+    dir: PathBuf,
+    tiles: Location,
+}
+
+impl Source for NodeFiles {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        if path == "api/v1/council" {
+            return Ok(Some(read_history(&self.dir)?.to_json().into()));
+        }
+        self.tiles.get(path, limit)
+    }
+
+    fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.tiles.ask(path)
+    }
+}
+
+pub(crate) fn tiles(log: &OsStr) -> Result<Tiles, Failure> {
+    source(log).map(Tiles::new)
+}
+
+/// Like [`source`], but refuses a directory.
+pub(crate) fn node_source(url: &str) -> Result<Arc<dyn Source>, Failure> {
+    Servers::parse(url).map_err(Failure::Usage)?;
+    source(url.as_ref())
+}
+
+pub(crate) fn node(url: &str) -> Result<Node, Failure> {
+    node_source(url).map(Node::new)
+}
+
+pub(crate) fn warn_if_stale(lookup: &Lookup, output: Output) {
+    if let Some(warning) = lookup.staleness(UnixMillis(now().0)) {
+        output.complain(&warning);
+    }
+}

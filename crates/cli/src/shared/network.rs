@@ -1,0 +1,195 @@
+//! The flags that all commands share for reaching other machines: `--proxy`, and `--node` more than once.
+
+use std::{
+    collections::BTreeSet,
+    ffi::OsString,
+    io::{self, IsTerminal as _},
+    net::SocketAddr,
+    path::Path,
+    sync::{Mutex, PoisonError},
+};
+
+use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
+use jurat_client::internal::{Proxy, Surroundings};
+use jurat_verify::internal::Signers;
+
+use crate::shared::{
+    client::nodes_in,
+    defaults::{Defaults, Typed},
+    output::Output,
+    signers,
+};
+
+/// Commands without the common `--proxy`. They make no requests, or have a [`NodeProxy`], which also carries
+/// links. Every other command has the flag, so that a new one can't forget it.
+const WITHOUT_PROXY: &[&str] = &[
+    "completions",
+    "demo",
+    "dm answer",
+    "dm erase",
+    "dm inbox",
+    "dm metrics",
+    "dm send",
+    "dm sent",
+    "doctor",
+    "gate",
+    "hashcash",
+    "keygen",
+    "manual",
+    "run",
+    "vkey",
+];
+/// Commands that do a node's work, and so obey the node's variable.
+const LIKE_A_NODE: &[&str] = &["mirror serve", "mirror sync"];
+/// Words of the commands that are about one particular node, for which no other can stand in.
+const ABOUT_ONE_NODE: &[&str] = &["dm", "fsck", "gate", "mirror", "peer", "status"];
+
+/// Adds `--proxy` to a command, or to those below it. `path` has its words.
+pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
+    if WITHOUT_PROXY.contains(&path) {
+        return command;
+    }
+    if command.has_subcommands() {
+        return command.mut_subcommands(|below| {
+            let path = format!("{path} {}", below.get_name());
+            with_proxy_flag(below, path.trim_start())
+        });
+    }
+
+    let help =
+        "Send all requests through this proxy: HOST:PORT for SOCKS5, such as Tor's 127.0.0.1:9050, or a URL";
+    let flag = Arg::new("proxy").long("proxy").value_name("ADDRESS").help(help);
+    command.arg(if LIKE_A_NODE.contains(&path) {
+        flag.env("JURAT_OUTGOING_PROXY").hide_env_values(true)
+    } else {
+        flag
+    })
+}
+
+/// Puts the typed proxy into effect. It is parsed here because clap would quote a wrong value with its password.
+pub(crate) fn use_proxy(matches: &ArgMatches) -> Result<(), clap::Error> {
+    if let Some((_, below)) = matches.subcommand() {
+        return use_proxy(below);
+    }
+    matches.try_get_one::<String>("proxy").ok().flatten().map_or(Ok(()), |proxy| set_proxy(proxy))
+}
+
+/// Like [`use_proxy`], before parsing: a node may have to be asked for the value of `--as`.
+pub(crate) fn use_typed_proxy(typed: &Typed<'_>) -> Result<(), clap::Error> {
+    let proxy = typed.values("proxy").pop().filter(|_| typed.takes("as"));
+    proxy.map_or(Ok(()), |proxy| set_proxy(&proxy.to_string_lossy()))
+}
+
+fn set_proxy(proxy: &str) -> Result<(), clap::Error> {
+    let wrong = |error| clap::Error::raw(ErrorKind::InvalidValue, format!("--proxy: {error}\n"));
+    proxy.parse().map(Proxy::use_for_process).map_err(wrong)
+}
+
+/// Parses the proxy of a node. With a plain function, clap would quote a wrong value with its password.
+#[derive(Clone)]
+pub(crate) struct NodeProxy;
+
+impl clap::builder::TypedValueParser for NodeProxy {
+    type Value = SocketAddr;
+
+    fn parse_ref(
+        &self,
+        _: &Command,
+        _: Option<&Arg>,
+        text: &std::ffi::OsStr,
+    ) -> Result<SocketAddr, clap::Error> {
+        let advice =
+            "--proxy: a node takes a SOCKS5 proxy at IP:PORT; for its HTTP requests alone, set HTTPS_PROXY\n";
+        let address = text.to_str().and_then(|text| text.parse::<Proxy>().ok()?.for_links());
+        address.ok_or_else(|| clap::Error::raw(ErrorKind::InvalidValue, advice))
+    }
+}
+
+/// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.
+pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults) {
+    let mut words = Vec::new();
+    while let Some((word, below)) = matches.subcommand() {
+        words.push(word);
+        matches = below;
+    }
+    if words == ["run"] {
+        return;
+    }
+
+    let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
+    let may_fail_over = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some())
+        && !words.iter().any(|word| ABOUT_ONE_NODE.contains(word));
+    let nodes = if may_fail_over {
+        let policy = typed("policy").or(defaults.policy.as_deref());
+        known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
+    } else {
+        Vec::new()
+    };
+    let on_stand_in = |node: &str| tell_once(&format!("{node} answers in place of the node that you named"));
+    Surroundings { nodes, on_wait: tell_wait, on_stand_in }.use_for_process();
+}
+
+/// Returns the URLs in a policy and in a history. The command itself reports a file that can't be read.
+fn known_nodes(files: [Option<&Path>; 2]) -> Vec<String> {
+    let (mut policy, mut history) = (None, None);
+    // A pipe can be read only once.
+    for anchor in files.into_iter().flatten().filter(|path| path.is_file()).flat_map(signers::read_file) {
+        match anchor.signers() {
+            Signers::Policy(read) => policy = Some(read.clone()),
+            Signers::Council(read) => history = Some(read.clone()),
+        }
+    }
+
+    // A history has no URLs of founders.
+    let url_of = |founder: &jurat_member::Member| {
+        policy
+            .as_ref()?
+            .logs()
+            .iter()
+            .find(|log| log.vkey == founder.log)?
+            .url
+            .as_ref()
+            .map(ToString::to_string)
+    };
+    let present = history.and_then(|history| history.policy_with(history.epoch(), url_of).ok()?);
+    present.or(policy).iter().flat_map(nodes_in).map(Into::into).collect()
+}
+
+/// Tells a person at a terminal what the command waits for.
+pub(crate) fn tell_wait(awaited: &str) {
+    if io::stderr().is_terminal() {
+        tell_once(&format!("waiting for {awaited}"));
+    }
+}
+
+/// Prints a line on standard error, unless this command has printed it before.
+pub(crate) fn tell_once(message: &str) {
+    static TOLD: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(message.into()) {
+        Output::new(false).complain(message);
+    }
+}
+
+/// Turns `--node A --node B` into `--node A,B`, which a client understands, unless the command asks each node itself.
+pub(crate) fn join_nodes(command: &Command, typed: Vec<OsString>) -> Vec<OsString> {
+    let asks_each =
+        |arg: &Arg| arg.get_long() == Some("node") && matches!(arg.get_action(), ArgAction::Append);
+    if command.get_arguments().any(asks_each) {
+        return typed;
+    }
+
+    let mut others = Vec::new();
+    let mut nodes = Vec::new();
+    let mut words = typed.iter().cloned().peekable();
+    while let Some(word) = words.next_if(|word| word != "--") {
+        let attached = word.to_str().and_then(|word| word.strip_prefix("--node=")).map(OsString::from);
+        match attached.or_else(|| words.next_if(|_| word == "--node")) {
+            Some(node) => nodes.push(node),
+            None => others.push(word),
+        }
+    }
+    if nodes.len() < 2 {
+        return typed;
+    }
+    others.into_iter().chain(["--node".into(), nodes.join(",".as_ref())]).chain(words).collect()
+}

@@ -1,0 +1,249 @@
+//! Requests to the user's own node, over the socket in its data directory.
+
+mod health;
+
+use std::{
+    io::{BufRead, BufReader, Read, Write},
+    path::Path,
+    thread::sleep,
+    time::Duration,
+};
+
+use jurat_server::{
+    Config, OwnerAnswer, OwnerRequest,
+    internal::{Outlook, ReaderAnswer, ReaderRequest},
+    owner_socket,
+};
+use serde::{Serialize, de::DeserializeOwned};
+
+use crate::{Failure, shared::output::Output};
+pub(crate) use health::{health, last_contact, warnings, with_warnings};
+
+/// Maximum time of silence. A busy node sends blanks until it has the answer.
+const TIMEOUT: Duration = Duration::from_secs(15);
+/// Time between two attempts to reach a node that has stopped.
+const RECONNECT: Duration = Duration::from_millis(500);
+/// The beginnings of the failures that pass when the node is back.
+const NO_ANSWER: &str = "no answer from the node of";
+const NO_CONNECTION: &str = "can't reach the node of";
+/// The end of the failure of a request that the node does not know.
+const OLDER: &str = "runs an older version than this command; restart it with this program";
+
+/// Sends a request to the running node of a directory.
+pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Failure> {
+    let (stream, unreachable) = request_of(dir, request)?;
+    answer_on(stream, &unreachable)
+}
+
+/// Sends one of the requests that only commands make.
+pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
+    let (stream, unreachable) = request_of(dir, request)?;
+    reader_answer_on(stream, &unreachable)
+}
+
+/// Like [`ask_reader`], for a node whose settings differ from those in its directory.
+pub(crate) fn ask_reader_with(
+    dir: &Path,
+    config: &Config,
+    request: &ReaderRequest,
+) -> Result<ReaderAnswer, Failure> {
+    let (stream, unreachable) = request_with(dir, config, request)?;
+    reader_answer_on(stream, &unreachable)
+}
+
+fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Failure> {
+    answer_on(stream, unreachable).map_err(|failure| match failure {
+        Failure::False(reason) if reason.starts_with("not a request") => {
+            Failure::Unreachable(format!("the node of {} {OLDER}", unreachable.0))
+        }
+        failure => failure,
+    })
+}
+
+/// Sends a request, and then its content in the pieces that `read` gives.
+pub(crate) fn ask_with(
+    dir: &Path,
+    request: OwnerRequest,
+    mut read: impl FnMut(&mut [u8]) -> Result<usize, Failure>,
+) -> Result<OwnerAnswer, Failure> {
+    let (mut stream, unreachable) = request_of(dir, &ReaderRequest::Stream(request))?;
+    let mut piece = vec![0; u16::MAX.into()];
+    loop {
+        let length = u16::try_from(read(&mut piece)?).map_err(Failure::unreachable)?;
+        let written =
+            stream.get_mut().write_all(&[&length.to_be_bytes()[..], &piece[..length.into()]].concat());
+        // A node that refuses the content stops reading, and its answer says why.
+        if length == 0 || written.is_err() {
+            return answer_on(stream, &unreachable);
+        }
+    }
+}
+
+fn answer_on<T: DeserializeOwned>(mut stream: impl BufRead, unreachable: &Unreachable) -> Result<T, Failure> {
+    let mut line = String::new();
+    stream.read_line(&mut line).map_err(|error| unreachable.no_answer(&error))?;
+    if line.trim_start().starts_with(r#"{"refused""#)
+        && let Ok(OwnerAnswer::Refused(reason)) = serde_json::from_str(&line)
+    {
+        return Err(if is_unavailable(&reason) {
+            Failure::Unreachable(reason)
+        } else {
+            Failure::False(reason)
+        });
+    }
+    serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))
+}
+
+pub(crate) fn is_unavailable(reason: &str) -> bool {
+    OwnerAnswer::Refused(reason.into()).unavailable().is_some()
+}
+
+/// Returns true if the node is down or stuck.
+fn is_absent(failure: &Failure) -> bool {
+    let reason = failure.message();
+    reason.starts_with(NO_ANSWER) || reason.starts_with(NO_CONNECTION) || is_unavailable(reason)
+}
+
+/// Returns true if the node does not know the request.
+pub(crate) fn is_older(failure: &Failure) -> bool {
+    failure.message().ends_with(OLDER)
+}
+
+/// Returns what a sender should know, also about a gate.
+pub(crate) fn outlook(dir: &Path, gate: Option<&str>) -> Result<Outlook, Failure> {
+    match ask_reader(dir, &ReaderRequest::Outlook(gate.map(Into::into)))? {
+        ReaderAnswer::Outlook(outlook) => Ok(outlook),
+        _ => Err(other_answer()),
+    }
+}
+
+/// Calls back whenever there may be news at the node of a directory. If the node stops, this waits for its return.
+pub(crate) fn watch(
+    dir: &Path,
+    output: Output,
+    mut changed: impl FnMut() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut is_away = false;
+    let mut warned = Vec::new();
+    loop {
+        let Err(failure) = watch_once(dir, || {
+            output.written()?;
+            changed()?;
+            is_away = false;
+
+            let lines: Vec<_> = health(dir)?.iter().flat_map(warnings).collect();
+            output.complain_of(lines.iter().filter(|line| !warned.contains(*line)).cloned());
+            warned = lines;
+            Ok(())
+        });
+        let reason = failure.message();
+        if !is_absent(&failure) {
+            return Err(failure);
+        }
+        if !std::mem::replace(&mut is_away, true) {
+            output.complain(&format!("waiting for the node: {reason}"));
+        }
+        sleep(RECONNECT);
+    }
+}
+
+fn watch_once(
+    dir: &Path,
+    mut changed: impl FnMut() -> Result<(), Failure>,
+) -> Result<std::convert::Infallible, Failure> {
+    let (stream, unreachable) = request_of(dir, &OwnerRequest::Watch)?;
+    for line in stream.lines() {
+        answer_on::<OwnerAnswer>(
+            line.map_err(|error| unreachable.because(&error))?.as_bytes(),
+            &unreachable,
+        )?;
+        changed()?;
+    }
+    Err(unreachable.because(&"it has stopped"))
+}
+
+/// The directory of a node that can't be reached.
+struct Unreachable(String);
+
+impl Unreachable {
+    fn no_answer(&self, error: &std::io::Error) -> Failure {
+        let reason = if error.kind() == std::io::ErrorKind::WouldBlock {
+            format!("it was silent for {} s", TIMEOUT.as_secs())
+        } else {
+            error.to_string()
+        };
+        Failure::Unreachable(format!(
+            "{NO_ANSWER} {}: {reason}; the request may take effect all the same",
+            self.0
+        ))
+    }
+
+    fn because(&self, error: &dyn std::fmt::Display) -> Failure {
+        Failure::Unreachable(format!("{NO_CONNECTION} {}: {error}; is it running?", self.0))
+    }
+}
+
+fn request_of<R: Serialize>(
+    dir: &Path,
+    request: &R,
+) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
+    request_with(dir, &Config::read(dir).map_err(Failure::unreachable)?, request)
+}
+
+fn request_with<R: Serialize>(
+    dir: &Path,
+    config: &Config,
+    request: &R,
+) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
+    // A follower has no socket for its owner, unless it is a guest.
+    if !jurat_server::internal::LaterSettings::read(dir).map_err(Failure::unreachable)?.guest {
+        config.links().map_err(Failure::unreachable)?;
+    }
+    let socket = owner_socket(&config.data);
+    let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
+    let ask = || {
+        let mut stream = connect(&socket)?;
+        let mut line = serde_json::to_vec(request)?;
+        line.push(b'\n');
+        stream.write_all(&line)?;
+        Ok::<_, std::io::Error>(BufReader::new(stream))
+    };
+    let stream = ask().map_err(|error| match error.kind() {
+        std::io::ErrorKind::PermissionDenied => Failure::Unreachable(format!(
+            "can't reach the node of {}: {error}; run this as the node's user",
+            unreachable.0
+        )),
+        _ => unreachable.because(&error),
+    })?;
+    Ok((stream, unreachable))
+}
+
+#[cfg(unix)]
+fn connect(socket: &Path) -> std::io::Result<std::os::unix::net::UnixStream> {
+    let stream = std::os::unix::net::UnixStream::connect(socket)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    Ok(stream)
+}
+
+#[cfg(not(unix))]
+fn connect(_: &Path) -> std::io::Result<std::io::Empty> {
+    Err(std::io::Error::other("nodes run on Linux and macOS"))
+}
+
+/// Returns the failure for an answer of another kind than the request.
+pub(crate) fn other_answer() -> Failure {
+    Failure::Unreachable("the node gave an unexpected answer: does it run a different version?".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Failure, OwnerAnswer, Unreachable, reader_answer_on};
+
+    #[test]
+    fn a_node_that_does_not_know_a_request_is_to_be_restarted() {
+        let line = serde_json::to_vec(&OwnerAnswer::Refused("not a request: missing field".into())).unwrap();
+        let answer = reader_answer_on(line.as_slice(), &Unreachable("node-1".into()));
+        assert!(matches!(answer, Err(Failure::Unreachable(reason)) if reason.contains("restart it")));
+    }
+}

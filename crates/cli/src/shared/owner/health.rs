@@ -1,0 +1,72 @@
+//! The warnings that come with the owner's commands, so that none looks fine while the node is not.
+
+use std::path::Path;
+
+use jurat_api::internal::counts;
+use jurat_server::internal::{Health, ReaderAnswer, ReaderRequest};
+
+use super::{ask_reader, is_absent, is_older, other_answer};
+use crate::{Failure, shared::output::Output};
+
+/// Returns the health of a node, unless its version reports none.
+pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Failure> {
+    match ask_reader(dir, &ReaderRequest::Health) {
+        Ok(ReaderAnswer::Health(health)) => Ok(Some(health)),
+        Ok(_) => Err(other_answer()),
+        Err(failure) if is_older(&failure) => Ok(None),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Prints the warnings of a node after a command, whose result stays as it is.
+pub(crate) fn with_warnings(dir: &Path, result: Result<(), Failure>, output: Output) -> Result<(), Failure> {
+    let failure = result.as_ref().err();
+    if failure.is_some_and(is_absent) {
+        return result;
+    }
+
+    let mut lines = match health(dir) {
+        Ok(health) => health.iter().flat_map(warnings).collect(),
+        Err(_) if failure.is_some() => Vec::new(),
+        Err(trouble) => vec![trouble.message().to_owned()],
+    };
+    lines.retain(|line| failure.is_none_or(|failure| !failure.message().contains(line.as_str())));
+    output.complain_of(lines);
+    result
+}
+
+/// Returns one line for each thing that the owner should know.
+pub(crate) fn warnings(health: &Health) -> Vec<String> {
+    let mut lines = health.alarms.clone();
+    if !health.up_to_date {
+        lines.push(format!("mail may be waiting: {}", last_contact(health)));
+    }
+
+    let unsent = [
+        (health.unsent_messages, "message", "messages"),
+        (health.unsent_items, "post, change or answer", "posts, changes or answers"),
+        (health.unsent_files, "file", "files"),
+    ];
+    let unsent: Vec<_> =
+        unsent.into_iter().filter_map(|(count, one, many)| if_any(count, one, many)).collect();
+    if !unsent.is_empty() {
+        lines.push(format!("still to be sent, so keep the node running: {}", unsent.join("; ")));
+    }
+
+    let unseen = health.losses.iter().filter(|loss| !loss.seen).count();
+    lines.extend(
+        if_any(unseen, "loss", "losses").map(|losses| format!("{losses} of mail: see `jurat dm inbox`")),
+    );
+    lines
+}
+
+pub(crate) fn last_contact(health: &Health) -> String {
+    match &health.last_reached {
+        Some(time) => format!("this node last reached the council at {time}"),
+        None => "this node has not reached the council yet".into(),
+    }
+}
+
+fn if_any(count: usize, one: &str, many: &str) -> Option<String> {
+    (count > 0).then(|| counts::counted(count, one, many))
+}

@@ -1,0 +1,87 @@
+//! The flags that choose the log from which a registry is rebuilt.
+
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_member::CouncilHistory;
+use jurat_verify::{
+    Anchor,
+    internal::{Lookup, Replayed},
+};
+
+use crate::{
+    Failure,
+    shared::{
+        history::{TypedNetwork, check_network, read_pinned_history},
+        log_source::{self, LogArguments},
+        signers,
+    },
+};
+
+/// Arguments that select a part of a log, and the required signers of its checkpoint.
+#[derive(Debug, Args)]
+pub(crate) struct LogChoice {
+    /// The policy that the log's checkpoint must satisfy
+    #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
+    policy: Option<PathBuf>,
+    /// The council, whose genesis says how the registry began: council.json, genesis.json, a node's URL
+    /// or directory [default: where the log is]; without --policy its members must have signed
+    #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
+    council: Option<OsString>,
+    /// Refuse a log of any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    /// The log as of this signed checkpoint, or of the one in this receipt
+    #[arg(long, value_name = "FILE", requires = "log")]
+    checkpoint: Option<PathBuf>,
+    /// The log as of this size, of which the node at the URL has a checkpoint
+    #[arg(long, value_name = "SIZE", requires = "log", conflicts_with = "checkpoint")]
+    at: Option<u64>,
+}
+
+impl LogChoice {
+    /// Reads the whole log and rebuilds the registry.
+    pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
+        let mut council = signers::read(None, self.council.as_deref().map(Path::new), self.network)?;
+        let mut policy = self.policy.as_deref().map(signers::read_file).transpose()?;
+        council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(anchor, log))?;
+        if let Some((council, policy)) = council.as_ref().zip(policy.as_mut()) {
+            *policy = signers::beside(council, policy.clone());
+        }
+        let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(|| {
+            Failure::Usage(
+                "say who must have signed the log: --policy FILE, or --council council.json".into(),
+            )
+        })?;
+        let history = history_for(council.as_ref().unwrap_or(anchor), log, self.network)?;
+
+        let arguments = LogArguments::of(log, self.checkpoint.clone());
+        let opened = match self.at {
+            Some(size) => arguments.open_at(size, policy.as_ref())?,
+            None => arguments.open(None)?,
+        };
+        Replayed::of(&opened, anchor, &history, &mut |_, _| {})
+    }
+}
+
+/// Reads all of the log that `--registry` names.
+pub(crate) fn replay_all(log: &OsStr, anchor: &Anchor) -> Result<Lookup, Failure> {
+    let history = history_for(anchor, log, None)?;
+    Lookup::replay(log_source::source(log)?, anchor, &history)
+}
+
+/// Returns the reader's history, or else the one that is where the log is.
+pub(crate) fn history_for(
+    anchor: &Anchor,
+    log: &OsStr,
+    network: Option<TypedNetwork>,
+) -> Result<CouncilHistory, Failure> {
+    let advice = |message| format!("{message}; give the genesis with --council, instead of --policy");
+    match anchor.history() {
+        Some(history) => check_network(history, "your history".as_ref(), network).map(|()| history.clone()),
+        None => read_pinned_history(log, network).map_err(|failure| failure.map(advice)),
+    }
+}

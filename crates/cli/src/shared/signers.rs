@@ -1,0 +1,102 @@
+//! The one loader behind the flags that name a council: `--council` and `--policy`.
+
+use std::{
+    ffi::OsStr,
+    path::{Path, PathBuf},
+};
+
+use clap::{ArgGroup, Args};
+use jurat_client::internal::is_url;
+use jurat_log::{Checkpoint, Note, Policy, TreeSize};
+use jurat_member::MAX_HISTORY_BYTES;
+use jurat_verify::Anchor;
+
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        history::{TypedNetwork, check_network, read_history},
+    },
+};
+
+/// Arguments that name the signers of a log's checkpoint.
+#[derive(Debug, Args)]
+pub(crate) struct SignerArguments {
+    /// Refuse a checkpoint that this policy does not accept
+    #[arg(short = 'p', long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Or one that the council with this history has not certified; --policy adds its outside witnesses
+    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    council: Option<PathBuf>,
+}
+
+impl SignerArguments {
+    pub(crate) fn read(&self) -> Result<Option<Anchor>, Failure> {
+        read(self.policy.as_deref(), self.council.as_deref(), None)
+    }
+}
+
+/// Returns the demand for `--council` or `--policy`.
+pub(crate) fn required() -> ArgGroup {
+    ArgGroup::new("trusted").args(["council", "policy"]).required(true).multiple(true)
+}
+
+/// Reads `--council`, `--policy`, or a history with a policy's witnesses. A file's content decides which it is.
+/// Only `--council` also takes a URL or a directory: someone who asks for a policy must not get a history from there.
+pub(crate) fn read(
+    policy: Option<&Path>,
+    council: Option<&Path>,
+    network: Option<TypedNetwork>,
+) -> Result<Option<Anchor>, Failure> {
+    let Some(source) = council else { return policy.map(read_file).transpose() };
+    let is_place = source.is_dir() || source.to_str().is_some_and(is_url);
+    let anchor = if is_place { read_history(source)?.into() } else { parse_file(source, Failure::False)? };
+
+    match anchor.history() {
+        Some(history) => check_network(history, source, network)?,
+        None if network.is_some() => {
+            let shown = names::shown(source);
+            return Err(Failure::Usage(format!(
+                "--network needs a council's history, and {shown} is a policy"
+            )));
+        }
+        None => {}
+    }
+    let Some(policy) = policy else { return Ok(Some(anchor)) };
+    let both = anchor.require_witnesses(&read_file(policy)?);
+    both.map(Some).map_err(|failure| failure.about(&"--policy with --council"))
+}
+
+/// Returns a history with a policy's witnesses, or the policy alone if it describes another council.
+pub(crate) fn beside(history: &Anchor, policy: Anchor) -> Anchor {
+    history.require_witnesses(&policy).unwrap_or(policy)
+}
+
+/// Reads a file with a history or a policy.
+pub(crate) fn read_file(path: &Path) -> Result<Anchor, Failure> {
+    parse_file(path, Failure::Unreachable)
+}
+
+/// The two flags have different exit codes for a `malformed` file.
+fn parse_file(path: &Path, malformed: fn(String) -> Failure) -> Result<Anchor, Failure> {
+    let content = files::read_bounded(path, MAX_HISTORY_BYTES, "history or policy")?;
+    Anchor::of_file(&content, &names::shown(path)).map_err(|failure| malformed(failure.message().into()))
+}
+
+/// Returns the policy that lists the witnesses of a checkpoint.
+pub(crate) fn policy_for(anchor: &Anchor, note: &Note) -> Result<Policy, Failure> {
+    // The checkpoint of an empty log names no epoch.
+    let checkpoint =
+        Checkpoint::parse(note.text()).ok().filter(|checkpoint| checkpoint.size() != TreeSize::EMPTY);
+    let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
+    Ok(rule.witnesses.unwrap_or(rule.policy))
+}
+
+/// Like [`Anchor::update`], for any place with a history, such as a node's directory.
+pub(crate) fn update(anchor: &mut Anchor, place: &OsStr) -> Result<(), Failure> {
+    let Some(known) = anchor.history() else { return Ok(()) };
+    match read_history(place) {
+        Ok(offered) if offered.genesis().network() == known.genesis().network() => anchor.extend(offered),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,172 @@
+//! Options and words for who may write to a log.
+
+use clap::{Args, ValueEnum};
+use jurat_client::registry_json::Query;
+use jurat_trust::{
+    FederationId,
+    internal::{WriterMode, WriterPolicy, WriterSetting},
+};
+use serde::Deserialize;
+
+use crate::{Failure, shared::client::Client};
+
+/// Units of size, largest first.
+const UNITS: [(&str, u64); 9] = [
+    ("TiB", 1 << 40),
+    ("TB", 1_000_000_000_000),
+    ("GiB", 1 << 30),
+    ("GB", 1_000_000_000),
+    ("MiB", 1 << 20),
+    ("MB", 1_000_000),
+    ("KiB", 1 << 10),
+    ("kB", 1_000),
+    ("B", 1),
+];
+/// Largest allowance, in bytes. Verifiers in JavaScript must be able to read it from a genesis.
+const MAX_BYTES: u64 = 1 << 50;
+
+/// The names of the fields of [`WriterArguments`].
+pub(crate) const FLAGS: [&str; 3] = ["writers", "allowance", "free_text"];
+
+/// Arguments for the terms on which a log accepts entries.
+#[derive(Debug, Clone, Default, Args)]
+#[group(skip)]
+pub(crate) struct WriterArguments {
+    /// Who may write to the log
+    #[arg(long, value_name = "WHO")]
+    writers: Option<Mode>,
+    /// A daily allowance: strangers=256MiB for all of them together, federations=1GiB for each known one, or in a
+    /// proposal fed:lab=5GiB; repeatable
+    #[arg(long, value_name = "WHO=SIZE", value_parser = allowance)]
+    allowance: Vec<WriterSetting>,
+    /// Whether strangers may log file names, predicates and operations, or only digests
+    #[arg(long, value_name = "yes|no", hide_possible_values = true, value_parser = clap::builder::BoolishValueParser::new())]
+    free_text: Option<bool>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Mode {
+    /// Anyone, without limit
+    Open,
+    /// Known federations, and strangers within one shared allowance
+    Limited,
+    /// Only federations that have a seat or were admitted
+    Known,
+}
+
+impl WriterArguments {
+    pub(crate) fn settings(&self) -> Vec<WriterSetting> {
+        let mode = self.writers.map(|mode| match mode {
+            Mode::Open => WriterMode::Open,
+            Mode::Limited => WriterMode::Limited,
+            Mode::Known => WriterMode::Known,
+        });
+        let general =
+            mode.map(WriterSetting::Mode).into_iter().chain(self.free_text.map(WriterSetting::FreeText));
+        general.chain(self.allowance.iter().cloned()).collect()
+    }
+
+    /// Returns the terms of a new log, which has this mode unless the user names another.
+    pub(crate) fn policy(&self, mode: WriterMode) -> Result<WriterPolicy, Failure> {
+        let mut policy = WriterPolicy { mode, ..WriterPolicy::default() };
+        for setting in self.settings() {
+            if let WriterSetting::Federation(id, _) = &setting {
+                return Err(Failure::Usage(format!(
+                    "a new log has allowances for 'strangers' and 'federations': set that of {id} later, by a proposal"
+                )));
+            }
+            policy.set(&setting);
+        }
+
+        if policy.mode == WriterMode::Open && policy != WriterPolicy::default() {
+            return Err(Failure::Usage("an open log has no limits: add --writers limited".into()));
+        }
+        Ok(policy)
+    }
+}
+
+fn allowance(text: &str) -> Result<WriterSetting, String> {
+    let (who, size) = text.rsplit_once('=').ok_or("an allowance is written as strangers=256MiB")?;
+    let bytes =
+        parse_size(size).ok_or("a size is a whole number and a unit, such as 256MiB, up to 1024TiB")?;
+    Ok(match who {
+        "strangers" => WriterSetting::Strangers(bytes),
+        "federations" => WriterSetting::Federations(bytes),
+        id => WriterSetting::Federation(FederationId::new(id).map_err(|error| error.to_string())?, bytes),
+    })
+}
+
+fn parse_size(text: &str) -> Option<u64> {
+    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
+    let unit = if unit.is_empty() { "B" } else { unit.trim() };
+    let (_, factor) = UNITS.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(unit))?;
+    number.checked_mul(factor).filter(|bytes| *bytes <= MAX_BYTES)
+}
+
+/// Writes a size exactly, since people sign these words.
+fn size(bytes: u64) -> String {
+    let unit = UNITS.into_iter().find(|(_, factor)| bytes >= *factor && bytes.is_multiple_of(*factor));
+    let (name, factor) = unit.unwrap_or(("B", 1));
+    format!("{} {name}", bytes / factor)
+}
+
+/// Describes the terms of a log, beginning with their name.
+pub(crate) fn describe(policy: WriterPolicy) -> String {
+    let federations = size(policy.federations);
+    match policy.mode {
+        WriterMode::Open => {
+            "open: anyone who reaches a node can write without limit; see docs/going-public.md".into()
+        }
+        WriterMode::Limited => format!(
+            "limited: each known federation may write {federations} a day, and all strangers together {}{}",
+            size(policy.strangers),
+            if policy.free_text { "" } else { " without free text" }
+        ),
+        WriterMode::Known => {
+            format!("known: only federations with a seat or an admission may write, {federations} a day each")
+        }
+    }
+}
+
+/// Describes the effect of a proposal.
+pub(crate) fn settings_in_words(settings: &[WriterSetting]) -> String {
+    let words = settings.iter().map(|setting| match setting {
+        WriterSetting::Mode(WriterMode::Open) => "anyone may write, without limit".into(),
+        WriterSetting::Mode(WriterMode::Limited) => "strangers share one daily allowance".into(),
+        WriterSetting::Mode(WriterMode::Known) => "only known federations may write".into(),
+        WriterSetting::FreeText(true) => "strangers may log free text".into(),
+        WriterSetting::FreeText(false) => "strangers may log only digests".into(),
+        WriterSetting::Strangers(bytes) => format!("the strangers' allowance is {} a day", size(*bytes)),
+        WriterSetting::Federations(bytes) => {
+            format!("a known federation's allowance is {} a day", size(*bytes))
+        }
+        WriterSetting::Federation(id, bytes) => format!("the allowance of {id} is {} a day", size(*bytes)),
+    });
+    words.collect::<Vec<String>>().join("; ")
+}
+
+/// Asks a member for the terms in force. Followers and earlier programs don't tell.
+pub(crate) async fn fetch(client: &Client) -> Option<WriterPolicy> {
+    #[derive(Deserialize)]
+    struct Summary {
+        writers: WriterPolicy,
+    }
+    let body = client.get(&Query::Summary.path()).await.ok()?.success().ok()?;
+    serde_json::from_slice::<Summary>(&body).ok().map(|summary| summary.writers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_read_as_they_are_written() {
+        for bytes in [0, 1, 1000, 1024, 1025, 256 << 20, 3_000_000_000, MAX_BYTES] {
+            assert_eq!(parse_size(&size(bytes)), Some(bytes));
+        }
+        for wrong in ["", "MiB", "-1", "1.5GiB", "1M", "1025TiB", "99999999999TB"] {
+            assert_eq!(parse_size(wrong), None, "{wrong}");
+        }
+    }
+}
