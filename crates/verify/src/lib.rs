@@ -4,6 +4,7 @@
 // The examples need the feature `online`.
 #![cfg(any(not(doctest), feature = "online"))]
 
+mod account;
 mod advice;
 mod anchor;
 mod checksums;
@@ -60,6 +61,7 @@ mod tiles;
 #[doc(hidden)]
 mod withdrawal;
 
+pub use account::{Account, Author, Retraction, Size};
 pub use anchor::Anchor;
 pub use failure::Failure;
 pub use log::Log;
@@ -85,6 +87,7 @@ pub use jurat_trust::FederationId;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::{
+        account::json::AccountShown,
         advice::Advice,
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::{Statement, statement::Nature};
+use crate::{Account, Statement, account::{captioned, links::Links}, statement::Nature};
 
 /// The answer about a file: the first of these that applies.
 ///
@@ -38,7 +38,7 @@ pub enum Doubt {
     NoEvidence,
     /// The source failed, or may have left something out.
     Incomplete,
-    /// A finding of theirs no longer stands, which may be a thief's doing.
+    /// A finding of theirs no longer stands, which may be a thief's doing, or only a withdrawn statement links it to the file.
     VoidedFinding,
     /// Their last word about the file was erased.
     Erased,
@@ -89,6 +89,9 @@ pub(crate) struct Facts {
     pub(crate) has_pins: bool,
     /// Their statements, oldest first.
     pub(crate) theirs: Vec<(Statement, Fate)>,
+    pub(crate) links: Links,
+    /// Their findings about sizes that only a withdrawn statement links to the file, oldest first.
+    pub(crate) loose_findings: Vec<Statement>,
     /// Index of their last statement that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     pub(crate) strangers: usize,
@@ -115,12 +118,17 @@ impl Facts {
         self.with(fate).find(|statement| statement.nature == Nature::Finding)
     }
 
-    /// Returns the standing statement that vouches best for the file under its present name.
-    pub(crate) fn voucher(&self) -> Option<&Statement> {
-        self.with(Fate::Stands).min_by_key(|statement| (statement.is_renamed, !statement.is_plain()))
+    /// Returns the standing statement that vouches best for the file under its present name. Among equally good ones of
+    /// one author, that is the one with the current words.
+    pub(crate) fn voucher(&self, account: &Account) -> Option<&Statement> {
+        let rank = |statement: &Statement| (statement.is_renamed, !statement.is_plain());
+        let first = self.with(Fate::Stands).min_by_key(|statement| rank(statement))?;
+        let Some(author) = account.author_of(first) else { return Some(first) };
+        let equals = self.with(Fate::Stands).filter(|other| rank(other) == rank(first) && author.has(other));
+        captioned(equals).pop().or(Some(first))
     }
 
-    pub(crate) fn decide(&self) -> Decision {
+    pub(crate) fn decide(&self, account: &Account) -> Decision {
         let decision = |outcome, reason: &str, statement: Option<&Statement>| Decision {
             outcome,
             doubt: None,
@@ -128,7 +136,7 @@ impl Facts {
             statement: statement.cloned(),
         };
         // A statement that has to be read is never hidden behind a plain one.
-        let standing = self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher());
+        let standing = self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher(account));
 
         if let Some(fault) = &self.fault {
             return decision(Outcome::Invalid, fault, None);
@@ -164,13 +172,16 @@ impl Facts {
         let voided = self.finding(Fate::Stolen).or(self.finding(Fate::DoubtfullyWithdrawn)).map(|finding| {
             (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
         });
+        let loose = self.loose_findings.first().map(|finding| {
+            (Doubt::VoidedFinding, format!("a withdrawn statement links it to the finding in {finding}"))
+        });
         let erased =
             self.erased.filter(|erased| self.with(Fate::Stands).all(|statement| statement.index < *erased));
         let erased = erased.map(|index| {
             (Doubt::Erased, format!("entry {index}, the last word of a key that you trust, was erased"))
         });
 
-        let theirs = voided.into_iter().chain(erased).filter(|_| self.has_pins);
+        let theirs = voided.into_iter().chain(loose).chain(erased).filter(|_| self.has_pins);
         self.doubts.iter().cloned().chain(theirs).min_by_key(|(doubt, _)| *doubt)
     }
 }

@@ -12,8 +12,8 @@ use jurat_trust::{KeyBytes, KeyRole};
 use serde::Serialize;
 
 use crate::{
-    Failure, Log, Outcome, Statement, Verifier,
-    lookup::{Answers as _, Lookup},
+    Account, Author, Failure, Log, Outcome, Statement, Verifier,
+    lookup::{Answers, Lookup},
     outcome::Fate,
     source::SharedSource,
     tiles::{prove_failure, scan::each_entry},
@@ -52,11 +52,15 @@ pub struct SignedPhoto {
     pub origin: String,
     /// The size of the log from which the outcome is known.
     pub log_size: u64,
-    /// The outcome of the signer's statements of this photo. It says nothing about a copy.
+    /// The outcome of the author's statements of this photo. It says nothing about a copy.
     pub outcome: Outcome,
     /// The finding, the withdrawal or the doubt, for people.
     pub detail: Option<String>,
-    /// The latest of those statements that has words. Only standing ones count, unless none stands.
+    /// The account of the original.
+    pub account: Option<Account>,
+    /// The part of that account by the statement's author.
+    pub author: Option<Author>,
+    /// The statement with the author's last words. Only standing ones count, unless none stands.
     pub latest: Statement,
     /// The files in the statements that count, the latest first.
     pub files: Vec<PhotoFile>,
@@ -155,8 +159,14 @@ impl PhotoSource {
         };
         let verdict = judge.confirm(judge.verify_digest(name, &digest, receipt.as_bytes()), log, now);
 
+        // A possible thief's statement borrows no standing from a colleague's.
+        let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && *fate == Fate::Stolen);
+        let by_key = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key);
+        let author = by_key.filter(|_| !is_suspect).find_map(|(it, _)| verdict.account()?.author_of(it));
+        let is_own = |it: &Statement| author.map_or(it.attestor().key() == key, |author| author.has(it));
+
         // The original may be trusted for somebody else's statement, or for one with another hash or other files.
-        let mut own: Vec<_> = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key).collect();
+        let mut own: Vec<_> = verdict.theirs().iter().filter(|(it, _)| is_own(it)).collect();
         let photo_in = |it: &Statement| PhotoStatement::parse(it.attestation.payload());
         own.retain(|(it, _)| {
             photo_in(it).is_some_and(|it| it.pdq == photo.pdq && it.original.digest == digest)
@@ -168,7 +178,9 @@ impl PhotoSource {
             (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
             _ if !stands && has(Fate::Stolen) => (Outcome::Stolen, None),
             _ if !stands && has(Fate::Withdrawn) => {
-                (Outcome::Withdrawn, Some(lookup.withdrawal(&attestation).describe()))
+                let answers: &dyn Answers = lookup;
+let last = answers.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
+(Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))
             }
             (Outcome::Trusted, _) if !stands => {
                 (Outcome::Unchecked, Some("the statement is not one that counts".into()))
@@ -188,12 +200,20 @@ impl PhotoSource {
             let new: Vec<_> = described.files().filter(|file| !files.contains(file)).cloned().collect();
             files.extend(new);
         }
-        let latest = current.iter().find(|it| it.words().is_some()).map_or(current[0], |it| *it).clone();
+        let latest = current.iter().find(|it| it.words().is_some()).map_or(current[0], |it| *it);
+        // A correction may name only the original, without its hash.
+        let latest = match author.and_then(|author| author.current.as_ref()) {
+            Some(correction) if stands && latest.is_plain() => correction.clone(),
+            _ => latest.clone(),
+        };
+        // The hit has a date even at a source without receipts.
+        let latest = if latest.index == index { statement.clone() } else { latest };
 
         Ok(Some(SignedPhoto {
             federation: lookup.key(key).and_then(|record| Some(record.answer.federation?.id.to_string())),
             origin: lookup.log.checkpoint.origin().to_string(),
             log_size: lookup.size(),
+account: verdict.account().cloned(), author: author.cloned(),
             latest,
             files,
             photo,

@@ -15,6 +15,7 @@ use serde_json::value::RawValue;
 
 use crate::{
     Doubt, Outcome, PackScope, Question, Statement,
+    account::json::AccountShown,
     anchor::Rule,
     assessment::Holds,
     lookup::AttestorKey,
@@ -151,6 +152,8 @@ pub struct Conclusion {
     pub strangers: usize,
     /// The statement on which the outcome rests, or null. It may be one that only the log has.
     pub decisive: Option<Decisive>,
+    /// The file's [account](verifying.md#corrections). Null if it is invalid, and after its first 64 lines.
+    pub account: Option<AccountShown>,
 }
 
 /// The statement on which an outcome rests.

@@ -20,7 +20,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, UnixMillis};
 
 use crate::{
-    Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
+    Account, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
     growth::{BEFORE_COUNCIL, Early},
@@ -31,6 +31,9 @@ use crate::{
     statement::{shortened, system_time, unix_millis},
 };
 
+/// Maximum number of a file's reports that repeat its account, which grows with the number of reports.
+const MAX_ACCOUNTS: usize = 64;
+
 /// The verdict on a file or folder. Call [`trusted`](Self::trusted) for a yes or no.
 #[derive(Debug, Clone)]
 #[must_use = "a verdict may be that the file is forged"]
@@ -39,6 +42,7 @@ pub struct Verdict {
     /// The assessments that are reported, with the log's answers.
     lines: Vec<Assessment>,
     facts: Facts,
+    account: Account,
     decision: Decision,
     log_asked: bool,
     /// True if the answers are those of the file's pack.
@@ -218,7 +222,10 @@ impl Case {
         }
 
         let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
-        let (lines, decision) = (lines::sift(answered), facts.decide());
+        // The account asks its questions last, so that an unproven answer to one of them changes no outcome.
+        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()));
+        let decision = facts.decide(&account);
+        let lines = lines::sift(answered);
         let index = decision.statement.as_ref().map(Statement::index);
         let early = index
             .filter(|index| lines.iter().all(|line| line.report.index != Some(*index)))
@@ -229,6 +236,7 @@ impl Case {
             decision,
             early,
             facts,
+ account,
             log_asked: asked.is_some() && !is_by_pack,
             is_by_pack,
             as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
@@ -256,8 +264,11 @@ impl Case {
 impl Verdict {
     /// Returns the statement that vouches for the file, as `jurat verify --strict` demands: the outcome is trusted, the
     /// file has its signed name, and the statement is plain or of the [required type](Verifier::require_type).
+    ///
+    /// If its author has corrected the caption, this is the correction, with its own date. The [account](Self::account) has
+    /// the first date.
     pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
-        let Some(statement) = self.facts.voucher().filter(|_| self.outcome() == Outcome::Trusted) else {
+        let Some(statement) = self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted) else {
             return Err(NotTrusted::Outcome(self.outcome(), names::printable(self.reason())));
         };
         if statement.is_renamed {
@@ -267,6 +278,12 @@ impl Verdict {
             return Err(NotTrusted::NotPlain(shortened(statement.predicate_type())));
         }
         Ok(statement)
+    }
+
+    /// All that became of the file: its first date, its current words, its sizes, withdrawals and findings. A file that
+    /// is invalid has no account.
+    pub fn account(&self) -> Option<&Account> {
+        (self.outcome() != Outcome::Invalid).then_some(&self.account)
     }
 
     /// The file or folder.
@@ -323,7 +340,7 @@ impl Verdict {
     /// Returns the assessments that are reported, each with the file's outcome.
     pub fn lines(&self) -> Vec<Assessment> {
         let mut lines = self.lines.clone();
-        for line in &mut lines {
+        for (place, line) in lines.iter_mut().enumerate() {
             if let Some(early) = self.early.as_ref().filter(|_| line.report.is_absent) {
                 line.report.sole_operator = Some(early.operator.clone());
                 line.report.council_since = Some(early.council_since.clone());
@@ -337,6 +354,7 @@ impl Verdict {
                 not_asked: self.not_asked().to_vec(),
                 strangers: self.strangers(),
                 decisive: self.statement().map(Into::into),
+account: if place < MAX_ACCOUNTS { self.account().map(Into::into) } else { None },
             };
         }
         lines

@@ -26,7 +26,7 @@ pub(crate) struct Claim {
     pub index: u64,
     pub by: Vkey,
     pub subjects: Vec<Digest>,
-    reason: Option<String>,
+    pub reason: Option<String>,
 }
 
 impl Claim {

@@ -1,5 +1,7 @@
 //! The questions that a verdict puts to a log, which a node, a replay and a pack all answer.
 
+use std::collections::BTreeSet;
+
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
@@ -34,6 +36,11 @@ pub(crate) trait Answers {
     /// to read, the entries of `preferred` are fetched separately.
     fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>);
 
+    /// Returns false if this source was not made to answer about a subject. Only a pack has such a limit.
+    fn covers(&self, _subject: &Digest) -> bool {
+        true
+    }
+
     fn attestation(&self, index: u64) -> Result<Attestation, Failure>;
 
     /// Returns the stand-in at an index, if the entry is withheld or erased.
@@ -54,8 +61,12 @@ pub(crate) trait Answers {
 impl dyn Answers + '_ {
     /// Finds out whether the signer or their federation has withdrawn a statement.
     pub(crate) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
+        self.withdrawal_where(attestation, &|_| true)
+    }
+
+    fn withdrawal_where(&self, attestation: &Attestation, accept: &dyn Fn(u64) -> bool) -> Withdrawal {
         let unproven_before = self.keys().map(Keys::unproven);
-        let found = match self.find_withdrawal(attestation, &|_| true) {
+        let found = match self.find_withdrawal(attestation, accept) {
             Ok(found) => found,
             Err(failure) => return Withdrawal::unknown(failure.message()),
         };
@@ -90,6 +101,49 @@ impl dyn Answers + '_ {
             }
         }
         doubt.map_or(Ok(Withdrawal { status: Status::NotWithdrawn, ignored, ..Withdrawal::default() }), Err)
+    }
+
+    /// Returns the withdrawals of a statement that count and can be read, oldest first.
+    pub(crate) fn withdrawals(&self, attestation: &Attestation) -> Vec<Claim> {
+        let subject = withdrawal_subject(attestation);
+        let signer = attestation.attestor();
+        let counts = |index: &u64| {
+            self.judge_claim(*index, &subject, signer.key()).is_ok_and(|found| found.status == Status::Withdrawn)
+        };
+
+        let indexes = BTreeSet::from_iter(self.entries_about(&subject, Some(signer)).0);
+        let mut seen = BTreeSet::new();
+        let mut claims = Vec::new();
+        for index in indexes.into_iter().filter(counts) {
+            // Anyone can log a withdrawal again under another name, which must not make its reason the newest.
+            if let Ok(withdrawal) = self.attestation(index)
+                && seen.insert(withdrawal_subject(&withdrawal))
+            {
+                claims.extend(Claim::of(index, &withdrawal));
+            }
+        }
+        claims
+    }
+
+    /// Returns the newest withdrawal of any of these statements.
+    pub(crate) fn last_withdrawal<'a>(&self, all: impl Iterator<Item = &'a Attestation>) -> Option<Withdrawal> {
+        let each = all.filter_map(|attestation| Some((self.withdrawals(attestation).pop()?.index, attestation)));
+        let (last, attestation) = each.max_by_key(|(index, _)| *index)?;
+        Some(self.withdrawal_where(attestation, &|index| index == last))
+    }
+
+    /// Returns `None` if the key's standing is unknown. Dates a suspect statement as early as the source can prove.
+    pub(crate) fn may_be_by_thief(&self, statement: &mut Statement, anchor: &Anchor) -> Option<bool> {
+        let keys = self.keys()?;
+        let is_suspect = |statement: &Statement| {
+            let standing = keys.standing(statement.attestor().key(), statement.index, statement.logged_by)?;
+            Some(standing.signed_after_theft)
+        };
+        if !is_suspect(statement)? {
+            return Some(false);
+        }
+        statement.date(self.logged_by(statement, anchor));
+        is_suspect(statement)
     }
 
     /// Returns the effect of one entry on a statement.

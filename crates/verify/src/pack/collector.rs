@@ -6,6 +6,7 @@ use std::{
     sync::mpsc,
 };
 
+use jurat_api::internal::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
@@ -14,12 +15,13 @@ use jurat_log::{
 };
 use jurat_trust::KeyBytes;
 
-use super::{contents::Contents, linked::sizes_in, selection::Chosen};
+use super::{contents::Contents, linked::{FAR, NEAR, sizes_in}, selection::Chosen};
 use crate::{
     Anchor, Failure,
+    account::AuthorId,
     evidence::sidecar::MANIFEST_SUFFIX,
     files,
-    lookup::{Lookup, Node, Prover, Records},
+    lookup::{Answers as _, Lookup, Node, Prover, Records},
     manifest,
     source::SharedSource,
     statement::Nature,
@@ -123,7 +125,7 @@ impl<'a> Collector<'a> {
             validate_attestation(attestation)
                 .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
         };
-        let own: BTreeSet<String> = self.contents.evidence().map(|(name, _)| name).collect();
+        let own = self.evidence();
 
         let mut has_finding = false;
         for (size, signers) in std::mem::take(&mut self.sizes) {
@@ -136,8 +138,60 @@ impl<'a> Collector<'a> {
             has_finding |= findings.iter().any(|it| self.lookup.withdrawal(it).status != Status::Withdrawn);
         }
 
-        let mut room = MAX_UNSURE_ENTRIES;
-        for size in std::mem::take(&mut self.unsure_sizes) {
+        let unsure = std::mem::take(&mut self.unsure_sizes);
+        self.add_within(unsure, MAX_UNSURE_ENTRIES)?;
+        let near = self.evidence();
+        if !has_finding {
+            self.contents.linked.extend(near.difference(&own).map(|name| (name.clone(), NEAR)));
+        }
+
+        self.add_far_sizes()?;
+        let all = self.evidence();
+        self.contents.linked.extend(all.difference(&near).map(|name| (name.clone(), FAR)));
+        Ok(())
+    }
+
+    fn evidence(&self) -> BTreeSet<String> {
+        self.contents.evidence().map(|(name, _)| name).collect()
+    }
+
+    /// Adds the sizes in the other statements that an author has made about the original of a packed file.
+    fn add_far_sizes(&mut self) -> Result<(), Failure> {
+        let mut by_original: BTreeMap<Digest, Vec<(u64, Attestation, bool)>> = BTreeMap::new();
+        for (index, receipt) in &self.contents.receipts {
+            let Ok(receipt) = Receipt::parse(receipt) else { continue };
+            let Ok(attestation) = Attestation::from_envelope(receipt.extra()) else { continue };
+            let Some(photo) = PhotoStatement::parse(attestation.payload()) else { continue };
+            if self.contents.proofs.contains_key(&photo.original.digest) {
+                let is_near = photo.files().any(|file| self.seen.contains(&file.digest));
+                by_original.entry(photo.original.digest).or_default().push((*index, attestation, is_near));
+            }
+        }
+
+        let author = |it: &Attestation| AuthorId::of(it.attestor().key(), self.lookup.keys());
+        let mut sure = Vec::new();
+        let mut unsure = Vec::new();
+        for statements in by_original.values().filter(|all| all.iter().any(|(.., is_near)| !is_near)) {
+            let mut has_receipt: BTreeMap<AuthorId, bool> = BTreeMap::new();
+            for (index, near, _) in statements.iter().filter(|(.., is_near)| *is_near) {
+                *has_receipt.entry(author(near)).or_default() |= self.kept.contains_key(index);
+            }
+            let sizes = |wanted: bool| {
+                let all = statements.iter().map(|(_, attestation, _)| attestation);
+                sizes_in(all.filter(|it| has_receipt.get(&author(it)) == Some(&wanted)))
+            };
+            sure.extend(sizes(true));
+            unsure.extend(sizes(false));
+        }
+        unsure.retain(|size| !self.contents.proofs.contains_key(size));
+        unsure.truncate(MAX_UNSURE_SIZES * self.seen.len());
+        self.add_within(sure, u64::MAX)?;
+        self.add_within(unsure, MAX_UNSURE_ENTRIES)
+    }
+
+    /// Adds the statements about those sizes that fit into a number of entries.
+    fn add_within(&mut self, sizes: Vec<Digest>, mut room: u64) -> Result<(), Failure> {
+        for size in sizes {
             if self.contents.proofs.contains_key(&size) {
                 continue;
             }
@@ -146,10 +200,6 @@ impl<'a> Collector<'a> {
                 room = left;
                 self.add_with_withdrawals(&size)?;
             }
-        }
-        if !has_finding {
-            self.contents.linked =
-                self.contents.evidence().map(|(name, _)| name).filter(|name| !own.contains(name)).collect();
         }
         Ok(())
     }

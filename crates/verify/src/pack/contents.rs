@@ -1,7 +1,7 @@
 //! The layout of a pack inside its bag (`docs/formats.md`).
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     fs::File,
     io,
     path::Path,
@@ -42,8 +42,9 @@ pub struct Contents {
     /// Proofs of the records of standing. Packs of earlier releases, and of logs under earlier rules, have none.
     pub records: RecordProofs,
     pub history: Vec<u8>,
-    /// The paths of the receipts, stand-ins and proofs that are written to `bag-info.txt`, and not to the payload.
-    pub linked: BTreeSet<String>,
+    /// The paths of the receipts, stand-ins and proofs that are written to `bag-info.txt`, and not to the payload,
+    /// each with the label of its line.
+    pub linked: BTreeMap<String, &'static str>,
 }
 
 impl Contents {
@@ -121,8 +122,7 @@ impl Contents {
     /// Returns the lines for `bag-info.txt` that have the linked evidence.
     pub(super) fn linked_lines(&self) -> String {
         self.evidence()
-            .filter(|(name, _)| self.linked.contains(name))
-            .map(|(name, bytes)| to_line(&name, bytes))
+.filter_map(|(name, bytes)| Some(to_line(self.linked.get(&name)?, &name, bytes)))
             .collect()
     }
 
@@ -137,7 +137,7 @@ impl Contents {
                 bag.add(&packed, &file, file.metadata()?.len(), digest)?;
             }
         }
-        for (name, bytes) in self.evidence().filter(|(name, _)| !self.linked.contains(name)) {
+        for (name, bytes) in self.evidence().filter(|(name, _)| !self.linked.contains_key(name)) {
             bag.add_bytes(&name, bytes)?;
         }
         bag.add_bytes(HISTORY, &self.history)

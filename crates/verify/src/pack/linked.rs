@@ -12,7 +12,11 @@ use jurat_log::Attestation;
 
 use super::records::values_of;
 
-const LABEL: &str = "Jurat-Linked:";
+/// The label of evidence about a size that one statement names together with a packed file.
+pub(super) const NEAR: &str = "Jurat-Linked:";
+/// The label of evidence about a size that only shares the original. Readers that follow no such links would refuse it
+/// under the other label.
+pub(super) const FAR: &str = "Jurat-Related:";
 
 /// Returns the digests of all files in the photo statements among these, in their order and each once.
 pub(super) fn sizes_in<'a>(attestations: impl IntoIterator<Item = &'a Attestation>) -> Vec<Digest> {
@@ -23,8 +27,8 @@ pub(super) fn sizes_in<'a>(attestations: impl IntoIterator<Item = &'a Attestatio
 }
 
 /// Returns the line for a receipt, stand-in or proof with this path below `data/`.
-pub(super) fn to_line(name: &str, content: &[u8]) -> String {
-    format!("{LABEL} {name}:{}\n", BASE64.encode(content))
+pub(super) fn to_line(label: &str, name: &str, content: &[u8]) -> String {
+    format!("{label} {name}:{}\n", BASE64.encode(content))
 }
 
 /// Reads the evidence in a `bag-info.txt` by path, or returns `None` if a line is damaged.
@@ -33,5 +37,5 @@ pub fn parse_linked(info: &[u8]) -> Option<BTreeMap<String, Vec<u8>>> {
         let (name, content) = value.split_once(':')?;
         Some((name.into(), BASE64.decode(content.as_bytes()).ok()?))
     };
-    values_of(info, LABEL).into_iter().map(read).collect()
+    [NEAR, FAR].into_iter().flat_map(|label| values_of(info, label)).map(read).collect()
 }

@@ -89,6 +89,10 @@ impl Answers for Recording {
         }
     }
 
+    fn covers(&self, subject: &Digest) -> bool {
+        self.proven.contains(subject)
+    }
+
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
         match (self.entries.get(&index), self.redacted.get(&index)) {
             (Some(entry), _) => Ok(entry.attestation.clone()),

@@ -33,9 +33,36 @@ pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
         text += &format!("{digest}  {}\n", names::shown(name.as_ref()));
     }
 
+    let changes: String = verdicts.iter().map(changes).collect();
+    if !changes.is_empty() {
+        text += &format!("\nCORRECTIONS AND WITHDRAWALS\n{changes}");
+    }
+
     text += "\nSTATEMENTS\n";
     for assessment in verdicts.iter().flat_map(Verdict::lines) {
         text += &format!("\n{}", describe(&assessment));
+    }
+    text
+}
+
+/// Gives the account of each author who has replaced or withdrawn words about a file.
+fn changes(verdict: &Verdict) -> String {
+    let mut text = String::new();
+    for author in verdict.account().iter().flat_map(|account| &account.authors) {
+        if author.replaced.is_empty() && author.withdrawals.is_empty() {
+            continue;
+        }
+        text += &format!("\n{}\n", names::shown(verdict.path()));
+        match (&author.federation, &author.first_logged) {
+            (Some(federation), _) => text += &line("author", &format!("keys of {federation}")),
+            (None, Some(first)) => text += &line("author", &format!("the key {}", first.fingerprint())),
+            (None, None) => {}
+        }
+        if let Some(current) = &author.current {
+            text += &line("last words", &current.quotation());
+            text += &line("logged", &current.when());
+        }
+        text.extend(author.history(author.current.as_ref()).iter().map(|(label, value)| line(label, value)));
     }
     text
 }

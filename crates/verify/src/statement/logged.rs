@@ -1,6 +1,7 @@
 //! A statement in the log.
 
 use std::{
+    collections::BTreeMap,
     fmt,
     path::Path,
     time::{Duration, SystemTime, UNIX_EPOCH},
@@ -9,8 +10,9 @@ use std::{
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
+use serde_json::value::RawValue;
 
-use super::{Nature, PLAIN_TYPE, claim, is_renamed, shortened, signed_name};
+use super::{Nature, PLAIN_TYPE, claim, compact, is_renamed, shortened, signed_name};
 use crate::assessment::Assessment;
 
 /// Something that a key said about a file, and that the log contains. If a manifest lists the file, the name and the
@@ -23,6 +25,8 @@ pub struct Statement {
     pub(crate) is_renamed: bool,
     /// True if it endorses a private manifest.
     pub(crate) is_private: bool,
+    /// True if it endorses the manifest of a folder.
+    pub(crate) is_of_folder: bool,
     pub(crate) logged_by: Option<UnixMillis>,
     name: Option<String>,
     predicate_type: String,
@@ -60,6 +64,24 @@ impl Statement {
         self.nature == Nature::Plain
     }
 
+    /// Its caption as it was signed, if it is plain and has one that is not blank.
+    pub fn caption(&self) -> Option<String> {
+        let caption: String = serde_json::from_str(self.member("caption")?).ok()?;
+        (self.is_plain() && !caption.trim().is_empty()).then_some(caption)
+    }
+
+    /// Its words against the file, if it is a finding. Anything but a text is returned as JSON.
+    pub fn finding(&self) -> Option<String> {
+        let finding = self.member("finding")?;
+        Some(serde_json::from_str(finding).unwrap_or_else(|_| compact(finding)))
+    }
+
+    /// Returns the JSON of one member of the predicate.
+    fn member(&self, name: &str) -> Option<&str> {
+        let mut members: BTreeMap<String, &RawValue> = serde_json::from_str(self.predicate()?).ok()?;
+        members.remove(name).map(RawValue::get)
+    }
+
     /// The time by which it was logged, if a receipt proves one. A faulty minority of the council, the primary included,
     /// can't make it too early.
     pub fn no_later_than(&self) -> Option<SystemTime> {
@@ -81,7 +103,7 @@ impl Statement {
             attestation,
             nature: Nature::of(predicate_type, predicate),
             is_renamed: false,
-            is_private: false,
+            is_private: false, is_of_folder: false,
             logged_by: None,
             name: content
                 .and_then(|content| content.subjects().first())
@@ -123,6 +145,7 @@ impl Statement {
             nature: holds.claim,
             is_renamed: report.renamed,
             is_private: report.manifest.as_ref().is_some_and(|manifest| manifest.private),
+is_of_folder: report.manifest.as_ref().is_some_and(|manifest| manifest.folder),
             logged_by: holds.logged_by(),
             name: name.clone(),
             predicate_type: predicate_type.into(),
@@ -135,6 +158,11 @@ impl Statement {
         Self { index: other.index, attestation: other.attestation, logged_by: None, ..self.clone() }
     }
 
+    /// Returns the time by which it was logged, in RFC 3339.
+    pub(crate) fn date_text(&self) -> Option<String> {
+        self.logged_by.map(|time| rfc3339_seconds(time.0 / 1000))
+    }
+
     /// Keeps the earlier of two proven times.
     pub(crate) fn date(&mut self, time: Option<UnixMillis>) {
         self.logged_by = self.logged_by.into_iter().chain(time).min();
@@ -145,8 +173,8 @@ impl Statement {
 impl fmt::Display for Statement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "entry {}", self.index)?;
-        if let Some(time) = self.logged_by {
-            write!(f, ", no later than {},", rfc3339_seconds(time.0 / 1000))?;
+        if let Some(time) = self.date_text() {
+            write!(f, ", no later than {time},")?;
         }
         write!(f, " by {}", shortened(self.attestor().name().as_str()))?;
         if let Some(name) = self.name() {

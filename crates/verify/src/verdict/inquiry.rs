@@ -13,6 +13,7 @@ use jurat_trust::KeyBytes;
 use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
     Doubt, Failure, Question, Statement,
+    account::{AuthorId, links::{Link, Tie}},
     advice::Advice,
     assessment::Assessment,
     lookup::{Answers, Keys, MAX_LISTED},
@@ -31,6 +32,10 @@ struct Inquiry<'a> {
     /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
     candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
     strangers: BTreeSet<Digest>,
+    /// The candidates that are findings about a loosely tied size.
+    loose: BTreeSet<Digest>,
+    /// The photo statements that were found under an original, by the subject of their withdrawal.
+    far_links: BTreeSet<Digest>,
     /// The signers of the receipts at hand.
     signers: BTreeSet<KeyBytes>,
     /// The entries that were considered.
@@ -61,6 +66,7 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
         facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
+loose: BTreeSet::new(), far_links: BTreeSet::new(),
         signers: BTreeSet::new(),
         read: BTreeSet::new(),
         is_searched: false,
@@ -73,6 +79,9 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
     }
     if let Some(asked) = asked.filter(|_| inquiry.facts.fault.is_none()) {
         inquiry.read_log(asked);
+    }
+    if inquiry.answers.is_none() {
+        inquiry.add_near_links();
     }
     inquiry.finish()
 }
@@ -184,13 +193,42 @@ impl Inquiry<'_> {
         for manifest in &self.case.unread_manifests {
             self.read_list(answers, manifest, About::Part, None, &at_hand);
         }
-        let sizes = self.other_sizes(answers);
-        for part in parts.into_iter().chain(sizes) {
-            // A source that fails would do so for each of thousands of files.
-            if !self.read_list(answers, &part, About::Part, preferred.as_ref(), &at_hand) {
-                break;
+        self.add_near_links();
+        if self.read_parts(answers, &parts, preferred.as_ref(), &at_hand) {
+            self.read_sizes(answers, preferred.as_ref(), &at_hand);
+        }
+    }
+
+    /// Reads the findings about the photo's other sizes.
+    fn read_sizes(&mut self, answers: &dyn Answers, preferred: Option<&Vkey>, at_hand: &BTreeSet<u64>) {
+        let in_every_pack = self.facts.links.digests(Tie::Firm);
+        let mut asked = BTreeSet::from_iter(self.case.digest);
+        // Each strength takes two passes, since the list about an original may show further sizes.
+        for tie in [Tie::Firm, Tie::Firm, Tie::Loose, Tie::Loose] {
+            let mut sizes = self.facts.links.digests(tie);
+            sizes.retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
+
+            let known: BTreeSet<_> = self.candidates.keys().copied().collect();
+            let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
+            if tie == Tie::Loose {
+                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(id)));
+            }
+            if !is_complete {
+                return;
             }
         }
+    }
+
+    /// Reads the findings about other files. Returns false at the first gap, since a source that fails would do so for each
+    /// of thousands of files.
+    fn read_parts(
+        &mut self,
+        answers: &dyn Answers,
+        parts: &BTreeSet<Digest>,
+        preferred: Option<&Vkey>,
+        at_hand: &BTreeSet<u64>,
+    ) -> bool {
+        parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
     }
 
     /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
@@ -212,24 +250,51 @@ impl Inquiry<'_> {
         gap.is_none()
     }
 
-    /// Returns the other files in their standing photo statements. Only findings about these count, so links never chain.
-    fn other_sizes(&mut self, answers: &dyn Answers) -> BTreeSet<Digest> {
-        let mut sizes = BTreeSet::new();
+    /// Notes the photo statements that name the file.
+    fn add_near_links(&mut self) {
         let mut candidates = std::mem::take(&mut self.candidates);
         for (statement, withdrawal) in candidates.values_mut() {
             if let Some(photo) = PhotoStatement::parse(statement.attestation.payload())
-                && self.case.verifier.trusts(&statement.attestor().key().into(), statement.index, self.keys)
+                && let Some(link) = self.link(statement, photo, withdrawal)
             {
-                let known =
-                    withdrawal.get_or_insert_with(|| answers.withdrawal(&statement.attestation)).clone();
-                if self.fate(statement, Some(known)) == Fate::Stands {
-                    sizes.extend(photo.digests());
-                }
+                self.facts.links.add_near(link);
             }
         }
         self.candidates = candidates;
-        sizes.retain(|size| Some(*size) != self.case.digest);
-        sizes
+    }
+
+    /// Notes a statement about another size, if it is a photo statement with the file's original.
+    fn add_far_link(&mut self, mut statement: Statement, size: &Digest) {
+        let id = withdrawal_subject(&statement.attestation);
+        if self.facts.links.has_original(size)
+            && let Some(photo) = PhotoStatement::parse(statement.attestation.payload())
+            && photo.original.digest == *size
+            && !self.candidates.contains_key(&id)
+            && statement.attestation.verify_signature().is_ok()
+            && self.far_links.insert(id)
+            && let Some(link) = self.link(&mut statement, photo, &mut None)
+        {
+            self.facts.links.add_far(link);
+        }
+    }
+
+    /// Returns `None` for the statement of a stranger or a possible thief. Fills in its withdrawal.
+    fn link(
+        &self,
+        statement: &mut Statement,
+        photo: PhotoStatement,
+        withdrawal: &mut Option<Withdrawal>,
+    ) -> Option<Link> {
+        let key = *statement.attestor().key();
+        let is_trusted = self.case.verifier.trusts(&(&key).into(), statement.index, self.keys);
+        if !is_trusted || self.may_be_by_thief(statement) == Some(true) {
+            return None;
+        }
+        if withdrawal.is_none() {
+            *withdrawal = self.answers.map(|answers| answers.withdrawal(&statement.attestation));
+        }
+        let stands = withdrawal.as_ref().is_none_or(|withdrawal| withdrawal.status != Status::Withdrawn);
+        Some(Link { index: statement.index, author: AuthorId::of(&key, self.keys), photo, stands })
     }
 
     /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.
@@ -314,7 +379,11 @@ impl Inquiry<'_> {
                 claim.repeated_by(statement)
             }
             // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
-            About::Manifest(_) | About::Part => return Ok(()),
+            About::Manifest(_) => return Ok(()),
+About::Part => {
+    self.add_far_link(statement, subject);
+    return Ok(());
+}
         };
         if !self.is_candidate(&statement) || statement.attestation.verify_signature().is_ok() {
             self.add(statement, None);
@@ -330,7 +399,7 @@ impl Inquiry<'_> {
         }
 
         self.facts.strangers = self.strangers.len();
-        for (mut statement, withdrawal) in std::mem::take(&mut self.candidates).into_values() {
+        for (id, (mut statement, withdrawal)) in std::mem::take(&mut self.candidates) {
             let (index, kind) = (statement.index, statement.predicate_type());
             let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);
             let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
@@ -346,9 +415,14 @@ impl Inquiry<'_> {
                 self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
-                self.facts.theirs.push((statement, fate));
+                if !self.loose.contains(&id) {
+self.facts.theirs.push((statement, fate));
+} else if fate != Fate::Withdrawn {
+self.facts.loose_findings.push(statement);
+}
             }
         }
+self.facts.loose_findings.sort_by_key(Statement::index);
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
 
         // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
@@ -376,6 +450,7 @@ impl Inquiry<'_> {
     }
 
     fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> Fate {
+        self.date(statement);
         let withdrawal = withdrawal.or_else(|| Some(self.answers?.withdrawal(&statement.attestation)));
         match withdrawal.as_ref().map(|withdrawal| (withdrawal.status, withdrawal)) {
             Some((Status::Withdrawn, _))
@@ -390,18 +465,15 @@ impl Inquiry<'_> {
         if self.may_be_by_thief(statement) == Some(true) { Fate::Stolen } else { Fate::Stands }
     }
 
-    /// Returns `None` if the key's standing is unknown. Dates the statement as early as the source can prove.
-    fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
-        let keys = self.keys?;
-        let is_suspect = |statement: &Statement| {
-            let standing = keys.standing(statement.attestor().key(), statement.index, statement.logged_by)?;
-            Some(standing.signed_after_theft)
-        };
-        if statement.logged_by.is_none() || is_suspect(statement)? {
-            let time = self.answers?.logged_by(statement, &self.case.verifier.anchor);
-            statement.date(time);
+    /// Dates a statement that has no receipt at hand.
+    fn date(&self, statement: &mut Statement) {
+        if let (Some(answers), None) = (self.answers, statement.logged_by) {
+            statement.date(answers.logged_by(statement, &self.case.verifier.anchor));
         }
-        is_suspect(statement)
+    }
+
+    fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
+        self.answers?.may_be_by_thief(statement, &self.case.verifier.anchor)
     }
 
     /// Returns true if a finding has a withdrawal that no thief or leaver can have made. A pack without records of keys
@@ -413,6 +485,7 @@ impl Inquiry<'_> {
         let is_clean = |index| {
             let Ok(attestation) = answers.attestation(index) else { return false };
             let mut withdrawal = Statement::of_entry(index, attestation);
+self.date(&mut withdrawal);
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
             let has_authority = withdrawal.attestor().key() == finding.attestor().key() || was_enrolled;
             has_authority

@@ -75,7 +75,8 @@ impl Verdict {
         found
     }
 
-    /// Says for people who withdrew a receipt's statement, and why, if that is the outcome.
+    /// Says for people who withdrew a receipt's statement, and why, if that is the outcome. The
+    /// [account](Self::account) has all reasons, and needs no receipt.
     pub fn withdrawal(&self) -> Option<String> {
         let index = self.statement().filter(|_| self.outcome() == Outcome::Withdrawn)?.index();
         let line = self.lines.iter().find(|line| line.report.index == Some(index))?;
@@ -86,7 +87,7 @@ impl Verdict {
     /// The facts that a reader should know beside the outcome, for people.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
-        let shown = self.facts.voucher().cloned().or_else(|| self.statements_at_hand().into_iter().next());
+        let shown = self.facts.voucher(&self.account).cloned().or_else(|| self.statements_at_hand().into_iter().next());
         if let Some(renamed) = shown.filter(|statement| statement.is_renamed) {
             let name = shortened(renamed.name().unwrap_or_default());
             warnings.push(format!("the file was attested under another name: {name}"));
@@ -94,10 +95,9 @@ impl Verdict {
         if let Some(finding) = self.finding().filter(|_| self.outcome() != Outcome::Disputed) {
             warnings.push(format!("its signer logged a finding: {finding}"));
         }
-        // The first statement has the earliest date, but a later one may correct its words.
+        // The deciding statement doesn't have the last word if that is another author's, or vouches less well.
         if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
-            && let Some(last) =
-                self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
+            && let Some(last) = self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
             && let Some(words) = last.words().filter(|words| decisive.words().as_ref() != Some(words))
         {
             warnings.push(format!("a later statement stands too: entry {} says {words}", last.index));

@@ -1,0 +1,148 @@
+//! An account as `--json` prints it.
+
+use jurat_trust::FederationId;
+use serde::Serialize;
+
+use super::{Account, Author, Retraction, Size};
+use crate::Statement;
+
+/// All that became of a file.
+#[derive(Debug, Clone, Serialize)]
+pub struct AccountShown {
+    /// False if the log was not searched, so that it may have later words.
+    corrections_asked: bool,
+    /// Those who vouched for the file, in the order of their first statements.
+    authors: Vec<AuthorShown>,
+    /// The standing findings about any size, newest first.
+    findings: Vec<WordsShown>,
+    /// The findings that a thief may have voided, or that only a withdrawn statement links to the file.
+    doubtful_findings: Vec<WordsShown>,
+}
+
+/// The statements of one federation, or of one key.
+#[derive(Debug, Clone, Serialize)]
+struct AuthorShown {
+    /// The federation that the log proves to hold the keys, or null.
+    federation: Option<FederationId>,
+    /// False if you trust nobody. The account then covers the signers of the receipts.
+    trusted: bool,
+    /// The author's earliest date for the file, which doesn't hold for later words; null if a thief may have signed all.
+    first_logged: Option<FirstLogged>,
+    /// The last standing statement with a caption, or null.
+    current: Option<WordsShown>,
+    /// The earlier standing statements with another caption, newest first.
+    replaced: Vec<WordsShown>,
+    /// Each reason for which a statement was withdrawn, newest first.
+    withdrawals: Vec<RetractionShown>,
+    /// The files in the author's photo statements with the same original.
+    sizes: Vec<SizeShown>,
+}
+
+/// The earliest proof of a file.
+#[derive(Debug, Clone, Serialize)]
+struct FirstLogged {
+    /// The entry's place in the log.
+    index: u64,
+    /// The time by which it was logged, or null.
+    no_later_than: Option<String>,
+}
+
+/// A statement's words, with their own date and signer.
+#[derive(Debug, Clone, Serialize)]
+struct WordsShown {
+    /// The statement's place in the log.
+    index: u64,
+    /// Its signer's vkey.
+    attestor: String,
+    /// The time by which it was logged, or null.
+    no_later_than: Option<String>,
+    /// Its caption if it is plain, or null.
+    caption: Option<String>,
+    /// Its finding, or null.
+    finding: Option<String>,
+}
+
+/// The withdrawals that give one reason.
+#[derive(Debug, Clone, Serialize)]
+struct RetractionShown {
+    /// The reason, or null.
+    reason: Option<String>,
+    /// The place of the newest such withdrawal in the log.
+    index: u64,
+    /// The vkeys that withdrew, newest first.
+    by: Vec<String>,
+    /// The statements that they took back, newest first.
+    statements: Vec<WordsShown>,
+}
+
+/// One file of a photo.
+#[derive(Debug, Clone, Serialize)]
+struct SizeShown {
+    /// Its digest, as 64 hex digits.
+    sha256: String,
+    /// Its signed name, or null.
+    name: Option<String>,
+    /// Its address, or null.
+    url: Option<String>,
+    /// False if only a withdrawn statement links it to the file.
+    stands: bool,
+}
+
+fn all<'a, T, Shown: From<&'a T>>(items: &'a [T]) -> Vec<Shown> {
+    items.iter().map(Shown::from).collect()
+}
+
+impl From<&Account> for AccountShown {
+    fn from(account: &Account) -> Self {
+        Self {
+            corrections_asked: account.corrections_asked,
+            authors: all(&account.authors),
+            findings: all(&account.findings),
+            doubtful_findings: all(&account.doubtful_findings),
+        }
+    }
+}
+
+impl From<&Author> for AuthorShown {
+    fn from(author: &Author) -> Self {
+        let date = |first: &Statement| FirstLogged { index: first.index, no_later_than: first.date_text() };
+        Self {
+            federation: author.federation.clone(),
+            trusted: author.is_trusted,
+            first_logged: author.first_logged.as_ref().map(date),
+            current: author.current.as_ref().map(Into::into),
+            replaced: all(&author.replaced),
+            withdrawals: all(&author.withdrawals),
+            sizes: all(&author.sizes),
+        }
+    }
+}
+
+impl From<&Statement> for WordsShown {
+    fn from(statement: &Statement) -> Self {
+        Self {
+            index: statement.index,
+            attestor: statement.attestor().to_string(),
+            no_later_than: statement.date_text(),
+            caption: statement.caption(),
+            finding: statement.finding(),
+        }
+    }
+}
+
+impl From<&Retraction> for RetractionShown {
+    fn from(retraction: &Retraction) -> Self {
+        Self {
+            reason: retraction.reason.clone(),
+            index: retraction.index,
+            by: retraction.by.iter().map(ToString::to_string).collect(),
+            statements: all(&retraction.statements),
+        }
+    }
+}
+
+impl From<&Size> for SizeShown {
+    fn from(size: &Size) -> Self {
+        Self { sha256: size.digest.to_string(), name: size.name.clone(), url: size.url.clone(), stands: size.stands }
+    }
+}
