@@ -52,6 +52,6 @@ fn the_page_on_verifying_works() {
     for section in ["Checking a file", "When the council changes", "In scripts", "Withdrawing a statement"] {
         guide.follow(section);
     }
-    assert!(guide.follow("Searching the log").contains("The caption names the wrong day"));
+    assert!(guide.follow("Searching the log").contains("The scene was staged"));
     guide.follow("Proving that nobody attested a file");
 }

@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod corrections;
+
 use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},
@@ -232,7 +234,7 @@ fn all_sizes_share_one_fate() {
     assert_eq!(desk.similar("a-s.png")[0]["outcome"], "disputed");
     desk.run("withdraw a.png.jurat --reason wrong").success();
     desk.refuses("withdraw a.png --reason wrong", 0, "a former size");
-    assert_eq!(desk.outcome("a-s.png --online"), "trusted");
+    assert_eq!(desk.outcome("a-s.png --online"), "unchecked");
 
     // A caption keeps the sizes even without receipts, until the photo is withdrawn.
     desk.run("attest b-s.png").success();

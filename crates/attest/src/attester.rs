@@ -6,14 +6,14 @@ use std::{
 };
 
 use jurat_log::{Attestation, Receipt};
-use jurat_verify::internal::checkpoint;
+use jurat_verify::{FederationId, internal::checkpoint};
 
 use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
     manifests,
-    photo::earlier::{standing_photo, subjects_of},
+    photo::inheritance::Lineage,
     place::{Kept, Place},
-    standing::{LogView, Repetition, Repetitions},
+    standing::{LogView, Repetition, Repetitions, retractions::forewarnings},
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -46,6 +46,16 @@ impl Attester {
     /// Creates an attester. Nothing is sent yet.
     pub const fn new(signer: Signer, council: Council) -> Self {
         Self { signer, council }
+    }
+
+    /// Asks the log which federation has enrolled the key. Readers of a federation count only what a key logs after its
+    /// enrolment, so check this before a new editor's first statement.
+    pub fn federation(&self) -> Result<Option<FederationId>, Failure> {
+        let log = self.council.check(Some(&self.signer))?;
+        if !log.had(0) {
+            return Ok(None);
+        }
+        LogView::open(&self.council, log.anchor.as_ref())?.federation_of(self.signer.vkey()?)
     }
 
     /// Attests a file, or a folder if the claim has a manifest, and saves the evidence beside it. No other receipt or
@@ -99,14 +109,22 @@ impl Attester {
 
         let log = self.council.check(Some(&self.signer))?;
         // An empty log can't be opened, and has no earlier statement.
-        if manifest.is_none()
-            && claim.keeps_photo()
-            && let Ok(view) = LogView::open(&self.council, log.anchor.as_ref())
-            && let Some(earlier) = standing_photo(&view, self.signer.vkey()?, digest, None)
-            && let Some(subjects) = subjects_of(&earlier)
-        {
-            attestation =
-                self.signer.sign_subjects(&subjects, &claim.predicate_type, claim.predicate.as_deref())?;
+        if claim.vouches_in_public() && log.had(0) {
+            let view = LogView::open(&self.council, log.anchor.as_ref());
+            if claim.keeps_photo()
+                && let Ok(view) = &view
+            {
+                let inherited = Lineage::of(view, self.signer.vkey()?, file, digest).inherit(claim);
+                if let Some(subjects) = inherited.subjects() {
+                    attestation = self.signer.sign_subjects(
+                        &subjects,
+                        &claim.predicate_type,
+                        claim.predicate.as_deref(),
+                    )?;
+                }
+                warnings.extend(inherited.warnings);
+            }
+            warnings.extend(forewarnings(view.as_ref(), file, &attestation));
         }
         let logged = self.council.submit(&attestation, &log)?;
 

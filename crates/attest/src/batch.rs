@@ -34,6 +34,8 @@ use crate::{
 ///
 /// It sends hundreds of statements in a request, and a file that fails does not stop the others. Its messages name the
 /// options in [`Files`] by the command's flags.
+///
+/// Unless it names one file alone, it [skips](Warning::Skipped) the files that the signer or their federation has withdrawn.
 #[must_use = "nothing is attested until this is submitted"]
 pub struct Batch<'a> {
     rounds: Rounds<'a>,

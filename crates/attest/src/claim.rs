@@ -8,7 +8,9 @@ use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use crate::{Failure, Photo, Signer, Warning, checksums, files, manifest, names, secrets};
+use crate::{
+    Failure, Photo, Signer, Warning, checksums, files, manifest, names, secrets, standing::caption_in,
+};
 
 /// Your claim about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
 #[derive(Debug, Clone)]
@@ -44,8 +46,8 @@ impl Claim {
         }
     }
 
-    /// Vouches for a file, with words that readers see beside the verdict. If your standing statement about the file is
-    /// that of a [photo](Self::photo), the new one keeps its hash and renditions.
+    /// Vouches for a file, with words that readers see beside the verdict. They replace the earlier caption of your key,
+    /// or of a colleague in your federation. If the file is any size of a [photo](Self::photo), they cover all its sizes.
     pub fn caption(text: &str) -> Self {
         Self::saying("the caption", json!({ "caption": text }).to_string())
     }
@@ -139,6 +141,16 @@ impl Claim {
 
     fn nature(&self) -> Nature {
         Nature::of(&self.predicate_type, self.predicate.as_deref())
+    }
+
+    /// Returns true if the claim is plain, and has a caption.
+    pub(crate) fn has_caption(&self) -> bool {
+        self.nature() == Nature::Plain && self.predicate.as_deref().and_then(caption_in).is_some()
+    }
+
+    /// Returns true if the claim publishes a file's digest, and can make the file trusted.
+    pub(crate) fn vouches_in_public(&self) -> bool {
+        !self.has_manifest() && self.nature() != Nature::Finding
     }
 
     /// Returns true if the claim takes over the hash and renditions of an earlier photo statement.

@@ -1,6 +1,7 @@
 //! Photos: one statement for all sizes of a picture, with the hash by which readers find its copies.
 
 pub(crate) mod earlier;
+pub(crate) mod inheritance;
 
 use std::{
     path::{Path, PathBuf},

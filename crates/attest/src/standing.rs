@@ -1,12 +1,15 @@
 //! The present state of statements that were logged earlier: whether they were withdrawn or corrected.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+pub(crate) mod authorship;
+pub(crate) mod retractions;
+
+use std::{collections::BTreeSet, iter::once_with, path::PathBuf, sync::Arc};
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, Origin, Subject, validate_attestation};
+use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
 use jurat_verify::{
     Location, Source,
-    internal::{Lookup, Node, Status, statement::Nature},
+    internal::{EntryList, Lookup, Node, Status, statement::Nature},
 };
 use serde::Deserialize;
 
@@ -19,6 +22,8 @@ const MAX_LOOKUPS: usize = 32;
 pub(crate) struct LogView {
     pub(crate) source: Arc<dyn Source>,
     lookup: Lookup,
+    /// The anchor under which the log proves keys and dates.
+    anchor: Option<Anchor>,
 }
 
 /// A statement that only vouches for files, with at most a caption.
@@ -28,11 +33,18 @@ pub(crate) struct Plain {
     pub(crate) caption: Option<String>,
 }
 
-/// A plain statement in the log.
+/// A statement in the log, with its caption if it is plain.
 pub(crate) struct Found {
     pub(crate) index: u64,
     pub(crate) attestation: Attestation,
     pub(crate) caption: Option<String>,
+}
+
+impl Found {
+    pub(crate) fn nature(&self) -> Nature {
+        let statement = validate_attestation(&self.attestation);
+        statement.map_or(Nature::Other, |it| Nature::of(it.predicate_type(), it.predicate()))
+    }
 }
 
 impl Plain {
@@ -46,6 +58,12 @@ impl Plain {
     }
 }
 
+/// Returns the digests of a statement's files.
+pub(crate) fn digests_in(attestation: &Attestation) -> Vec<Digest> {
+    let statement = validate_attestation(attestation);
+    statement.map(|it| it.subjects().iter().filter_map(Subject::sha256).collect()).unwrap_or_default()
+}
+
 pub(crate) fn caption_in(predicate: &str) -> Option<String> {
     #[derive(Deserialize)]
     struct Predicate {
@@ -57,12 +75,18 @@ pub(crate) fn caption_in(predicate: &str) -> Option<String> {
 impl LogView {
     pub(crate) fn open(council: &Council, anchor: Option<&Anchor>) -> Result<Self, Failure> {
         let source: Arc<dyn Source> = Arc::new(Location::new(council.client.nodes())?);
-        let lookup = match Lookup::open(source.clone(), anchor) {
-            // A policy that demands outside witnesses may refuse the latest checkpoint, which still shows withdrawals.
-            Err(_) if anchor.is_some() => Lookup::open(source.clone(), None),
-            opened => opened,
+        let open = |anchor: Option<Anchor>| {
+            Ok(Self {
+                lookup: Lookup::open(source.clone(), anchor.as_ref())?,
+                source: source.clone(),
+                anchor,
+            })
         };
-        Ok(Self { lookup: lookup?, source })
+        // Only an anchor proves whose a key is, so the node's history stands in for one that is missing. It also does for a
+        // policy that demands outside witnesses, and so refuses the latest checkpoint.
+        let mut anchors =
+            anchor.cloned().into_iter().chain(once_with(|| council.history().map(Anchor::from)).flatten());
+        anchors.find_map(|anchor| open(Some(anchor)).ok()).map_or_else(|| open(None), Ok)
     }
 
     pub(crate) fn origin(&self) -> &Origin {
@@ -81,8 +105,21 @@ impl LogView {
     /// Returns a key's plain statements about a digest, oldest first, and the reason if some may be missing. The node
     /// learns the digest.
     pub(crate) fn plain_statements(&self, digest: &Digest, signer: &Vkey) -> (Vec<Found>, Option<Failure>) {
-        let node = Node::new(self.source.clone());
-        let list = match node.entries_about(digest, Some(signer), &self.lookup.log.checkpoint) {
+        let (mut found, gap) = self.statements(digest, signer);
+        found.retain(|it| {
+            it.attestation.attestor().key() == signer.key() && Plain::of(&it.attestation).is_some()
+        });
+        (found, gap)
+    }
+
+    fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
+        Node::new(self.source.clone()).entries_about(digest, preferred, &self.lookup.log.checkpoint)
+    }
+
+    /// Returns anybody's statements about a digest, each at its first index, and the reason if some may be missing. Those
+    /// of `preferred` are found even in a list that is too long to read.
+    fn statements(&self, digest: &Digest, preferred: &Vkey) -> (Vec<Found>, Option<Failure>) {
+        let list = match self.list(digest, Some(preferred)) {
             Ok(list) => list,
             Err(failure) => return (Vec::new(), Some(failure)),
         };
@@ -90,30 +127,27 @@ impl LogView {
         let mut gap = (!list.is_complete).then(|| Failure::unreachable("the node's list is incomplete"));
         let mut found = Vec::new();
         for index in BTreeSet::from_iter(list.indexes) {
-            match self.plain_statement_at(index, digest, signer) {
+            match self.statement_at(index, digest) {
                 Ok(statement) => found.extend(statement),
                 Err(failure) => gap = Some(failure),
             }
         }
+        let mut seen = BTreeSet::new();
+        found.retain(|it| seen.insert(withdrawal_subject(&it.attestation)));
         (found, gap)
     }
 
-    fn plain_statement_at(
-        &self,
-        index: u64,
-        digest: &Digest,
-        signer: &Vkey,
-    ) -> Result<Option<Found>, Failure> {
+    fn statement_at(&self, index: u64, digest: &Digest) -> Result<Option<Found>, Failure> {
         let is_erased = self.lookup.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some());
         if is_erased {
             return Ok(None);
         }
         let attestation = self.lookup.attestation(index)?;
-        if attestation.attestor().key() != signer.key() || attestation.verify_signature().is_err() {
+        if !digests_in(&attestation).contains(digest) || attestation.verify_signature().is_err() {
             return Ok(None);
         }
-        let plain = Plain::of(&attestation).filter(|plain| plain.digests.contains(digest));
-        Ok(plain.map(|Plain { caption, .. }| Found { index, attestation, caption }))
+        let caption = Plain::of(&attestation).and_then(|plain| plain.caption);
+        Ok(Some(Found { index, attestation, caption }))
     }
 
     /// Returns the reason why a repeated statement doesn't count as a new one would.
@@ -135,16 +169,16 @@ impl LogView {
         Ok(was_enrolled_later.then_some(Warning::BeforeEnrolment { file }))
     }
 
-    /// Returns the place of the signer's latest standing caption for a file, if it is later than a statement and differs.
+    /// Returns the place of the author's current caption for a file, if it is later than a statement and differs.
     fn correction_of(&self, index: u64, attestation: &Attestation) -> Result<Option<u64>, Failure> {
         let Some(Plain { digests, caption }) = Plain::of(attestation) else { return Ok(None) };
         let Some(digest) = digests.first() else { return Ok(None) };
-        let (all, gap) = self.plain_statements(digest, attestation.attestor());
-
-        let later_captions = all.iter().filter(|other| other.index > index && other.caption.is_some());
-        match later_captions.rev().find(|other| !self.is_withdrawn(&other.attestation)) {
-            Some(latest) if latest.caption != caption => Ok(Some(latest.index)),
-            _ => gap.map_or(Ok(None), Err),
+        let authorship = self.authorship(digest, attestation.attestor());
+        let has_words = |other: &&Found| other.caption.as_ref().is_some_and(|words| !words.trim().is_empty());
+        let current = authorship.standing().rfind(has_words);
+        match current {
+            Some(current) if current.index > index && current.caption != caption => Ok(Some(current.index)),
+            _ => authorship.gap.map_or(Ok(None), Err),
         }
     }
 }

@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
-use crate::{Digest, names::shown};
+use jurat_verify::internal::statement::shortened;
+
+use crate::{Digest, FederationId, Vkey, names::shown};
 
 /// Something unexpected that did not stop the work. It prints as one line for people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -18,10 +20,10 @@ pub enum Warning {
         /// The file that the statement is about.
         file: PathBuf,
     },
-    /// The same statement was logged before, and its signer has given the file another caption since.
+    /// The same statement was logged before, and its signer or a colleague has given the file another caption since.
     #[error(
-        "{}: this statement stays corrected by the caption in entry {by}; to go back, withdraw that entry by its receipt",
-        shown(file)
+        "{}: this statement stays corrected by the caption in entry {by}; to go back, withdraw that entry by its receipt: {}",
+        shown(file), how_to_withdraw(*by)
     )]
     #[non_exhaustive]
     Corrected {
@@ -161,7 +163,7 @@ pub enum Warning {
     ListsPrivateFiles(PathBuf),
 
     /// All statements about a file were withdrawn before.
-    #[error("every such statement is withdrawn already, and readers see the first reason")]
+    #[error("every such statement is withdrawn already, and readers see the earlier reasons too")]
     AlreadyWithdrawn,
     /// The node's list of the statements about a file may have gaps, for this reason.
     #[error("the log may have further statements about this file: {0}; try again at another node")]
@@ -186,6 +188,102 @@ pub enum Warning {
     /// This manifest of a whole folder lists a file that is withdrawn.
     #[error("{} lists the file too, and stays: only the whole folder can be withdrawn", shown(.0))]
     ListedInFolder(PathBuf),
+    /// Another key of the same federation vouches for a file that is withdrawn, so readers still trust it.
+    #[error(
+        "readers still trust the file by entry {index} of {}{}; that key or an admin of its federation can withdraw it: {}",
+        shortened(attestor.name().as_str()),
+        in_brackets(caption.as_deref()),
+        how_to_withdraw(*index)
+    )]
+    #[non_exhaustive]
+    StillStands {
+        /// The statement's place in the log.
+        index: u64,
+        /// Its signer.
+        attestor: Box<Vkey>,
+        /// Its caption, if it is plain and has one.
+        caption: Option<String>,
+    },
+    /// The log could not be asked whether colleagues vouch for a file that is withdrawn, for this reason.
+    #[error("can't look up whether a colleague still vouches for the file: {0}")]
+    ColleaguesUnknown(String),
+
+    /// One of several files was not attested, because the signer or their federation has withdrawn it.
+    #[error(
+        "skipped: {} stays withdrawn{}; to vouch for it again, attest it alone with a new caption",
+        shown(file),
+        in_brackets(reason.as_deref())
+    )]
+    #[non_exhaustive]
+    Skipped {
+        /// The file.
+        file: PathBuf,
+        /// The reason of the last withdrawal.
+        reason: Option<String>,
+    },
+    /// The signer or their federation had withdrawn a file, and the new statement makes it trusted.
+    #[error(
+        "{} was withdrawn{}, and this statement vouches for it again; readers see both",
+        shown(file),
+        in_brackets(reason.as_deref())
+    )]
+    #[non_exhaustive]
+    VouchesAgain {
+        /// The file.
+        file: PathBuf,
+        /// The reason of the last withdrawal.
+        reason: Option<String>,
+    },
+    /// The log could not be asked what became of some files. They are attested, even if they were withdrawn.
+    #[error(
+        "can't look up earlier statements about {}{}, so this may vouch for a withdrawn file: {reason}",
+        files.first().map(|file| shown(file)).unwrap_or_default(),
+        and_more(files.len().saturating_sub(1))
+    )]
+    #[non_exhaustive]
+    NotChecked {
+        /// The files.
+        files: Vec<PathBuf>,
+        /// The first failure.
+        reason: String,
+    },
+    /// A federation vouches for a file, and the signer's key is in none, so its caption corrects nothing.
+    #[error(
+        "{}: your key is not enrolled in {federation}, so this caption doesn't replace theirs; if you are a colleague, \
+         run 'jurat federation enrol {federation}'",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    NotEnrolled {
+        /// The file.
+        file: PathBuf,
+        /// The federation that vouches for it.
+        federation: FederationId,
+    },
+    /// A new caption vouches for sizes of a photo that only a colleague has signed so far.
+    #[error("{}: this statement takes over sizes from {}: {}", shown(file), shortened(by), listed(sizes))]
+    #[non_exhaustive]
+    ColleaguesSizes {
+        /// The file.
+        file: PathBuf,
+        /// The name of the colleague's key.
+        by: String,
+        /// The signed names of the sizes, or else their digests as `sha256:HEX`.
+        sizes: Vec<String>,
+    },
+    /// A new caption doesn't cover some sizes in earlier statements, such as withdrawn ones.
+    #[error(
+        "{}: this caption leaves out earlier sizes: {}; to cover them, name all sizes with --photo and --rendition",
+        shown(file),
+        listed(sizes)
+    )]
+    #[non_exhaustive]
+    SizesLeftOut {
+        /// The file.
+        file: PathBuf,
+        /// The signed names of the sizes, or else their digests as `sha256:HEX`.
+        sizes: Vec<String>,
+    },
 }
 
 impl Warning {
@@ -197,4 +295,16 @@ impl Warning {
 
 fn and_more(count: usize) -> String {
     if count == 0 { String::new() } else { format!(" and {count} more") }
+}
+
+fn in_brackets(words: Option<&str>) -> String {
+    words.map(|words| format!(" (\"{}\")", shortened(words))).unwrap_or_default()
+}
+
+fn listed(names: &[String]) -> String {
+    names.iter().map(|name| shortened(name)).collect::<Vec<_>>().join(", ")
+}
+
+fn how_to_withdraw(index: u64) -> String {
+    format!("'jurat log prove {index} -o {index}.jurat', then 'jurat withdraw {index}.jurat --reason TEXT'")
 }

@@ -3,7 +3,7 @@
 mod choice;
 mod held;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jurat_log::{
     Attestation, Subject,
@@ -29,6 +29,8 @@ pub struct Withdrawal<'a> {
     pub targets: Vec<Target>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
+    /// The receipts beside the file whose statements are withdrawn afterwards. Offline, they still vouch for it.
+    pub receipts: Vec<PathBuf>,
     council: &'a Council,
     log: CheckedLog,
     /// True if the log may have statements that are not among the targets.
@@ -57,6 +59,8 @@ pub struct Withdrawn {
     pub statements: Vec<(Target, LoggedReceipt)>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
+    /// The receipts beside the file whose statements are withdrawn. Offline, they still vouch for it.
+    pub receipts: Vec<PathBuf>,
 }
 
 impl Attester {
@@ -67,6 +71,9 @@ impl Attester {
     /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
     /// beside it decide. So an admin can withdraw for an attestor of their federation, a folder's path withdraws its
     /// manifest, and a file's only receipt is withdrawn even if it is a finding.
+    ///
+    /// If a colleague or an earlier key vouches for the file too, it stays trusted, and a [warning](Warning::StillStands)
+    /// names each such statement.
     ///
     /// The node learns the file's digest, unless the evidence beside or above the file shows that it is private. If the node
     /// doesn't prove its list, the call withdraws the statements that it has found, and then fails.
@@ -98,8 +105,10 @@ impl Attester {
             return self.prepare(reason, |chooser| chooser.by_digest(&digest));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, |chooser| chooser.by_receipt(&held)),
-            Named::File(file) => self.prepare(reason, |chooser| chooser.by_file(&file)),
+            Named::Receipt(held) => self
+                .prepare(reason, |chooser| Ok(chooser.with_receipts(chooser.by_receipt(&held)?, [&*held]))),
+            Named::File(file) => self
+                .prepare(reason, |chooser| Ok(chooser.with_receipts(chooser.by_file(&file)?, file.held()))),
         }
     }
 
@@ -110,9 +119,11 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
         let log = self.council.check(Some(&self.signer))?;
-        let chosen =
-            LogView::open(&self.council, log.anchor.as_ref()).and_then(|log| choose(&Chooser { log, own }));
-        let Choice { statements, warnings } =
+        let chosen = LogView::open(&self.council, log.anchor.as_ref()).and_then(|log| {
+            let chooser = Chooser { log, own };
+            choose(&chooser).map(|choice| chooser.with_remainder(choice))
+        });
+        let Choice { statements, warnings, receipts } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 
         // Each statement gets an entry of its own, since a log may accept only short withdrawals from strangers.
@@ -128,7 +139,7 @@ impl Attester {
             targets.push(Target { index, caption, subject, withdrawal });
         }
         let has_gap = warnings.iter().any(Warning::is_gap);
-        Ok(Withdrawal { targets, warnings, council: &self.council, log, has_gap })
+        Ok(Withdrawal { targets, warnings, receipts, council: &self.council, log, has_gap })
     }
 }
 
@@ -152,8 +163,9 @@ impl Withdrawal<'_> {
 
     fn submit_all(mut self) -> Result<Withdrawn, Failure> {
         let warnings = std::mem::take(&mut self.warnings);
+        let receipts = std::mem::take(&mut self.receipts);
         let mut statements = Vec::new();
         self.submit(|target, logged| statements.push((target, logged)))?;
-        Ok(Withdrawn { statements, warnings })
+        Ok(Withdrawn { statements, warnings, receipts })
     }
 }

@@ -13,7 +13,7 @@ use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_trust::{FederationId, KeyBytes};
 
 use crate::{
-    Question, Statement,
+    Anchor, Question, Statement,
     lookup::{Answers, Keys},
     outcome::{Facts, Fate},
     statement::Nature,
@@ -53,6 +53,8 @@ pub struct Author {
     pub withdrawals: Vec<Retraction>,
     /// The files in the author's photo statements with the same original.
     pub sizes: Vec<Size>,
+    /// The operator who alone backs the first date, if it is from before a solo log grew into a council.
+    pub sole_operator: Option<String>,
     /// The places of the author's statements in the log.
     indexes: BTreeSet<u64>,
 }
@@ -107,7 +109,7 @@ impl Account {
         self.authors.iter().find(|author| author.has(statement))
     }
 
-    pub(crate) fn of(facts: &Facts, answers: Option<&dyn Answers>) -> Self {
+    pub(crate) fn of(facts: &Facts, answers: Option<&dyn Answers>, anchor: &Anchor) -> Self {
         let mut findings = Vec::new();
         let mut doubtful_findings = facts.loose_findings.clone();
         let mut by_author: BTreeMap<AuthorId, Vec<(Statement, Fate)>> = BTreeMap::new();
@@ -124,7 +126,7 @@ impl Account {
         }
 
         let mut authors: Vec<_> =
-            by_author.into_iter().map(|(id, said)| Author::of(id, &said, facts, answers)).collect();
+            by_author.into_iter().map(|(id, said)| Author::of(id, &said, facts, answers, anchor)).collect();
         authors.sort_by_key(|author| author.indexes.first().copied());
         findings.reverse();
         doubtful_findings.sort_by_key(|finding| Reverse(finding.index));
@@ -140,8 +142,15 @@ impl Author {
     }
 
     /// `said` has the author's statements, oldest first.
-    fn of(id: AuthorId, said: &[(Statement, Fate)], facts: &Facts, answers: Option<&dyn Answers>) -> Self {
-        let with = |wanted| said.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement);
+    fn of(
+        id: AuthorId,
+        said: &[(Statement, Fate)],
+        facts: &Facts,
+        answers: Option<&dyn Answers>,
+        anchor: &Anchor,
+    ) -> Self {
+        let with =
+            |wanted| said.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement);
         let first_logged = with(Fate::Stands)
             .chain(with(Fate::Withdrawn))
             .min_by_key(|statement| (statement.logged_by.is_none(), statement.logged_by, statement.index));
@@ -152,9 +161,14 @@ impl Author {
         Self {
             is_trusted: facts.has_pins,
             first_logged: first_logged.cloned(),
+            sole_operator: first_logged
+                .and_then(|first| anchor.sole_operator_at(first.index))
+                .map(Into::into),
             current: current.cloned(),
             replaced: captions.into_iter().rev().filter(|old| old.caption() != words).cloned().collect(),
-            withdrawals: answers.map(|answers| retractions(with(Fate::Withdrawn), answers)).unwrap_or_default(),
+            withdrawals: answers
+                .map(|answers| retractions(with(Fate::Withdrawn), answers))
+                .unwrap_or_default(),
             sizes: facts.links.sizes_by(&id),
             indexes: said.iter().map(|(statement, _)| statement.index).collect(),
             federation: match id {
@@ -167,8 +181,9 @@ impl Author {
 
 /// Returns the statements whose captions replace each other. The caption of a whole folder doesn't correct a file's own.
 pub(crate) fn captioned<'a>(standing: impl Iterator<Item = &'a Statement>) -> Vec<&'a Statement> {
-    let (of_folder, own): (Vec<&Statement>, Vec<_>) =
-        standing.filter(|statement| statement.caption().is_some()).partition(|statement| statement.is_of_folder);
+    let (of_folder, own): (Vec<&Statement>, Vec<_>) = standing
+        .filter(|statement| statement.caption().is_some())
+        .partition(|statement| statement.is_of_folder);
     if own.is_empty() { of_folder } else { own }
 }
 
@@ -176,7 +191,8 @@ pub(crate) fn captioned<'a>(standing: impl Iterator<Item = &'a Statement>) -> Ve
 fn retractions<'a>(withdrawn: impl Iterator<Item = &'a Statement>, answers: &dyn Answers) -> Vec<Retraction> {
     let mut withdrawals = Vec::new();
     for statement in withdrawn {
-        withdrawals.extend(answers.withdrawals(&statement.attestation).into_iter().map(|claim| (claim, statement)));
+        withdrawals
+            .extend(answers.withdrawals(&statement.attestation).into_iter().map(|claim| (claim, statement)));
     }
     withdrawals.sort_by_key(|(claim, _)| Reverse(claim.index));
 

@@ -21,6 +21,11 @@ impl Anchor {
     pub(crate) fn sole_operator(&self, checkpoint: &Checkpoint) -> Option<&str> {
         Some(self.history()?.sole_operator(checkpoint.size())?.member.name.as_str())
     }
+
+    /// Returns the name of the operator who alone logged an entry, if the log has grown into a council since.
+    pub(crate) fn sole_operator_at(&self, index: u64) -> Option<&str> {
+        Some(self.history()?.sole_operator(TreeSize::new(index.checked_add(1)?).ok()?)?.member.name.as_str())
+    }
 }
 
 impl Lookup {
@@ -58,9 +63,9 @@ pub(crate) struct Early {
 impl Early {
     /// Returns `None` for a later entry, and if the answers don't prove when the council took over.
     pub(crate) fn of(index: u64, answers: &dyn Answers, anchor: &Anchor) -> Option<Self> {
-        let seat = anchor.history()?.sole_operator(TreeSize::new(index.checked_add(1)?).ok()?)?;
+        let operator = anchor.sole_operator_at(index)?.into();
         let council_since = rfc3339_seconds(answers.council_since(anchor)?.0 / 1000);
-        Some(Self { operator: seat.member.name.as_str().into(), council_since })
+        Some(Self { operator, council_since })
     }
 }
 

@@ -106,7 +106,7 @@ pub mod internal {
 
     pub use crate::internal_files::*;
     pub use crate::photos::{PhotoSource, Searched, SignedPhoto};
-    pub use jurat_api::internal::{MAX_RENDITIONS, PhotoStatement};
+    pub use jurat_api::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 
     pub mod names {
         pub use crate::names::*;

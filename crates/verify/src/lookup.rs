@@ -246,6 +246,25 @@ impl Lookup {
         self.keys.standing(key, index, existed_by)
     }
 
+    /// Like [`standing`](Self::standing), for the signer of an entry. A stolen key's entry is dated by the node's receipt.
+    pub fn standing_of_signer(
+        &self,
+        index: u64,
+        attestation: &Attestation,
+        anchor: Option<&Anchor>,
+    ) -> Option<AttestorKey> {
+        let mut statement = Statement::of_entry(index, attestation.clone());
+        if let Some(anchor) = anchor {
+            <dyn Answers>::may_be_by_thief(self, &mut statement, anchor);
+        }
+        self.standing(attestation.attestor().key(), index, statement.logged_by)
+    }
+
+    /// Returns the newest withdrawal of any of these statements.
+    pub fn last_withdrawal<'a>(&self, all: impl Iterator<Item = &'a Attestation>) -> Option<Withdrawal> {
+        <dyn Answers>::last_withdrawal(self, all)
+    }
+
     /// Returns the signer's federation if the other key is one of its admins.
     pub fn administers(
         &self,

@@ -4,7 +4,11 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::{Account, Statement, account::{captioned, links::Links}, statement::Nature};
+use crate::{
+    Account, Statement,
+    account::{captioned, links::Links},
+    statement::Nature,
+};
 
 /// The answer about a file: the first of these that applies.
 ///
@@ -136,7 +140,8 @@ impl Facts {
             statement: statement.cloned(),
         };
         // A statement that has to be read is never hidden behind a plain one.
-        let standing = self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher(account));
+        let standing =
+            self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher(account));
 
         if let Some(fault) = &self.fault {
             return decision(Outcome::Invalid, fault, None);

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::{
     Account, Author, Failure, Log, Outcome, Statement, Verifier,
-    lookup::{Answers, Lookup},
+    lookup::{Answers as _, Lookup},
     outcome::Fate,
     source::SharedSource,
     tiles::{prove_failure, scan::each_entry},
@@ -178,9 +178,8 @@ impl PhotoSource {
             (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
             _ if !stands && has(Fate::Stolen) => (Outcome::Stolen, None),
             _ if !stands && has(Fate::Withdrawn) => {
-                let answers: &dyn Answers = lookup;
-let last = answers.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
-(Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))
+                let last = lookup.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
+                (Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))
             }
             (Outcome::Trusted, _) if !stands => {
                 (Outcome::Unchecked, Some("the statement is not one that counts".into()))
@@ -213,7 +212,8 @@ let last = answers.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
             federation: lookup.key(key).and_then(|record| Some(record.answer.federation?.id.to_string())),
             origin: lookup.log.checkpoint.origin().to_string(),
             log_size: lookup.size(),
-account: verdict.account().cloned(), author: author.cloned(),
+            account: verdict.account().cloned(),
+            author: author.cloned(),
             latest,
             files,
             photo,

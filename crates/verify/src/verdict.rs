@@ -223,7 +223,7 @@ impl Case {
 
         let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
         // The account asks its questions last, so that an unproven answer to one of them changes no outcome.
-        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()));
+        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()), &self.verifier.anchor);
         let decision = facts.decide(&account);
         let lines = lines::sift(answered);
         let index = decision.statement.as_ref().map(Statement::index);
@@ -236,7 +236,7 @@ impl Case {
             decision,
             early,
             facts,
- account,
+            account,
             log_asked: asked.is_some() && !is_by_pack,
             is_by_pack,
             as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
@@ -268,7 +268,9 @@ impl Verdict {
     /// If its author has corrected the caption, this is the correction, with its own date. The [account](Self::account) has
     /// the first date.
     pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
-        let Some(statement) = self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted) else {
+        let Some(statement) =
+            self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted)
+        else {
             return Err(NotTrusted::Outcome(self.outcome(), names::printable(self.reason())));
         };
         if statement.is_renamed {
@@ -354,7 +356,7 @@ impl Verdict {
                 not_asked: self.not_asked().to_vec(),
                 strangers: self.strangers(),
                 decisive: self.statement().map(Into::into),
-account: if place < MAX_ACCOUNTS { self.account().map(Into::into) } else { None },
+                account: if place < MAX_ACCOUNTS { self.account().map(Into::into) } else { None },
             };
         }
         lines

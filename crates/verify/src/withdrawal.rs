@@ -106,8 +106,12 @@ impl Seen {
         }
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty() && self.erased.is_empty() && self.withheld.is_none()
+    }
+
     /// Returns the entries that may be about a subject.
-    pub(crate) fn about(&self, subject: &Digest) -> Vec<u64> {
+    pub fn about(&self, subject: &Digest) -> Vec<u64> {
         let start = start_of(subject);
         let served = self.entries.range((start, 0)..=(start, u64::MAX)).map(|(_, index)| *index);
         let erased = self.erased.iter().filter(|erased| erased.has(SearchTerm::Subject(*subject)));

@@ -16,7 +16,11 @@ use crate::{
     Claim, Digest, Failure, Photo, Signer, Warning, checksums,
     event::Reporter,
     names,
-    photo::{Described, MAX_DECODERS, earlier::EarlierPhotos, format_of},
+    photo::{
+        Described, MAX_DECODERS,
+        earlier::{self, EarlierPhotos},
+        format_of,
+    },
     place::Place,
 };
 
@@ -82,13 +86,20 @@ impl Photos {
         guard: &Guard,
         (selected, digest): (&Selected, &Digest),
         place: &Place,
+        reporter: &Reporter<'_>,
     ) -> Result<Option<Described>, Failure> {
         // The first import of an archive would otherwise ask about each of its photos.
-        let asks_always = self.is_alone || claim.photo.is_none();
-        if claim.keeps_photo()
-            && let Some(earlier) = self.earlier.of(signer, (&selected.file, digest), place, asks_always)?
-        {
-            return Ok(Some(earlier));
+        let asks_always = self.is_alone || claim.photo.is_none() || claim.has_caption();
+        if claim.keeps_photo() {
+            let inherited = self.earlier.of(signer, claim, (&selected.file, digest), place, asks_always)?;
+            let described = earlier::describe(&inherited, &selected.file, digest);
+            // Among several files, one without a standing statement is skipped, with a warning of its own.
+            if self.is_alone || described.is_some() {
+                reporter.warn_of(inherited.warnings);
+            }
+            if described.is_some() {
+                return Ok(described);
+            }
         }
         let Some(photo) = &claim.photo else { return Ok(None) };
 
@@ -101,6 +112,13 @@ impl Photos {
                 let file = names::shown(file);
                 return Err(Failure::False(format!("{file} was attested privately; nothing was sent")));
             }
+        }
+        if claim.has_caption()
+            && !claim.keeps_photo()
+            && let Some(lineage) = self.earlier.lineage(signer, &selected.file, digest)
+        {
+            let given = described.others.iter().map(|(_, content)| *content).chain([*digest]);
+            reporter.warn_of(lineage.left_out(given.collect()));
         }
         Ok(Some(described))
     }

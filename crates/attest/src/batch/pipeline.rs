@@ -32,7 +32,7 @@ use crate::{
     council::{CheckedLog, workers::Pending},
     event::Reporter,
     place::Sent,
-    standing::{Repetition, Repetitions},
+    standing::{Repetition, Repetitions, retractions::Sieve},
 };
 
 /// Maximum number of attestations sent in one request. The open requests together fill a node's window.
@@ -132,9 +132,10 @@ impl<'a> Pipeline<'a> {
     }
 
     fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, next: &SyncSender<Request>) {
+        let sieve = Sieve::new(self.council, self.log, rounds.revival(), first.len() + rounds.left());
         let mut round = first;
         loop {
-            for request in into_requests(round) {
+            for request in into_requests(sieve.sift(round, self.reporter)) {
                 if next.send(request).is_err() {
                     return;
                 }

@@ -28,6 +28,7 @@ use crate::{
     manifests,
     place::{Place, Sent, note_vacancies, retain_writable},
     sidecar::{Sidecar, with_own_name},
+    standing::retractions::Revival,
     threads::{busy_threads, in_parallel},
 };
 
@@ -47,6 +48,7 @@ pub(super) struct Unsigned<'a> {
     claim: Claim,
     guard: Guard,
     photos: Photos,
+    revival: Revival,
     /// True once a file has passed the guard.
     has_signed: bool,
     placed: vec::IntoIter<(Selected, Place)>,
@@ -87,7 +89,7 @@ impl<'a> Rounds<'a> {
         let renditions = claim.photo.as_ref().map_or(&[][..], |photo| &photo.renditions);
         let mut guard =
             if claim.is_private() { Guard::default() } else { Guard::new(request, &selection, renditions) };
-        let Selection { mut files, omissions, unreadable, .. } = selection;
+        let Selection { mut files, omissions, unreadable, walked, .. } = selection;
         // Otherwise `out` would get empty directories with the names of private ones.
         files.retain(|selected| guard.admits_path(&selected.file));
         reporter.has_several_files = files.len() + unreadable.len() > 1;
@@ -95,6 +97,13 @@ impl<'a> Rounds<'a> {
             reporter.fail(failure);
         }
 
+        let revival = if !claim.vouches_in_public() {
+            Revival::Unasked
+        } else if request.paths.len() == 1 && request.checksums.is_none() && walked.is_empty() {
+            Revival::Announced
+        } else {
+            Revival::Prevented
+        };
         let (mut placed, claim) = if claim.has_manifest() {
             let placed = write_manifests(&files, request, claim, purpose, (&guard, &omissions), reporter)?;
             // From here on the files are manifests, whose digests reveal nothing.
@@ -115,7 +124,8 @@ impl<'a> Rounds<'a> {
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
         let photos = Photos::new(request, !reporter.has_several_files);
         Ok(Self::Files(
-            Unsigned { signer, claim, guard, photos, has_signed: false, placed: placed.into_iter() }.into(),
+            Unsigned { signer, claim, guard, photos, revival, has_signed: false, placed: placed.into_iter() }
+                .into(),
         ))
     }
 
@@ -131,6 +141,13 @@ impl<'a> Rounds<'a> {
     pub(super) fn may_ask(&mut self, council: &Council) {
         if let Self::Files(unsigned) = self {
             unsigned.photos.earlier.council = Some(council.clone());
+        }
+    }
+
+    pub(super) fn revival(&self) -> Revival {
+        match self {
+            Self::Signed(_) => Revival::Unasked,
+            Self::Files(unsigned) => unsigned.revival,
         }
     }
 
@@ -218,7 +235,7 @@ impl Unsigned<'_> {
     ) -> Result<Option<Prepared>, Failure> {
         let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
         let Self { signer, claim, guard, photos, .. } = self;
-        if let Some(photo) = photos.describe(signer, claim, guard, (&selected, &digest), &place)? {
+        if let Some(photo) = photos.describe(signer, claim, guard, (&selected, &digest), &place, reporter)? {
             return photos.sign(signer, claim, photo, &place, reporter).map(Some);
         }
         let attestation = self.claim.sign(self.signer, &selected.file, &digest)?;

@@ -1,14 +1,18 @@
 //! The choice of the statements that someone means. A withdrawal is final, so nothing is guessed.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use jurat_log::internal::withdrawal_subject;
-use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint};
+use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
 
 use super::held::{AttestedFile, Held};
 use crate::{
     Digest, Failure, Vkey, Warning, names,
-    standing::{Found, LogView, Plain},
+    standing::{
+        Found, LogView, Plain,
+        authorship::{Authored, State},
+        digests_in,
+    },
 };
 
 pub(super) struct Chooser<'a> {
@@ -22,12 +26,20 @@ pub(super) struct Chooser<'a> {
 pub(super) struct Choice {
     pub(super) statements: Vec<Found>,
     pub(super) warnings: Vec<Warning>,
+    /// The receipts at hand that are withdrawn afterwards.
+    pub(super) receipts: Vec<PathBuf>,
+}
+
+impl Choice {
+    fn subjects(&self) -> BTreeSet<Digest> {
+        self.statements.iter().map(|found| withdrawal_subject(&found.attestation)).collect()
+    }
 }
 
 impl Chooser<'_> {
     pub(super) fn by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
         self.check_authority(held)?;
-        Ok(Choice { statements: vec![held.to_found()], warnings: Vec::new() })
+        Ok(Choice { statements: vec![held.to_found()], ..Choice::default() })
     }
 
     pub(super) fn by_digest(&self, digest: &Digest) -> Result<Choice, Failure> {
@@ -36,7 +48,7 @@ impl Chooser<'_> {
         if choice.statements.is_empty() {
             return Err(self.nothing_about(&format!("sha256:{digest}"), &choice.warnings));
         }
-        Ok(self.with_other_sizes(choice, digest, self.own))
+        Ok(self.with_other_sizes(choice, digest, &[self.own]))
     }
 
     pub(super) fn by_file(&self, file: &AttestedFile) -> Result<Choice, Failure> {
@@ -48,10 +60,15 @@ impl Chooser<'_> {
             if !choice.statements.is_empty() {
                 self.check_unambiguous(file, &digest)?;
                 choice.warnings.extend(warnings);
-                return Ok(self.with_other_sizes(choice, &digest, signer));
+                return Ok(self.with_other_sizes(choice, &digest, &[signer]));
             }
             warnings.retain(|warning| !choice.warnings.contains(warning));
             warnings.append(&mut choice.warnings);
+        }
+
+        if let Some(mut choice) = self.as_admin(file)? {
+            choice.warnings.extend(warnings);
+            return Ok(choice);
         }
 
         match file.receipts.as_slice() {
@@ -72,6 +89,73 @@ impl Chooser<'_> {
                 Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))))
             }
         }
+    }
+
+    /// Chooses the statements of each signer, if all of a file's receipts vouch for it, and the key may withdraw them all.
+    fn as_admin(&self, file: &AttestedFile) -> Result<Option<Choice>, Failure> {
+        let Some(digest) = &file.digest else { return Ok(None) };
+        let fits = |held: &&Held| {
+            held.plain.as_ref().is_some_and(|plain| plain.digests.contains(digest))
+                && self.check_authority(held).is_ok()
+        };
+        if file.receipts.len() < 2 || file.held().filter(fits).count() < file.receipts.len() {
+            return Ok(None);
+        }
+
+        let mut signers: Vec<&Vkey> = file.held().map(|held| held.attestation.attestor()).collect();
+        signers.sort_by_key(|signer| signer.key().as_bytes());
+        signers.dedup_by_key(|signer| *signer.key());
+        let mut all = Choice::default();
+        for signer in &signers {
+            let choice = self.plain_statements(file, signer, digest)?;
+            all.statements.extend(choice.statements);
+            all.warnings.extend(choice.warnings);
+        }
+        Ok(Some(self.with_other_sizes(all, digest, &signers)))
+    }
+
+    /// Notes those of the receipts that the choice withdraws, or that are withdrawn already.
+    pub(super) fn with_receipts<'h>(
+        &self,
+        mut choice: Choice,
+        at_hand: impl IntoIterator<Item = &'h Held>,
+    ) -> Choice {
+        let chosen = choice.subjects();
+        for held in at_hand.into_iter().filter(|held| self.is_of_this_log(held)) {
+            if chosen.contains(&withdrawal_subject(&held.attestation))
+                || self.log.is_withdrawn(&held.attestation)
+            {
+                choice.receipts.push(held.path.clone());
+            }
+        }
+        choice
+    }
+
+    /// Names the statements by which the author's other keys go on vouching. The log knows these digests already.
+    pub(super) fn with_remainder(&self, mut choice: Choice) -> Choice {
+        let mut seen = choice.subjects();
+        let mut asked = BTreeSet::new();
+        for target in choice.statements.iter().filter(|found| found.nature() != Nature::Finding) {
+            let signer = target.attestation.attestor();
+            if self.log.federation_of(signer) == Ok(None) {
+                continue;
+            }
+            for digest in digests_in(&target.attestation).into_iter().filter(|digest| asked.insert(*digest)) {
+                let authorship = self.log.authorship(&digest, signer);
+                for Authored { found: Found { index, attestation, caption }, state, is_own, .. } in
+                    authorship.all
+                {
+                    let vouches = !is_own && !matches!(state, State::Withdrawn | State::Suspect);
+                    if vouches && seen.insert(withdrawal_subject(&attestation)) {
+                        let attestor = attestation.attestor().clone().into();
+                        choice.warnings.push(Warning::StillStands { index, attestor, caption });
+                    }
+                }
+                choice.warnings.extend(authorship.gap.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
+            }
+        }
+        choice.warnings.dedup();
+        choice
     }
 
     /// Refuses a digest if the file's plain receipts are all about other content. A photo that was overwritten with a
@@ -131,8 +215,8 @@ impl Chooser<'_> {
         choice.warnings.extend(gap.map(|gap| Warning::MayHaveMore(gap.to_string())));
     }
 
-    /// Completes a choice with the signer's statements about the other files in their standing photo statements.
-    fn with_other_sizes(&self, mut choice: Choice, digest: &Digest, signer: &Vkey) -> Choice {
+    /// Completes a choice with the signers' statements about the other files in their standing photo statements.
+    fn with_other_sizes(&self, mut choice: Choice, digest: &Digest, signers: &[&Vkey]) -> Choice {
         let mut sizes = BTreeSet::new();
         let mut former_sizes = BTreeSet::new();
         for Found { attestation, .. } in &choice.statements {
@@ -143,13 +227,14 @@ impl Chooser<'_> {
 
         let direct: BTreeSet<u64> = choice.statements.iter().map(|found| found.index).collect();
         for size in &sizes {
-            self.add_logged(&mut choice, size, signer);
+            for signer in signers {
+                self.add_logged(&mut choice, size, signer);
+            }
         }
         // A statement may have been withdrawn because it named a wrong file, so it only leads to a warning.
         for size in former_sizes.difference(&sizes) {
-            let (logged, _) = self.log.plain_statements(size, signer);
+            let mut logged = signers.iter().flat_map(|signer| self.log.plain_statements(size, signer).0);
             if logged
-                .iter()
                 .any(|found| !direct.contains(&found.index) && !self.log.is_withdrawn(&found.attestation))
             {
                 choice.warnings.push(Warning::FormerSize(*size));
@@ -164,7 +249,7 @@ impl Chooser<'_> {
     }
 
     /// Sorts the statements, and drops copies and those that are withdrawn already.
-    fn without_withdrawn(&self, Choice { mut statements, mut warnings }: Choice) -> Choice {
+    fn without_withdrawn(&self, Choice { mut statements, mut warnings, receipts }: Choice) -> Choice {
         statements.sort_by_key(|found| found.index);
         let mut seen = BTreeSet::new();
         statements.retain(|found| seen.insert(withdrawal_subject(&found.attestation)));
@@ -181,7 +266,7 @@ impl Chooser<'_> {
         let has_several =
             |found: &&Found| Plain::of(&found.attestation).is_some_and(|it| it.digests.len() > 1);
         warnings.extend(standing.iter().filter(has_several).map(|found| Warning::SeveralFiles(found.index)));
-        Choice { statements: standing, warnings }
+        Choice { statements: standing, warnings, receipts }
     }
 
     /// Refuses a withdrawal that readers would ignore.

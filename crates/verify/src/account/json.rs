@@ -143,6 +143,11 @@ impl From<&Retraction> for RetractionShown {
 
 impl From<&Size> for SizeShown {
     fn from(size: &Size) -> Self {
-        Self { sha256: size.digest.to_string(), name: size.name.clone(), url: size.url.clone(), stands: size.stands }
+        Self {
+            sha256: size.digest.to_string(),
+            name: size.name.clone(),
+            url: size.url.clone(),
+            stands: size.stands,
+        }
     }
 }

@@ -16,7 +16,8 @@ impl Author {
         if let Some(first) = &self.first_logged
             && shown.map(Statement::index) != Some(first.index)
         {
-            lines.push(("first logged", first.when()));
+            let backer = self.sole_operator.as_ref().map(|name| format!(", on the word of {name} alone"));
+            lines.push(("first logged", first.when() + &backer.unwrap_or_default()));
         }
         lines.extend(self.withdrawals.iter().flat_map(Retraction::lines));
         lines.extend(self.replaced.iter().map(|statement| ("replaced", statement.quotation())));
@@ -44,7 +45,8 @@ impl Statement {
     /// Its words for people, with its entry and the name of its key, on one line.
     pub fn quotation(&self) -> String {
         let finding = self.finding().map(|finding| format!("\"{}\"", shortened(&finding)));
-        let words = finding.or_else(|| self.words()).unwrap_or_else(|| "a statement without a caption".into());
+        let words =
+            finding.or_else(|| self.words()).unwrap_or_else(|| "a statement without a caption".into());
         format!("{words} (entry {} by {})", self.index, name(self.attestor()))
     }
 

@@ -108,7 +108,8 @@ impl dyn Answers + '_ {
         let subject = withdrawal_subject(attestation);
         let signer = attestation.attestor();
         let counts = |index: &u64| {
-            self.judge_claim(*index, &subject, signer.key()).is_ok_and(|found| found.status == Status::Withdrawn)
+            self.judge_claim(*index, &subject, signer.key())
+                .is_ok_and(|found| found.status == Status::Withdrawn)
         };
 
         let indexes = BTreeSet::from_iter(self.entries_about(&subject, Some(signer)).0);
@@ -126,8 +127,12 @@ impl dyn Answers + '_ {
     }
 
     /// Returns the newest withdrawal of any of these statements.
-    pub(crate) fn last_withdrawal<'a>(&self, all: impl Iterator<Item = &'a Attestation>) -> Option<Withdrawal> {
-        let each = all.filter_map(|attestation| Some((self.withdrawals(attestation).pop()?.index, attestation)));
+    pub(crate) fn last_withdrawal<'a>(
+        &self,
+        all: impl Iterator<Item = &'a Attestation>,
+    ) -> Option<Withdrawal> {
+        let each =
+            all.filter_map(|attestation| Some((self.withdrawals(attestation).pop()?.index, attestation)));
         let (last, attestation) = each.max_by_key(|(index, _)| *index)?;
         Some(self.withdrawal_where(attestation, &|index| index == last))
     }

@@ -15,7 +15,11 @@ use jurat_log::{
 };
 use jurat_trust::KeyBytes;
 
-use super::{contents::Contents, linked::{FAR, NEAR, sizes_in}, selection::Chosen};
+use super::{
+    contents::Contents,
+    linked::{FAR, NEAR, sizes_in},
+    selection::Chosen,
+};
 use crate::{
     Anchor, Failure,
     account::AuthorId,

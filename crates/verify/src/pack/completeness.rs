@@ -44,13 +44,13 @@ pub(super) fn verify(contents: &Contents, anchor: &Anchor) -> Result<Recording, 
         contents.files.iter().map(|(name, digest)| (*digest, format!("{name:?}"))).collect();
     // A verdict that needs the proof about a size, and doesn't find it, says so itself.
     // The second pass finds the sizes that share only the original with a packed file.
- for _ in 0..2 {
-    let attestations =
-        files.keys().flat_map(|digest| recording.about(digest)).map(|(_, attestation)| attestation);
-    for size in sizes_in(attestations).into_iter().filter(|size| contents.proofs.contains_key(size)) {
-        files.entry(size).or_insert_with(|| "another size of a photo".into());
+    for _ in 0..2 {
+        let attestations =
+            files.keys().flat_map(|digest| recording.about(digest)).map(|(_, attestation)| attestation);
+        for size in sizes_in(attestations).into_iter().filter(|size| contents.proofs.contains_key(size)) {
+            files.entry(size).or_insert_with(|| "another size of a photo".into());
+        }
     }
-}
     for (digest, name) in &files {
         subjects.insert(*digest, format!("statements about {name}"));
         subjects.extend(recording.about(digest).map(|(index, attestation)| {

@@ -1,11 +1,6 @@
 //! The layout of a pack inside its bag (`docs/formats.md`).
 
-use std::{
-    collections::BTreeMap,
-    fs::File,
-    io,
-    path::Path,
-};
+use std::{collections::BTreeMap, fs::File, io, path::Path};
 
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::Digest;
@@ -122,7 +117,7 @@ impl Contents {
     /// Returns the lines for `bag-info.txt` that have the linked evidence.
     pub(super) fn linked_lines(&self) -> String {
         self.evidence()
-.filter_map(|(name, bytes)| Some(to_line(self.linked.get(&name)?, &name, bytes)))
+            .filter_map(|(name, bytes)| Some(to_line(self.linked.get(&name)?, &name, bytes)))
             .collect()
     }
 

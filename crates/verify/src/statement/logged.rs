@@ -103,7 +103,8 @@ impl Statement {
             attestation,
             nature: Nature::of(predicate_type, predicate),
             is_renamed: false,
-            is_private: false, is_of_folder: false,
+            is_private: false,
+            is_of_folder: false,
             logged_by: None,
             name: content
                 .and_then(|content| content.subjects().first())
@@ -145,7 +146,7 @@ impl Statement {
             nature: holds.claim,
             is_renamed: report.renamed,
             is_private: report.manifest.as_ref().is_some_and(|manifest| manifest.private),
-is_of_folder: report.manifest.as_ref().is_some_and(|manifest| manifest.folder),
+            is_of_folder: report.manifest.as_ref().is_some_and(|manifest| manifest.folder),
             logged_by: holds.logged_by(),
             name: name.clone(),
             predicate_type: predicate_type.into(),

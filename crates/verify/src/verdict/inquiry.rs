@@ -13,7 +13,10 @@ use jurat_trust::KeyBytes;
 use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
     Doubt, Failure, Question, Statement,
-    account::{AuthorId, links::{Link, Tie}},
+    account::{
+        AuthorId,
+        links::{Link, Tie},
+    },
     advice::Advice,
     assessment::Assessment,
     lookup::{Answers, Keys, MAX_LISTED},
@@ -66,7 +69,8 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
         facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
-loose: BTreeSet::new(), far_links: BTreeSet::new(),
+        loose: BTreeSet::new(),
+        far_links: BTreeSet::new(),
         signers: BTreeSet::new(),
         read: BTreeSet::new(),
         is_searched: false,
@@ -206,7 +210,8 @@ impl Inquiry<'_> {
         // Each strength takes two passes, since the list about an original may show further sizes.
         for tie in [Tie::Firm, Tie::Firm, Tie::Loose, Tie::Loose] {
             let mut sizes = self.facts.links.digests(tie);
-            sizes.retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
+            sizes
+                .retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
 
             let known: BTreeSet<_> = self.candidates.keys().copied().collect();
             let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
@@ -380,10 +385,10 @@ impl Inquiry<'_> {
             }
             // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
             About::Manifest(_) => return Ok(()),
-About::Part => {
-    self.add_far_link(statement, subject);
-    return Ok(());
-}
+            About::Part => {
+                self.add_far_link(statement, subject);
+                return Ok(());
+            }
         };
         if !self.is_candidate(&statement) || statement.attestation.verify_signature().is_ok() {
             self.add(statement, None);
@@ -416,13 +421,13 @@ About::Part => {
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
                 if !self.loose.contains(&id) {
-self.facts.theirs.push((statement, fate));
-} else if fate != Fate::Withdrawn {
-self.facts.loose_findings.push(statement);
-}
+                    self.facts.theirs.push((statement, fate));
+                } else if fate != Fate::Withdrawn {
+                    self.facts.loose_findings.push(statement);
+                }
             }
         }
-self.facts.loose_findings.sort_by_key(Statement::index);
+        self.facts.loose_findings.sort_by_key(Statement::index);
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
 
         // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
@@ -485,7 +490,7 @@ self.facts.loose_findings.sort_by_key(Statement::index);
         let is_clean = |index| {
             let Ok(attestation) = answers.attestation(index) else { return false };
             let mut withdrawal = Statement::of_entry(index, attestation);
-self.date(&mut withdrawal);
+            self.date(&mut withdrawal);
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
             let has_authority = withdrawal.attestor().key() == finding.attestor().key() || was_enrolled;
             has_authority

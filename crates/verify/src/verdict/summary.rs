@@ -87,7 +87,11 @@ impl Verdict {
     /// The facts that a reader should know beside the outcome, for people.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
-        let shown = self.facts.voucher(&self.account).cloned().or_else(|| self.statements_at_hand().into_iter().next());
+        let shown = self
+            .facts
+            .voucher(&self.account)
+            .cloned()
+            .or_else(|| self.statements_at_hand().into_iter().next());
         if let Some(renamed) = shown.filter(|statement| statement.is_renamed) {
             let name = shortened(renamed.name().unwrap_or_default());
             warnings.push(format!("the file was attested under another name: {name}"));
@@ -97,7 +101,8 @@ impl Verdict {
         }
         // The deciding statement doesn't have the last word if that is another author's, or vouches less well.
         if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
-            && let Some(last) = self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
+            && let Some(last) =
+                self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
             && let Some(words) = last.words().filter(|words| decisive.words().as_ref() != Some(words))
         {
             warnings.push(format!("a later statement stands too: entry {} says {words}", last.index));

@@ -1,5 +1,6 @@
 //! Stories about one photo, judged against a log in memory.
 
+mod accounts;
 mod records;
 mod searches;
 
@@ -231,10 +232,14 @@ fn each_story_has_the_outcome_of_the_rules() {
 }
 
 #[test]
-fn a_later_caption_is_shown_beside_the_first() {
+fn another_authors_later_caption_is_shown_beside_the_first() {
     assert!(Story::of(&[Vouch(Desk), Vouch(Stranger)]).at_node().warnings().is_empty());
-    let warnings = Story::of(&[Vouch(Desk), Vouch(Desk)]).at_node().warnings();
-    assert_eq!(warnings, [r#"a later statement stands too: entry 1 says "1""#]);
+    let story = Story::of(&[Vouch(Desk), Enrol(Ana), Vouch(Ana)]);
+    let (index, ..) = story.said[1];
+    assert_eq!(
+        story.at_node().warnings(),
+        [format!(r#"a later statement stands too: entry {index} says "{index}""#)]
+    );
 }
 
 #[test]

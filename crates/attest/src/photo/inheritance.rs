@@ -1,0 +1,172 @@
+//! The sizes, hash and addresses that a new statement takes over from its author's earlier ones.
+
+use std::{collections::BTreeSet, path::Path};
+
+use jurat_log::Attestation;
+use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
+use serde::Deserialize;
+use serde_json::{json, value::RawValue};
+
+use crate::{
+    Claim, Digest, Failure, Vkey, Warning,
+    standing::{
+        LogView,
+        authorship::{Authored, State},
+    },
+};
+
+/// An author's plain photo statements about a file, and those with the same original.
+pub(crate) struct Lineage<'a> {
+    file: &'a Path,
+    digest: Digest,
+    /// The statements, newest first.
+    all: Vec<(Authored, PhotoStatement)>,
+    /// The original and the hash of the photo that the file stands for today.
+    photo: Option<(Digest, [u8; 32])>,
+    /// The reason why a statement or a withdrawal may be missing.
+    pub(crate) gap: Option<Failure>,
+}
+
+/// The subjects of a new statement.
+#[derive(Default)]
+pub(crate) struct Inherited {
+    /// Each file with its subject, byte for byte, so that the same caption gives the same statement.
+    pub(crate) files: Vec<(PhotoFile, String)>,
+    pub(crate) warnings: Vec<Warning>,
+}
+
+impl<'a> Lineage<'a> {
+    /// Asks the log, which learns the digest.
+    pub(crate) fn of(log: &LogView, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
+        let mut lineage = Self { file, digest: *digest, all: Vec::new(), photo: None, gap: None };
+        lineage.read(log, signer, digest);
+
+        // A run over an archive logs each size as a photo of its own, which must not part it from the others.
+        let chosen = lineage.standing().min_by_key(|(_, photo)| photo.renditions.is_empty());
+        lineage.photo = chosen.map(|(_, photo)| (photo.original.digest, photo.pdq));
+        if let Some((original, _)) = lineage.photo
+            && original != *digest
+        {
+            lineage.read(log, signer, &original);
+        }
+        lineage
+    }
+
+    fn read(&mut self, log: &LogView, signer: &Vkey, about: &Digest) {
+        let authorship = log.authorship(about, signer);
+        self.gap = self.gap.take().or(authorship.gap);
+        for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
+            if let Some(photo) = PhotoStatement::parse(statement.found.attestation.payload())
+                && (*about == self.digest || *about == photo.original.digest)
+            {
+                self.all.push((statement, photo));
+            }
+        }
+        self.all.sort_by_key(|(statement, _)| std::cmp::Reverse(statement.found.index));
+        self.all.dedup_by_key(|(statement, _)| statement.found.index);
+    }
+
+    fn standing(&self) -> impl Iterator<Item = &(Authored, PhotoStatement)> {
+        self.all.iter().filter(|(statement, _)| statement.state == State::Stands)
+    }
+
+    /// Returns the subjects for a claim that names no sizes. There are none if no statement stands.
+    pub(crate) fn inherit(&self, claim: &Claim) -> Inherited {
+        if !claim.has_caption() {
+            let own = self.standing().find(|(it, photo)| it.is_own && photo.digests().contains(&self.digest));
+            return own.map(|(it, _)| Inherited::of(&it.found.attestation)).unwrap_or_default();
+        }
+
+        // A correction must reach the readers of every size that still stands.
+        let mut sources: Vec<_> = self.standing().collect();
+        sources.retain(|(_, photo)| Some((photo.original.digest, photo.pdq)) == self.photo);
+        let mut files: Vec<_> =
+            sources.iter().flat_map(|(it, _)| Inherited::of(&it.found.attestation).files).collect();
+        let mut seen = BTreeSet::new();
+        files.retain(|(size, _)| seen.insert((size.digest, size.name.clone())));
+        if sources.iter().any(|(it, _)| !it.is_own) {
+            files.extend(self.own_name(&files, claim));
+        }
+        while files.len() > 1 + MAX_RENDITIONS {
+            let oldest_other = files[1..].iter().rposition(|(size, _)| size.digest != self.digest);
+            files.remove(1 + oldest_other.unwrap_or(0));
+        }
+
+        let kept: BTreeSet<_> = files.iter().map(|(size, _)| size.digest).chain([self.digest]).collect();
+        let mut warnings = self.taken_from_colleagues(&sources, &kept);
+        warnings.extend(self.left_out_of(self.all.iter(), kept));
+        Inherited { files, warnings }
+    }
+
+    /// Names the standing sizes that a caption with these files doesn't reach.
+    pub(crate) fn left_out(&self, files: BTreeSet<Digest>) -> Option<Warning> {
+        self.left_out_of(self.standing(), files)
+    }
+
+    fn left_out_of<'s>(
+        &self,
+        statements: impl Iterator<Item = &'s (Authored, PhotoStatement)>,
+        mut known: BTreeSet<Digest>,
+    ) -> Option<Warning> {
+        let files = statements.flat_map(|(_, photo)| photo.files());
+        let sizes: Vec<_> = files.filter(|size| known.insert(size.digest)).map(name_of).collect();
+        (!sizes.is_empty()).then(|| Warning::SizesLeftOut { file: self.file.into(), sizes })
+    }
+
+    fn taken_from_colleagues(
+        &self,
+        sources: &[&(Authored, PhotoStatement)],
+        kept: &BTreeSet<Digest>,
+    ) -> Vec<Warning> {
+        let own = sources.iter().filter(|(it, _)| it.is_own).flat_map(|(_, photo)| photo.digests());
+        let mut new = kept - &own.chain([self.digest]).collect();
+        let mut warnings = Vec::new();
+        for (statement, photo) in sources {
+            let sizes: Vec<_> = photo.files().filter(|size| new.remove(&size.digest)).map(name_of).collect();
+            if !sizes.is_empty() {
+                let by = statement.found.attestation.attestor().name().to_string();
+                warnings.push(Warning::ColleaguesSizes { file: self.file.into(), by, sizes });
+            }
+        }
+        warnings
+    }
+
+    /// Returns a subject with the file's name, if a colleague signed it under another. Its readers would find it renamed.
+    fn own_name(&self, files: &[(PhotoFile, String)], claim: &Claim) -> Option<(PhotoFile, String)> {
+        let name = claim.name_of(self.file, &self.digest)?;
+        let mut copies = files.iter().filter(|(size, _)| size.digest == self.digest);
+        if copies.any(|(size, _)| size.name.as_ref().is_none_or(|name| !is_renamed(name, self.file))) {
+            return None;
+        }
+        let subject = format!(r#"{{"name":{},"digest":{{"sha256":"{}"}}}}"#, json!(name), self.digest);
+        Some((PhotoFile { digest: self.digest, name: Some(name), url: None, size: None }, subject))
+    }
+}
+
+impl Inherited {
+    /// Takes all subjects of a photo statement.
+    pub(crate) fn of(attestation: &Attestation) -> Self {
+        #[derive(Deserialize)]
+        struct Fields {
+            subject: Vec<Box<RawValue>>,
+        }
+        let payload = attestation.payload();
+        let (Some(photo), Ok(Fields { subject })) =
+            (PhotoStatement::parse(payload), serde_json::from_slice(payload))
+        else {
+            return Self::default();
+        };
+        let files = photo.files().cloned().zip(subject.iter().map(ToString::to_string)).collect();
+        Self { files, warnings: Vec::new() }
+    }
+
+    /// Returns the subjects as JSON, if there are any.
+    pub(crate) fn subjects(&self) -> Option<String> {
+        let subjects: Vec<_> = self.files.iter().map(|(_, subject)| subject.as_str()).collect();
+        (!subjects.is_empty()).then(|| format!("[{}]", subjects.join(",")))
+    }
+}
+
+fn name_of(size: &PhotoFile) -> String {
+    size.name.clone().unwrap_or_else(|| format!("sha256:{}", size.digest))
+}

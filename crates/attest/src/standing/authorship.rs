@@ -1,0 +1,129 @@
+//! The statements of a writer's author: those of the writer's key, and of the other keys of its federation.
+
+use jurat_verify::{
+    FederationId,
+    internal::{Status, statement::Nature},
+};
+
+use super::{Found, LogView};
+use crate::{Digest, Failure, Vkey};
+
+/// An author's statements about one digest, except findings.
+#[derive(Default)]
+pub(crate) struct Authorship {
+    /// The statements, oldest first.
+    pub(crate) all: Vec<Authored>,
+    /// The reason why a statement or a withdrawal may be missing.
+    pub(crate) gap: Option<Failure>,
+}
+
+/// One statement of an author.
+pub(crate) struct Authored {
+    pub(crate) found: Found,
+    pub(crate) state: State,
+    pub(crate) is_own: bool,
+    pub(crate) is_plain: bool,
+}
+
+/// The present state of an author's statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum State {
+    Stands,
+    /// It seems to stand, but the log doesn't prove that, or whose it is.
+    Unproven,
+    /// A colleague logged it before their enrolment, or after the federation's end.
+    OutsideTerm,
+    /// A thief may have signed it.
+    Suspect,
+    Withdrawn,
+}
+
+impl Authorship {
+    /// Returns the statements that the author's readers count.
+    pub(crate) fn standing(&self) -> impl DoubleEndedIterator<Item = &Found> {
+        self.all.iter().filter(|it| matches!(it.state, State::Stands | State::Unproven)).map(|it| &it.found)
+    }
+
+    pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
+        self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
+    }
+
+    /// Returns true if the author has taken the file back.
+    pub(crate) fn is_retracted(&self) -> bool {
+        self.withdrawn().next().is_some() && self.standing().next().is_none()
+    }
+}
+
+impl LogView {
+    /// Returns the federation that holds or held a key, if need be on the node's word.
+    pub(crate) fn federation_of(&self, key: &Vkey) -> Result<Option<FederationId>, Failure> {
+        let record = self.lookup.key(key.key());
+        let record =
+            record.ok_or_else(|| Failure::unreachable("the node can't say whose a key is: ask a member"))?;
+        Ok(record.answer.federation.map(|federation| federation.id))
+    }
+
+    /// Returns the statements about a digest by a key's author. The node learns the digest.
+    pub(crate) fn authorship(&self, digest: &Digest, key: &Vkey) -> Authorship {
+        let (statements, gap) = self.statements(digest, key);
+        let mut authorship = Authorship { all: Vec::new(), gap };
+        for found in statements {
+            let nature = found.nature();
+            let is_own = found.attestation.attestor().key() == key.key();
+            let is_colleagues = !is_own
+                && self.are_colleagues(key, found.attestation.attestor()).unwrap_or_else(|failure| {
+                    authorship.gap = Some(failure);
+                    false
+                });
+            if nature != Nature::Finding && (is_own || is_colleagues) {
+                let state = self.state_of(&found, is_own).unwrap_or_else(|failure| {
+                    authorship.gap = Some(failure);
+                    State::Unproven
+                });
+                authorship.all.push(Authored { found, state, is_own, is_plain: nature == Nature::Plain });
+            }
+        }
+        authorship
+    }
+
+    /// Returns a federation that vouches for a digest, if the key is in none, so that it can't correct that one's words.
+    pub(crate) fn federation_beside(&self, digest: &Digest, key: &Vkey) -> Option<FederationId> {
+        let mut others = self.statements(digest, key).0;
+        others.retain(|found| {
+            found.attestation.attestor().key() != key.key() && found.nature() == Nature::Plain
+        });
+        if others.is_empty() || self.federation_of(key) != Ok(None) {
+            return None;
+        }
+        others.iter().find_map(|found| {
+            let federation = self.federation_of(found.attestation.attestor()).ok()??;
+            (!self.is_withdrawn(&found.attestation)).then_some(federation)
+        })
+    }
+
+    /// Returns the reason of the author's newest withdrawal.
+    pub(crate) fn last_reason(&self, authorship: &Authorship) -> Option<String> {
+        self.lookup.last_withdrawal(authorship.withdrawn().map(|found| &found.attestation))?.reason
+    }
+
+    fn are_colleagues(&self, key: &Vkey, other: &Vkey) -> Result<bool, Failure> {
+        let Some(federation) = self.federation_of(key)? else { return Ok(false) };
+        Ok(self.federation_of(other)? == Some(federation))
+    }
+
+    fn state_of(&self, Found { index, attestation, .. }: &Found, is_own: bool) -> Result<State, Failure> {
+        let withdrawal = self.lookup.withdrawal(attestation);
+        match withdrawal.status {
+            Status::Withdrawn => return Ok(State::Withdrawn),
+            Status::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
+            Status::NotWithdrawn => {}
+        }
+        Ok(match self.lookup.standing_of_signer(*index, attestation, self.anchor.as_ref()) {
+            Some(key) if key.signed_after_theft => State::Suspect,
+            _ if is_own => State::Stands,
+            Some(key) if key.enrolled_later || key.federation_ended => State::OutsideTerm,
+            Some(key) if key.proven => State::Stands,
+            _ => State::Unproven,
+        })
+    }
+}
