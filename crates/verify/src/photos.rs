@@ -162,6 +162,7 @@ impl PhotoSource {
         // A possible thief's statement borrows no standing from a colleague's.
         let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && *fate == Fate::Stolen);
         let by_key = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key);
+        let is_suspect = is_suspect && by_key.clone().all(|(_, fate)| *fate != Fate::Stands);
         let author = by_key.filter(|_| !is_suspect).find_map(|(it, _)| verdict.account()?.author_of(it));
         let is_own = |it: &Statement| author.map_or(it.attestor().key() == key, |author| author.has(it));
 

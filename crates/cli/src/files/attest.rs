@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(crate) use jurat_attest::internal::add_signatures;
-use jurat_attest::{Anchor, Batch, Claim, Council, Event, Files, Photo, Signer};
+use jurat_attest::{Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer};
 
 use crate::{
     Failure,
@@ -70,7 +70,7 @@ pub(crate) struct Arguments {
     /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
     exclude: Vec<String>,
-    /// Attest every file in the directories except receipts, links, hidden files and secret keys
+    /// Attest every file in the directories except receipts, links, hidden files, secret keys and withdrawn files
     #[arg(short, long)]
     recursive: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
@@ -93,7 +93,7 @@ pub(crate) struct Arguments {
     /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
-    /// Your words about the files, which readers see with the verdict; short for a predicate with only a caption
+    /// Your words about the files, which readers see with the verdict; they replace your or a colleague's earlier caption
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
     caption: Option<String>,
     /// Speak against the files: readers who trust you, and ask the log, see them as disputed, with these words
@@ -237,6 +237,21 @@ fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> 
     })
 }
 
+/// Returns a warning if a request to enrol lies beside the key, and no admin has submitted it.
+fn open_enrolment(arguments: &Arguments, signer: &Signer, council: &Council) -> Option<String> {
+    let request = arguments.key.as_ref()?.with_extension("enrol");
+    if arguments.private || !request.is_file() {
+        return None;
+    }
+    let federation = Attester::new(signer.clone(), council.clone()).federation().ok()?;
+    federation.is_none().then(|| {
+        format!(
+            "your key is not enrolled yet: readers of your federation won't count what you attest before an admin submits {}",
+            request.display()
+        )
+    })
+}
+
 fn submit(
     arguments: &Arguments,
     council: &Council,
@@ -256,6 +271,7 @@ fn submit(
         Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
     } else {
         signer = arguments.signer()?;
+        output.complain_of(open_enrolment(arguments, &signer, council));
         Batch::of_files(&signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
     };
 

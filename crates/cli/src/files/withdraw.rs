@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Council, Target};
+use jurat_attest::{Attester, Council, Target, Warning};
 use jurat_log::Receipt;
 use serde::Serialize;
 
 use crate::{
     Failure,
     files::attest::warn_of_file_name,
+    names,
     shared::{
         client::warn_of_other_log,
         confirmation::confirm,
@@ -27,6 +28,7 @@ use crate::{
     withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
     folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
     A photo is withdrawn in all its sizes, with your earlier statements about each.\n\
+    If a colleague's statement keeps the file trusted, the command names it. To correct a caption, only attest again.\n\
     To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
     Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
 )]
@@ -61,6 +63,28 @@ struct Logged {
     leaf_hash: String,
     /// The [digest](formats.md#withdrawals) under which readers look it up.
     subject: String,
+    /// The statements by other keys of the signer's federation, by which readers still trust the file.
+    still_standing: Vec<StillStanding>,
+    /// The receipts at hand whose statements are withdrawn. Offline, they still vouch for the file.
+    withdrawn_receipts: Vec<String>,
+}
+
+/// A statement of a colleague or an earlier key.
+#[derive(Clone, Serialize)]
+struct StillStanding {
+    /// Its place in the log.
+    index: u64,
+    /// Its signer's vkey.
+    attestor: String,
+    /// Its caption, or null.
+    caption: Option<String>,
+}
+
+impl StillStanding {
+    fn of(warning: &Warning) -> Option<Self> {
+        let Warning::StillStands { index, attestor, caption, .. } = warning else { return None };
+        Some(Self { index: *index, attestor: attestor.to_string(), caption: caption.clone() })
+    }
 }
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -73,7 +97,14 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     warn_of_other_log(Some(&arguments.node), || council.history());
-    output.complain_of(withdrawal.warnings.iter().map(ToString::to_string));
+    // The work that is left comes last, where nobody takes the result for the end of it.
+    let (standing, others): (Vec<_>, Vec<_>) = withdrawal
+        .warnings
+        .iter()
+        .cloned()
+        .partition(|warning| matches!(warning, Warning::StillStands { .. }));
+    let receipts = withdrawal.receipts.clone();
+    output.complain_of(others.iter().map(ToString::to_string));
     let are_several = withdrawal.targets.len() > 1;
     let words = |target: &Target| match &target.caption {
         Some(caption) if are_several => format!("\n  caption  {}", shortened(caption)),
@@ -91,12 +122,23 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             index: logged.index,
             leaf_hash: logged.leaf_hash,
             subject: target.subject.to_string(),
+            still_standing: standing.iter().filter_map(StillStanding::of).collect(),
+            withdrawn_receipts: receipts.iter().map(|path| path.to_string_lossy().into()).collect(),
         };
         output.result(&withdrawn, || {
             format!("entry {} is withdrawn by entry {}{}", target.index, withdrawn.index, words(&target))
         });
         receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
     });
+    if receipt_of_latest.is_some() && !receipts.is_empty() {
+        let names: Vec<_> = receipts.iter().map(|path| names::shown(path)).collect();
+        output.complain(&format!(
+            "withdrawn receipts still look good offline, and fail 'jurat verify --online'; move them away if the file stays \
+             in use: {}",
+            names.join(", ")
+        ));
+    }
+    output.complain_of(standing.iter().map(ToString::to_string));
     if let (Some(out), Some(receipt)) = (&arguments.out, receipt_of_latest) {
         files::write_whole(out, receipt.as_bytes())?;
     }

@@ -216,7 +216,7 @@ impl Inquiry<'_> {
             let known: BTreeSet<_> = self.candidates.keys().copied().collect();
             let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
             if tie == Tie::Loose {
-                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(id)));
+                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(*id)));
             }
             if !is_complete {
                 return;

@@ -16,7 +16,7 @@ use jurat_client::internal::{Servers, without_passwords};
 use jurat_photo::{CLOSE_DISTANCE, Format, Picture, Search};
 use jurat_verify::{
     Anchor, Verifier,
-    internal::{PhotoSource, SignedPhoto},
+    internal::{PhotoSource, Searched, SignedPhoto},
 };
 
 use self::{
@@ -216,16 +216,18 @@ impl Hits {
     }
 }
 
-/// Returns each signer's photo once, with its first statement and the newest answer, the earliest first.
+/// Returns each author's photo once, with its first statement and the newest answer, the earliest first.
 fn earliest(mut hits: Vec<Hit>) -> Vec<Hit> {
     hits.sort_by_key(|Hit { signed, .. }| {
         (signed.origin.clone(), signed.statement.index(), !signed.is_settled(), Reverse(signed.log_size))
     });
     let mut seen = BTreeSet::new();
     hits.retain(|Hit { signed, .. }| {
+        let federation = signed.author.as_ref().and_then(|author| author.federation.clone());
+        let key = federation.is_none().then(|| *signed.statement.attestor().key().as_bytes());
         seen.insert((
             signed.origin.clone(),
-            *signed.statement.attestor().key().as_bytes(),
+            (federation, key, signed.searched == Searched::Trusted),
             signed.photo.original.digest,
             signed.photo.pdq,
         ))

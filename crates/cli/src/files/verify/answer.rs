@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
+use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
 
 use super::lines::line;
 use crate::{names, shared::advice::with_flags, statement::shortened};
@@ -20,7 +20,7 @@ pub(super) struct Context<'a> {
     pub(super) advice: Option<&'a str>,
 }
 
-/// Describes a verdict: the outcome, the signer, their words and the date.
+/// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     let file = names::shown(verdict.path());
     let reason = with_flags(verdict.reason());
@@ -45,9 +45,7 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
         text += &limited(paths.collect());
     } else {
-        text += &statements(verdict);
-        text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
-        text.extend(verdict.withdrawal().map(|words| line("status", &words)));
+        text += &account(verdict);
     }
     text +=
         &limited(verdict.warnings().iter().map(|warning| line("WARNING", &with_flags(warning))).collect());
@@ -81,26 +79,72 @@ fn trusted(verdict: &Verdict, file: &str, is_strict: bool) -> String {
     }
 }
 
-/// Describes the statement that decides, or else the first one at hand.
-fn statements(verdict: &Verdict) -> String {
-    if let Some(decisive) = verdict.statement() {
-        let signer =
-            format!("{} ({})", shortened(decisive.attestor().name().as_str()), decisive.fingerprint());
-        return statement(verdict, decisive, &signer);
-    }
+/// Describes the statement that decides, or else one at hand. The rest of the file's account follows, author by author.
+fn account(verdict: &Verdict) -> String {
+    let Some(account) = verdict.account() else { return String::new() };
     let at_hand = verdict.statements_at_hand();
-    let Some(first) = at_hand.first() else { return String::new() };
-    let name = shortened(first.attestor().name().as_str());
-    let mut text =
-        statement(verdict, first, &format!("a key that calls itself {name} ({})", first.fingerprint()));
-    if at_hand.len() > 1 {
-        text += &line("others", &format!("{} more (all with --details)", at_hand.len() - 1));
+    let Some(first) = verdict.statement().or(at_hand.first()) else { return String::new() };
+    let author = account.author_of(first);
+    let leading = match author.and_then(|author| author.current.as_ref()) {
+        Some(current) if first.is_plain() => current,
+        _ => first,
+    };
+
+    let is_known = verdict.statement().is_some();
+    let mut text = line("signed by", &signer(leading, is_known));
+    let is_retracted =
+        verdict.outcome() == Outcome::Withdrawn && author.is_some_and(|it| !it.withdrawals.is_empty());
+    // Withdrawn words appear only below their reason.
+    let shown = if is_retracted { None } else { Some(leading) };
+    if !is_retracted {
+        text += &statement(verdict, leading);
+        text.extend(verdict.withdrawal().map(|words| line("status", &words)));
+    }
+    text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
+    text.extend(author.map(|author| rest_of(author, shown)));
+
+    if !is_known {
+        if at_hand.len() > 1 {
+            text += &line("others", &format!("{} more (all with --details)", at_hand.len() - 1));
+        }
+        return text;
+    }
+    let findings = account.findings.iter().filter(|it| it.index() != leading.index());
+    let findings = findings.chain(&account.doubtful_findings);
+    text += &limited(findings.map(|finding| line("FINDING", &finding.quotation())).collect());
+    let others = account.authors.iter().filter(|other| !other.has(leading));
+    text + &limited(others.filter_map(|other| further_author(verdict, other)).collect())
+}
+
+fn further_author(verdict: &Verdict, author: &Author) -> Option<String> {
+    let current = author.current.as_ref();
+    let mut text = line("also signed", &signer(current.or(author.first_logged.as_ref())?, author.is_trusted));
+    text.extend(current.map(|current| statement(verdict, current)));
+    Some(text + &rest_of(author, current))
+}
+
+/// Describes an author's account, except for the statement that was shown.
+fn rest_of(author: &Author, shown: Option<&Statement>) -> String {
+    let unshown =
+        author.current.iter().filter(|current| Some(current.index()) != shown.map(Statement::index));
+    let mut text: String = unshown.map(|current| line("caption", &current.quotation())).collect();
+    text += &limited(author.history(shown).iter().map(|(label, value)| line(label, value)).collect());
+
+    let sizes: Vec<_> = author.sizes.iter().filter(|size| size.stands).collect();
+    if sizes.len() > 1 {
+        let names: Vec<_> = sizes.iter().map(|size| size.name.as_deref().unwrap_or("(unnamed)")).collect();
+        text += &line("sizes", &shortened(&names.join(", ")));
     }
     text
 }
 
-fn statement(verdict: &Verdict, statement: &Statement, signer: &str) -> String {
-    let mut text = line("signed by", signer);
+fn signer(statement: &Statement, is_known: bool) -> String {
+    let caution = if is_known { "" } else { "a key that calls itself " };
+    format!("{caution}{} ({})", shortened(statement.attestor().name().as_str()), statement.fingerprint())
+}
+
+fn statement(verdict: &Verdict, statement: &Statement) -> String {
+    let mut text = String::new();
     if statement.predicate_type() != PLAIN_TYPE {
         text += &line("statement", &shortened(statement.predicate_type()));
     }
@@ -123,7 +167,7 @@ fn basis(verdict: &Verdict) -> String {
     }
 
     let open = verdict.not_asked().iter().map(|question| match question {
-        Question::Findings => "findings",
+        Question::Findings => "corrections, findings",
         Question::Withdrawals => "withdrawals",
         Question::Keys => "stolen keys",
         _ => "other news",
@@ -144,7 +188,7 @@ fn in_words(time: SystemTime) -> String {
 fn limited(mut lines: Vec<String>) -> String {
     if lines.len() > MAX_SHOWN {
         let more = lines.split_off(MAX_SHOWN).len();
-        lines.push(line("and", &format!("{more} more (see --details)")));
+        lines.push(line("and", &format!("{more} more (see --details or --json)")));
     }
     lines.concat()
 }

@@ -5,8 +5,8 @@ use std::{path::Path, time::UNIX_EPOCH};
 use jurat_client::time::rfc3339_seconds;
 use jurat_photo::{Area, Comparison};
 use jurat_verify::{
-    Outcome,
-    internal::{Searched, SignedPhoto},
+    Outcome, Statement,
+    internal::{AccountShown, Searched, SignedPhoto},
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -16,6 +16,8 @@ use crate::{files::verify::lines::line, names, statement::shortened};
 
 /// Maximum number of differences that people are shown.
 const MAX_SHOWN: usize = 5;
+/// Maximum number of lines about earlier and withdrawn words.
+const MAX_HISTORY: usize = 10;
 
 /// A signed photo that a copy resembles, as `--json` prints it. It never verifies the copy.
 #[derive(Serialize)]
@@ -36,11 +38,11 @@ pub(super) struct Resemblance {
     name: Option<String>,
     /// The digest of the original, as 64 hex digits.
     sha256: String,
-    /// The signer's latest caption.
+    /// The latest caption by the signer or a colleague. `account` has its own date and signer.
     caption: Option<String>,
-    /// Time by which the photo was logged, in RFC 3339. A published log proves only the time of its latest checkpoint.
+    /// Time by which the photo was first logged, in RFC 3339. A published log proves only the time of its latest checkpoint.
     no_later_than: Option<String>,
-    /// The outcome of the signer's statements of this photo. It says nothing about the copy.
+    /// The outcome of their statements of this photo. It says nothing about the copy.
     outcome: Outcome,
     /// The finding, the withdrawal or the doubt behind that outcome, for people.
     outcome_reason: Option<String>,
@@ -52,10 +54,12 @@ pub(super) struct Resemblance {
     comparison: Option<PixelComparison>,
     /// The reason why the pixels were not compared.
     not_compared: Option<String>,
+    /// The [account](verifying.md#corrections) of the original, with all searched signers as trusted.
+    account: Option<AccountShown>,
     #[serde(skip)]
-    words: Option<String>,
+    latest: Statement,
     #[serde(skip)]
-    signer: String,
+    history: Vec<(&'static str, String)>,
 }
 
 /// The differences between a copy and a signed photo. Small edits escape it.
@@ -117,8 +121,9 @@ impl Resemblance {
             distance,
             comparison,
             not_compared,
-            words: latest.words(),
-            signer: shortened(statement.attestor().name().as_str()),
+            account: signed.account.as_ref().map(Into::into),
+            latest: latest.clone(),
+            history: signed.author.iter().flat_map(|author| author.history(Some(latest))).collect(),
         }
     }
 
@@ -131,20 +136,21 @@ impl Resemblance {
             Outcome::Stolen => (", with a STOLEN KEY", "a thief may have signed it"),
             _ => (", whose state is UNCHECKED", "it may have been withdrawn or disputed"),
         };
-        let mut text = format!("{} resembles a photo signed by {}{news}\n", names::shown(copy), self.signer);
+        let signer = shortened(self.latest.attestor().name().as_str());
+        let mut text = format!("{} resembles a photo signed by {signer}{news}\n", names::shown(copy));
 
         let standing = match (self.searched, &self.federation) {
             (Searched::Predecessor, _) => ", since replaced by a key that you trust".into(),
             (_, Some(federation)) => format!(", of {federation}"),
             (_, None) => String::new(),
         };
-        text += &line("key", &format!("{}{standing}", self.fingerprint));
-        text.extend(self.words.iter().map(|words| line("says", words)));
-        let time = self
-            .no_later_than
-            .as_ref()
-            .map_or("at an unproven time".into(), |time| format!("no later than {time}"));
-        text += &line("logged", &format!("{time}, as entry {} of {}", self.index, self.origin));
+        text += &line("key", &format!("{}{standing}", self.latest.fingerprint()));
+        text.extend(self.latest.words().map(|words| line("says", &words)));
+        text += &line("logged", &format!("{} of {}", self.latest.when(), self.origin));
+        text.extend(self.history.iter().take(MAX_HISTORY).map(|(label, value)| line(label, value)));
+        if self.history.len() > MAX_HISTORY {
+            text += &line("and", "more (all with --json)");
+        }
         let name = self.name.as_ref().map(|name| shortened(name) + ", ").unwrap_or_default();
         text += &line("original", &format!("{name}sha256:{}", self.sha256));
         text += &line(
