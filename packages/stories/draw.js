@@ -1,6 +1,7 @@
 // Draws a story about one photo from a seed: events that a log accepts, and readers' questions after each chapter.
 
 import { createHash } from "node:crypto";
+import { Desk } from "./desk.js";
 import { isFolder, Model } from "./model.js";
 
 /** @import { Event, Question } from "./model.js" */
@@ -17,13 +18,20 @@ const PAPER = "fed:paper";
 const RIVAL = "fed:rival";
 const ADMINS = { [PAPER]: "admin", [RIVAL]: "rival" };
 
+const SIZES = ["photo", "small", "tiny"];
+const RENDITIONS = [["small"], ["small"], ["tiny"], ["tiny"], ["small", "tiny"], []];
+const REASONS = ["staged", "misdated"];
+
+export const WRITERS = ["command", "JavaScript", "Python"];
 export const SOURCES = /** @type {const} */ (["offline", "node", "replay", "pack"]);
 export const FORMS = ["entry", "manifest", "private", "folder", "private-folder"];
 
 /** How often each kind of event is drawn. */
 export const WEIGHTS = {
-  attest: 12,
+  attest: 18,
   withdraw: 6,
+  retract: 3,
+  skip: 6,
   copy: 1,
   erase: 2,
   register: 1,
@@ -60,6 +68,60 @@ class Dice {
   weighted = (weights) => this.pick(Object.entries(weights).flatMap(([name, times]) => Array(times).fill(name)));
 }
 
+/** Draws a key's next statement. `files` are those that it must turn out to name. @param {Model} model @param {string} key @param {Dice} dice */
+function attestation(model, key, dice) {
+  const { statements } = model;
+  const number = statements.length;
+  const desk = new Desk(model, key);
+  const hasPhoto = statements.some(({ isPhoto }) => isPhoto);
+  const usual = { number, words: number, key, writer: "command", form: "entry", name: "own", file: "photo" };
+
+  const served = new Set(statements.flatMap(({ files }) => files.slice(1)));
+  // A finding has to go through the original only while no statement names all sizes.
+  const areApart = served.size > 1 && statements.every(({ files }) => files.length < SIZES.length);
+
+  const task = dice.weighted({
+    other: 10,
+    publish: 5,
+    correct: hasPhoto ? 5 : 0,
+    dispute: areApart ? 8 : 0,
+    archive: desk.skipsOriginal ? 0 : 1,
+  });
+  if (task === "dispute") {
+    const file = dice.pick([...served]);
+    return { ...usual, task, says: "finding", file, files: [file], isPhoto: false };
+  }
+  if (task === "archive") return { ...usual, task, says: "nothing", files: ["photo"], isPhoto: true };
+  if (task === "publish") {
+    const says = dice.weighted({ caption: 3, nothing: 1 });
+    const unserved = RENDITIONS.filter((sizes) => sizes.length === 1 && !served.has(sizes[0]));
+    return {
+      ...usual,
+      task,
+      says,
+      files: ["photo", ...dice.pick([...RENDITIONS, ...unserved, ...unserved])],
+      isPhoto: true,
+    };
+  }
+  if (task === "correct") {
+    const file = dice.pick(SIZES);
+    const unsaid = statements.filter(({ words }) => !statements.some((one) => one.key === key && one.words === words));
+    const { words } = dice.pick([usual, usual, ...unsaid.slice(-1)]);
+    return { ...usual, task, says: "caption", words, file, writer: dice.pick(WRITERS), ...desk.heritage(file) };
+  }
+
+  const form = dice.weighted({ entry: 9, manifest: 1, private: 3, folder: 2, "private-folder": 1 });
+  const isEntry = form === "entry";
+  // A repeated statement would be no new entry, and only words tell two statements apart.
+  const isFirst = isEntry && !statements.some((one) => one.key === key && one.says === "nothing");
+  const finding = number === 0 ? 0 : isEntry ? 8 : 1;
+  const caption = isEntry && hasPhoto ? 0 : 10;
+  const says = dice.weighted({ nothing: isFirst ? 2 : 0, caption, finding, remark: 1, review: 1 });
+  const name = isEntry ? dice.weighted({ own: 8, none: 1, other: 1 }) : "own";
+  const file = isEntry && hasPhoto ? dice.pick(SIZES) : "photo";
+  return { ...usual, form, says, name, file, files: [file], isPhoto: false };
+}
+
 /**
  * Returns all events that the log would accept next, by kind. Repeated ones are more likely.
  * @param {Model} model
@@ -79,34 +141,32 @@ function possibleEvents(model, chapter, dice) {
   const attestors = keys.filter(({ role, federation }) => role === "attestor" && led.includes(federation));
   const since = () => dice.pick([...Array(chapter + 1).keys(), chapter]);
 
-  /** @param {string} key */
-  function attestation(key) {
-    const form = dice.weighted({ entry: 9, manifest: 1, private: 3, folder: 2, "private-folder": 1 });
-    // A repeated statement would be no new entry, and only words tell two statements apart.
-    const isFirst = form === "entry" && !statements.some((one) => one.key === key && one.says === "nothing");
-    const finding = statements.length === 0 ? 0 : form === "entry" ? 8 : 1;
-    const says = dice.weighted({ nothing: isFirst ? 2 : 0, caption: 10, finding, remark: 1, review: 1 });
-    const name = form === "entry" ? dice.weighted({ own: 8, none: 1, other: 1 }) : "own";
-    return { number: statements.length, key, form, says, name };
-  }
-
   /** @param {{ key: string, role?: string }} signer @param {(typeof statements)[number]} withdrawn */
-  function withdrawals({ key, role }, { statement, key: author, says }) {
+  function withdrawals({ key, role }, { statement, key: author, says, withdrawals: earlier }) {
+    // A repeated withdrawal would be no new entry.
+    const reason = dice.pick(REASONS.filter((text) => !earlier.some((one) => one.key === key && one.reason === text)));
     const times = (key === author ? 8 : role === "admin" ? 4 : 1) * (says === "finding" ? 4 : 1);
-    return Array(times).fill({ key, statement });
+    return reason ? Array(times).fill({ key, statement, reason }) : [];
   }
 
   return {
     attest: signers.flatMap(({ key, role }) =>
-      Array(role === "admin" || key === "stranger" ? 1 : 4).fill(attestation(key)),
+      Array(role === "admin" || key === "stranger" ? 1 : 4).fill(attestation(model, key, dice)),
     ),
     withdraw: signers.flatMap((signer) => statements.flatMap((one) => withdrawals(signer, one))),
+    retract: signers
+      .flatMap(({ key }) => SIZES.map((file) => ({ key, file, ...new Desk(model, key).retraction(file) })))
+      .filter(({ taken }) => taken.length > 0)
+      .map((event) => ({ ...event, reason: dice.pick(REASONS), writer: dice.pick(WRITERS) })),
+    skip: signers
+      .filter(({ key }) => new Desk(model, key).skipsOriginal)
+      .map(({ key }) => ({ key, writer: dice.pick(WRITERS) })),
     // The model has no erased statement with a copy, whose first entry no reader could identify.
     copy: statements
-      .filter(({ key, form, isCopied, isErased }) => form === "entry" && canSign(key) && !isCopied && !isErased)
+      .filter(({ key, form, copiedAt, isErased }) => form === "entry" && canSign(key) && !copiedAt && !isErased)
       .map(({ statement }) => ({ statement })),
     erase: statements
-      .filter(({ isCopied, isErased }) => !isCopied && !isErased)
+      .filter(({ copiedAt, isErased }) => !copiedAt && !isErased)
       .map(({ statement }) => ({ statement })),
     register: model.federations[RIVAL] ? [] : [{ federation: RIVAL, key: ADMINS[RIVAL] }],
     enrol: signers
@@ -139,9 +199,13 @@ function possibleEvents(model, chapter, dice) {
 function question(model, dice) {
   const numbers = [...model.statements.keys()];
   const albums = numbers.filter((number) => isFolder(model.statements[number]));
-  const about = albums.length > 0 && dice.chance(0.25) ? "album" : "photo";
-  const album = albums.length > 0 && (about === "album" || dice.chance(0.2)) ? [dice.pick(albums)] : [];
-  const own = numbers.filter((number) => about === "photo" && !albums.includes(number) && dice.chance(0.4));
+  const size = dice.pick(["photo", ...model.statements.flatMap(({ files }) => files)]);
+  const about = albums.length > 0 && dice.chance(0.25) ? "album" : size;
+  const hasAlbum = about === "album" || (about === "photo" && dice.chance(0.2));
+  const album = albums.length > 0 && hasAlbum ? [dice.pick(albums)] : [];
+  const own = numbers
+    .filter((number) => model.statements[number].files.includes(about))
+    .filter((number) => !albums.includes(number) && dice.chance(0.4));
   const held = [...own, ...album];
 
   const pins = dice.weighted({ keys: 9, federation: 9, nobody: 1 });
@@ -150,7 +214,7 @@ function question(model, dice) {
   return {
     about,
     held,
-    hasCopies: held.some((number) => model.statements[number].isCopied) && dice.chance(0.5),
+    hasCopies: held.some((number) => model.statements[number].copiedAt) && dice.chance(0.5),
     isChanged: held.length > 0 && dice.chance(0.002),
     attestors: pins === "keys" ? (some.length > 0 ? some : staff) : [],
     federations: pins === "federation" ? [PAPER] : [],
@@ -163,6 +227,27 @@ function modelOf(events) {
   const model = new Model();
   for (const event of events) model.apply(event);
   return model;
+}
+
+/** @param {ReturnType<Model["answer"]>["account"]} account @param {Question} question @param {Model} model */
+function traitsOfAccount({ authors, findings, doubtful }, { about }, model) {
+  /** @param {{ at: number }} said */
+  const statementOf = ({ at }) => model.statements.find((one) => one.at === at);
+  /** @param {{ file: string }} finding */
+  const isFar = ({ file }) => !model.statements.some(({ files }) => files.includes(file) && files.includes(about));
+  const traits = {
+    "two authors have words": authors.filter(({ current }) => current).length > 1,
+    "a colleague corrects": authors.some(({ current, replaced }) => replaced.some(({ key }) => key !== current.key)),
+    "a size is corrected": about !== "photo" && authors.some(({ replaced }) => replaced.length > 0),
+    "two reasons": authors.some(({ withdrawals }) => withdrawals.length > 1),
+    "words beside a withdrawal": authors.some(({ current, withdrawals }) => current && withdrawals.length > 0),
+    "a finding reaches new sizes": about !== "album" && findings.map(statementOf).some(isFar),
+    "a withdrawn statement links a finding": doubtful
+      .map(statementOf)
+      .some((one) => one.withdrawals.length === 0 && !model.mayBeStolen(one)),
+  };
+  // Each counts twice, so that it is enough to get its question asked.
+  return Object.keys(traits).flatMap((trait) => (traits[trait] ? [trait, `${trait} for ${about}`] : []));
 }
 
 /**
@@ -183,11 +268,12 @@ function withAnswers(question, model, omissions) {
   const needsLog = forms.has("private") && forms.has("entry") && held.every(({ says }) => says !== "finding");
   const traits = [
     result,
-    `${result} for ${question.about} by ${question.federations.length > 0 ? "federation" : "keys"}`,
+    `${result} for ${question.about === "album" ? "album" : "a file"} by ${question.federations.length > 0 ? "federation" : "keys"}`,
     `${result}, and by replay ${resultOf(answers.replay)}`,
     ...deciding.flatMap(({ kind }) => [`${kind} decides`, `${kind} gives ${result}`]),
     ...(needsLog ? [`${result} beside a private manifest`] : []),
     ...(question.hasCopies ? ["a copy is held"] : []),
+    ...(answers.node.account ? traitsOfAccount(answers.node.account, question, model) : []),
   ];
   return { ...question, answers, traits: [...new Set(traits)] };
 }

@@ -3,17 +3,25 @@
 //
 // The model has no clock. `at` numbers the events, and the date of a theft is the start of a chapter.
 
+import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
+
 /**
+ * @typedef {"photo" | "small" | "tiny"} Size The first is the original.
+ * @typedef {{ attestors: string[], federations: string[] }} Pins
+ *
  * @typedef {object} Statement
- * @property {number} number Its place among the statements, which is also all that its words say.
+ * @property {number} number Its place among the statements.
+ * @property {number} words Its number, unless it repeats another key's words.
+ * @property {Size[]} files
+ * @property {boolean} isPhoto Whether it has the picture's hash, and so links its files.
  * @property {number} at
  * @property {number} chapter
  * @property {string} key
- * @property {"entry" | "manifest" | "private" | "folder" | "private-folder"} form An entry names the photo's digest.
+ * @property {"entry" | "manifest" | "private" | "folder" | "private-folder"} form An entry names its files' digests.
  * @property {"nothing" | "caption" | "finding" | "remark" | "review"} says A review has a type of its own.
  * @property {"own" | "none" | "other"} name
- * @property {{ at: number, chapter: number, key: string }[]} withdrawals
- * @property {boolean} isCopied
+ * @property {{ at: number, chapter: number, key: string, reason: string }[]} withdrawals
+ * @property {number} [copiedAt]
  * @property {boolean} isErased
  *
  * @typedef {object} Key
@@ -30,7 +38,7 @@
  * @typedef {{ kind: string, chapter: number, [detail: string]: any }} Event
  *
  * @typedef {object} Question
- * @property {"photo" | "album"} about The photo lies in the album.
+ * @property {Size | "album"} about The original lies in the album.
  * @property {number[]} held The statements whose evidence the reader has.
  * @property {boolean} hasCopies Whether the reader has the receipts of copies, in place of the first ones.
  * @property {boolean} isChanged
@@ -51,6 +59,8 @@ const isPrivate = ({ form }) => form.startsWith("private");
 const isEntry = ({ form }) => form === "entry";
 /** @param {Statement} statement */
 const isFinding = ({ says }) => says === "finding";
+/** @param {Size[]} sizes @returns {(statement: Statement) => boolean} */
+const namesOneOf = (sizes) => (statement) => statement.files.some((file) => sizes.includes(file));
 
 export class Model {
   at = 0;
@@ -75,7 +85,7 @@ export class Model {
 
   /** @param {Event} event */
   apply(event) {
-    const { kind, chapter, key, federation, since = null } = event;
+    const { kind, chapter, key, federation, reason, since = null } = event;
     const at = ++this.at;
     const statement = this.statements[event.statement];
     /** @param {Key} revoked @param {"ownClaim" | "adminsClaim"} claim */
@@ -92,10 +102,13 @@ export class Model {
     };
 
     const effects = {
-      attest: () => this.statements.push({ ...event, at, withdrawals: [], isCopied: false, isErased: false }),
-      copy: () => Object.assign(statement, { isCopied: true }),
+      attest: () => this.statements.push({ ...event, at, withdrawals: [], isErased: false }),
+      copy: () => Object.assign(statement, { copiedAt: at }),
       erase: () => Object.assign(statement, { isErased: true }),
-      withdraw: () => statement.withdrawals.push({ at, chapter, key }),
+      withdraw: () => statement.withdrawals.push({ at, chapter, key, reason }),
+      retract: () =>
+        event.taken.map((number) => this.statements[number].withdrawals.push({ at, chapter, key, reason })),
+      skip: () => {},
       register: () => {
         this.federations[federation] = { admin: key, status: "active", ended: NEVER, isAdmitted: false };
         Object.assign(this.key(key), { federation, role: "admin", enrolled: at });
@@ -133,7 +146,7 @@ export class Model {
     return this.federations[this.key(name).federation]?.ended ?? NEVER;
   }
 
-  /** @param {Statement} statement @param {Question} question */
+  /** @param {Statement} statement @param {Pins} pins */
   isByTrustedKey({ key: name, at }, { attestors, federations }) {
     const { federation, role, enrolled, retired } = this.key(name);
     const isInTerm = enrolled < at && at < Math.min(retired, this.endOfFederation(name));
@@ -159,7 +172,7 @@ export class Model {
   view(question, source) {
     const { about, attestors, federations } = question;
     let evidence = question.held.map((number) => this.statements[number]);
-    if (source === "pack" && about === "photo") {
+    if (source === "pack" && about !== "album") {
       // A folder's manifest names other files. A pack takes it only if it is public, and a finding or its signer's first.
       const allowed = evidence.filter(({ form }) => form !== "private-folder");
       const isFirst = (/** @type {Statement} */ one) => allowed.every(({ key, at }) => key !== one.key || at >= one.at);
@@ -168,44 +181,66 @@ export class Model {
 
     const isSecret = source === "node" && evidence.some(isPrivate) && !evidence.some(isEntry);
     const hasPins = attestors.length + federations.length > 0;
-    const isSearched = source !== "offline" && !isSecret && (about === "photo" || hasPins || source === "pack");
-    const logged = isSearched ? this.statements.filter(isEntry) : [];
+    const isSearched = source !== "offline" && !isSecret && (about !== "album" || hasPins || source === "pack");
+    const entries = isSearched ? this.statements.filter(isEntry) : [];
+    const logged = entries.filter(namesOneOf([about === "album" ? "photo" : about]));
 
     // A pack has the log's receipts, and not the reader's.
     const held = source === "pack" ? evidence.filter(({ isErased }) => !isErased) : evidence;
-    const found = logged.filter((one) => !one.isErased && (about === "photo" || isFinding(one)));
+    const found = logged.filter((one) => !one.isErased && (about !== "album" || isFinding(one)));
     const erased = [...logged, ...evidence].filter((one) => one.isErased && !held.includes(one));
-    return { held, seen: [...new Set([...held, ...found])], erased, hasPins, isSecret, isSearched };
+    return { held, seen: [...new Set([...held, ...found])], erased, entries, hasPins, isSecret, isSearched };
   }
 
   /**
-   * Returns the outcome, and the statements that a strict reader may be given.
+   * Returns the outcome, the account, and the statement that a strict reader is given.
    * @param {Question} question
    * @param {Source} source
    */
   answer(question, source) {
-    const { held, seen, erased, hasPins, isSecret, isSearched } = this.view(question, source);
+    const { held, seen, erased, entries, hasPins, isSecret, isSearched } = this.view(question, source);
     const isOffline = source === "offline";
     const notAsked = isOffline ? ["findings", "withdrawals", "keys"] : isSearched ? [] : ["findings"];
-    /** @param {string} outcome @param {string | null} doubt @param {Statement[]} vouchers */
-    const answer = (outcome, doubt = null, vouchers = []) => ({ outcome, doubt, vouchers, notAsked, isSecret });
+    /** @param {string} outcome */
+    const bare = (outcome) => ({ outcome, doubt: null, account: null, notAsked, isSecret });
 
-    if (source === "pack" && (question.isChanged || seen.length + erased.length === 0)) return answer("no pack");
+    if (source === "pack" && (question.isChanged || seen.length + erased.length === 0)) return bare("no pack");
     // Without the receipt of its manifest, a folder is only its files, and nothing vouches for the album's notes.
-    if (source === "pack" && question.about === "album" && held.length === 0) return answer("only files");
-    if (question.isChanged) return answer("invalid");
+    if (source === "pack" && question.about === "album" && held.length === 0) return bare("only files");
+    if (question.isChanged) return bare("invalid");
 
     // Without pins, withdrawal and theft are judged for the receipts' signers.
-    const signers = (source === "pack" && question.about === "photo" ? seen : held).map(({ key }) => key);
+    const signers = (source === "pack" && question.about !== "album" ? seen : held).map(({ key }) => key);
     const pins = {
       attestors: hasPins ? question.attestors : signers,
       federations: isOffline ? [] : question.federations,
     };
-    const theirs = seen
+    const knowledge = new Knowledge(this, isOffline, question.hasCopies);
+    const readable = entries.filter(({ isErased }) => !isErased);
+    const links = hasPins ? knowledge.links(seen, readable, pins) : [];
+    const linked = readable.filter(isFinding).filter(namesOneOf(sizesIn(links)));
+    const gaps = entries.filter((one) => one.isErased && !held.includes(one)).filter(namesOneOf(sizesIn(links)));
+
+    const theirs = [...new Set([...seen, ...linked.filter(namesOneOf(firmSizesIn(links)))])]
       .filter((one) => this.isByTrustedKey(one, pins))
       .filter((one) => !question.wantsReview || one.says === "review" || isFinding(one));
     const kept = theirs.filter((one) => isOffline || this.withdrawalsOf(one).length === 0);
     const standing = kept.filter((one) => isOffline || !this.mayBeStolen(one));
+    const doubtful = [...theirs.filter(isFinding), ...linked.filter((one) => this.isByTrustedKey(one, pins))].filter(
+      (one) => !standing.includes(one) && !this.isCleared(one),
+    );
+
+    const account = {
+      isAsked: isSearched,
+      authors: knowledge.authors(
+        theirs.filter((one) => !isFinding(one)),
+        links,
+      ),
+      findings: knowledge.list(standing.filter(isFinding)),
+      doubtful: knowledge.list(doubtful),
+    };
+    /** @param {string} outcome @param {string | null} doubt */
+    const answer = (outcome, doubt = null) => ({ ...bare(outcome), doubt, account });
 
     if (hasPins && standing.some(isFinding)) return answer("disputed");
     if (theirs.length > 0 && standing.length === 0) return answer(kept.length === 0 ? "withdrawn" : "stolen");
@@ -214,8 +249,8 @@ export class Model {
     const doubts = {
       "no-evidence": seen.length === 0,
       incomplete: hasPins && isSecret && !standing.some(isPrivate),
-      "voided-finding": hasPins && theirs.some((one) => isFinding(one) && !this.isCleared(one)),
-      erased: hasPins && erased.some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
+      "voided-finding": hasPins && doubtful.length > 0,
+      erased: hasPins && [...erased, ...gaps].some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
       "key-unproven": isOffline && question.federations.length > 0,
     };
     const doubt = Object.keys(doubts).find((name) => doubts[name]);
@@ -224,6 +259,6 @@ export class Model {
 
     const wanted = question.wantsReview ? ["review"] : ["nothing", "caption"];
     const vouchers = standing.filter(({ says, name }) => wanted.includes(says) && name !== "other");
-    return answer("trusted", null, vouchers);
+    return { ...answer("trusted"), voucher: knowledge.best(vouchers) };
   }
 }

@@ -1,16 +1,13 @@
 // Puts one question to every verifier, and returns their answers in one form.
 
-import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
-import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { NotTrusted, trusted } from "../js/src/index.js";
 import { saveReceipt } from "../js/src/node.js";
-import { ALBUM, REVIEW_TYPE } from "./stage.js";
+import { ALBUM, PATHS, REVIEW_TYPE } from "./stage.js";
 
 /** @import { Question, Source } from "./model.js" */
+/** @import { Account } from "../js/src/index.js" */
 /** @import { Stage } from "./stage.js" */
 /**
  * @typedef {object} Answer
@@ -18,41 +15,18 @@ import { ALBUM, REVIEW_TYPE } from "./stage.js";
  * @property {string | null} [doubt]
  * @property {boolean} [isYes] Whether `--strict` exits with 0, or `trusted()` returns.
  * @property {string[]} [notAsked] The packages give it only with a statement.
- * @property {object} [predicate] That of the statement which a package returned.
+ * @property {Account | null} [account]
+ * @property {{ index: number, caption: string | null, no_later_than: string }} [returned] By `trusted()`.
  * @property {string} said
  */
 
-/** @param {string} path */
-const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
-
-/** One process answers for the Python package, since starting it takes longer than a question. */
-export class Python {
-  /** @type {((answer: Answer) => void)[]} */
-  waiting = [];
-
-  constructor() {
-    const env = { ...process.env, PYTHONPATH: beside("../python/src") };
-    const stdio = ["pipe", "pipe", "inherit"];
-    this.process = spawn(process.env.JURAT_PYTHON ?? "python3", [beside("reader.py")], { env, stdio });
-    createInterface(this.process.stdout).on("line", (line) => this.waiting.shift()(JSON.parse(line)));
-    this.process.on("exit", (code) => assert.equal(code, 0, "Python has failed; JURAT_PYTHON names another"));
-  }
-
-  /** @param {object} question @returns {Promise<Answer>} */
-  ask(question) {
-    this.process.stdin.write(`${JSON.stringify(question)}\n`);
-    return new Promise((done) => this.waiting.push(done));
-  }
-
-  stop = () => this.process.stdin.end();
-}
-
 /** A reader's folder, with the files and evidence of one question. */
 export class Reader {
-  /** @param {Stage} stage @param {Python} python @param {Question} question @param {string} folder */
-  constructor(stage, python, question, folder) {
-    Object.assign(this, { stage, python, question, folder });
-    this.target = `${folder}/${question.about === "album" ? "album" : "album/photo.jpg"}`;
+  /** @param {Stage} stage @param {Question} question @param {string} folder */
+  constructor(stage, question, folder) {
+    Object.assign(this, { stage, question, folder });
+    this.target = `${folder}/${PATHS[question.about]}`;
+    this.file = question.about === "album" ? `${folder}/${PATHS.photo}` : this.target;
     this.type = question.wantsReview ? REVIEW_TYPE : undefined;
   }
 
@@ -60,14 +34,14 @@ export class Reader {
   async prepare(isOfAlbum) {
     const { stage, question, folder } = this;
     stage.writeAlbum(folder);
-    if (question.isChanged) stage.write(`${folder}/album/photo.jpg`, "a retouched photo");
+    if (question.isChanged) stage.write(this.file, "a retouched photo");
     this.attestors = await Promise.all(question.attestors.map((name) => stage.vkey(name)));
 
     this.evidence = [];
     for (const number of question.held) {
       const { receipt, manifest, copy } = stage.evidence[number];
       const held = { receipt: (question.hasCopies && copy) || receipt, manifest };
-      await saveReceipt(stage.path(`${folder}/${isOfAlbum(number) ? "album" : "album/photo.jpg"}`), held);
+      await saveReceipt(stage.path(isOfAlbum(number) ? `${folder}/album` : this.file), held);
       this.evidence.push(held);
     }
   }
@@ -102,7 +76,8 @@ export class Reader {
     const isYes = code !== 0 && verdicts.length < all.length ? undefined : hasPins && code === 0;
     if (verdicts.length === 0 && all.length > 0) return { outcome: "only files", isYes, said };
     const outcome = [...new Set(verdicts.map(({ outcome }) => outcome))].join(" and ") || `exit code ${code}`;
-    return { outcome, doubt: verdicts[0]?.doubt, notAsked: verdicts[0]?.not_asked, isYes, said };
+    const { doubt, not_asked: notAsked, account } = verdicts[0] ?? {};
+    return { outcome, doubt, notAsked, account, isYes, said };
   }
 
   /** @param {Source} source @param {string} url */
@@ -118,22 +93,27 @@ export class Reader {
 
   /** @param {Source} source @param {string} url @returns {Promise<Answer>} */
   async askJavaScript(source, url) {
-    const entries = Object.keys(ALBUM).map((path) => ({ path, file: this.stage.read(`${this.folder}/album/${path}`) }));
-    const file = this.question.about === "album" ? { folder: entries } : new File([entries[0].file], entries[0].path);
+    const entries = ALBUM.map((path) => ({ path, file: this.stage.read(`${this.folder}/album/${path}`) }));
+    const file =
+      this.question.about === "album"
+        ? { folder: entries }
+        : new File([this.stage.read(this.file)], basename(this.file));
     try {
-      const { predicate, verdict } = await trusted(file, this.evidence, this.stage.anchor, this.options(source, url));
+      const statement = await trusted(file, this.evidence, this.stage.anchor, this.options(source, url));
+      const { caption, no_later_than, account, verdict } = statement;
+      const returned = { index: verdict.index, caption, no_later_than };
       const { outcome, doubt, not_asked: notAsked } = verdict;
-      return { outcome, doubt, notAsked, isYes: true, predicate, said: JSON.stringify(verdict) };
+      return { outcome, doubt, notAsked, isYes: true, account, returned, said: JSON.stringify(verdict) };
     } catch (error) {
       if (!(error instanceof NotTrusted)) throw error;
-      return { outcome: error.outcome, doubt: error.doubt, isYes: false, said: error.message };
+      return { outcome: error.outcome, doubt: error.doubt, isYes: false, account: error.account, said: error.message };
     }
   }
 
   /** @param {Source} source @param {string} url */
   askPython(source, url) {
     const { stage, target, evidence } = this;
-    return this.python.ask({
+    return stage.python.call("answer", {
       path: stage.path(target),
       evidence,
       anchor: stage.anchor,

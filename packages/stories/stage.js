@@ -2,19 +2,28 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
+import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { attest, generateKey } from "../js/src/index.js";
+import { attest, digest, generateKey, verify, withdrawAll } from "../js/src/index.js";
 import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
 import { Log } from "../js/test/log.js";
+import { draw, png } from "../page/test/drawing.js";
 import { attestationIn, get, until } from "../situations/recording.js";
 
 /** @import { Event } from "./model.js" */
+/** @import { Python } from "./python.js" */
 
 export const REVIEW_TYPE = "urn:example:review";
-export const ALBUM = { "photo.jpg": "a photo", "notes.txt": "its notes" };
+export const ALBUM = ["photo.png", "notes.txt"];
+export const PATHS = { album: "album", photo: "album/photo.png", small: "small.png", tiny: "tiny.png" };
+export const PICTURES = { photo: png(draw(1, 192, 128)), small: png(draw(1, 168, 112)), tiny: png(draw(1, 144, 96)) };
+
+/** The model's name for each digest. @type {Record<string, string>} */
+export const SIZES = {};
+for (const [size, content] of Object.entries(PICTURES)) SIZES[await digest(content)] = size;
 
 const FORMS = {
   entry: "",
@@ -33,8 +42,18 @@ export class Stage extends Log {
   evidence = [];
   /** The start of each chapter. @type {string[]} */
   dates = [];
-  /** Counts reasons and descriptions, since a repeated one would be no new entry. */
+  /** Counts descriptions, since a repeated one would be no new entry. */
   texts = 0;
+  /** The number of the present event, as the model counts. */
+  at = 0;
+  /** The event that logged each index, and the date that its receipt proves. @type {Map<number, { at: number, date?: string }>} */
+  entries = new Map();
+
+  /** @param {Python} python */
+  constructor(python) {
+    super();
+    this.python = python;
+  }
 
   /** Runs the program, without the settings of whoever runs the test. @param {string} line */
   async command(line) {
@@ -51,7 +70,7 @@ export class Stage extends Log {
   async submit(line) {
     const { code, objects, said } = await this.command(`${line} --node ${this.url}`);
     assert.equal(code, 0, said);
-    return objects[0];
+    return objects;
   }
 
   /** Makes a key unless it exists, and returns its vkey. @param {string} name */
@@ -64,10 +83,11 @@ export class Stage extends Log {
     return this.keys[name].vkey;
   }
 
-  /** Writes the album into a new folder. @param {string} folder */
+  /** Writes the album and the other sizes into a new folder. @param {string} folder */
   writeAlbum(folder) {
     mkdirSync(this.path(`${folder}/album`), { recursive: true });
-    for (const [name, content] of Object.entries(ALBUM)) this.write(`${folder}/album/${name}`, content);
+    this.write(`${folder}/album/notes.txt`, "its notes");
+    for (const [size, content] of Object.entries(PICTURES)) this.write(`${folder}/${PATHS[size]}`, content);
   }
 
   /** A receipt proves the next full second. So a date just after that lies between all earlier and all later receipts. */
@@ -79,7 +99,8 @@ export class Stage extends Log {
 
   /** @param {Event} event */
   async play(event) {
-    const { kind, key, federation, successor, since } = event;
+    const { kind, key, federation, successor, since, reason } = event;
+    this.at += 1;
     for (const name of [key, successor]) if (name) await this.vkey(name);
     const evidence = this.evidence[event.statement];
     const date = typeof since === "number" ? `--stolen-since ${this.dates[since]}` : "";
@@ -93,15 +114,17 @@ export class Stage extends Log {
       attest: () => this.attest(event),
       copy: () => this.copy(evidence),
       erase: async () => {
-        const { index } = await vote(`--erase ${evidence.index}`);
+        const [{ index }] = await vote(`--erase ${evidence.index}`);
         await until(async () => (await get(`${this.url}/api/v1/redactions`)).includes(`decision ${index + 1}"`));
       },
       // The command would refuse to send a stranger's withdrawal, but the log takes it.
-      withdraw: () => {
+      withdraw: async () => {
         const sha256 = withdrawalSubject(attestationIn(evidence.receipt));
-        const options = { type: WITHDRAWAL_TYPE, predicate: { reason: `${this.texts++}` } };
-        return attest({ sha256 }, this.keys[key], this.url, this.anchor, options);
+        const options = { type: WITHDRAWAL_TYPE, predicate: { reason } };
+        await this.note((await attest({ sha256 }, this.keys[key], this.url, this.anchor, options)).receipt);
       },
+      retract: () => this.retract(event),
+      skip: () => this.skip(event),
       register: () => {
         this.admins[federation] = key;
         return this.submit(`federation register ${federation} --name ${key} --admin ${key}.pub --key ${key}.key`);
@@ -127,26 +150,103 @@ export class Stage extends Log {
     await actions[kind]();
   }
 
-  /** Each statement is made in a folder of its own, and has its number in its words. @param {Event} event */
-  async attest({ number, key, form, says, name }) {
-    const folder = `statement-${number}`;
+  /** Each writer works in a new folder, and so knows only what the log says. */
+  newFolder() {
+    const folder = `writer-${this.at}`;
     this.writeAlbum(folder);
-    const file = form.endsWith("folder") ? "album" : name === "other" ? "other.jpg" : "album/photo.jpg";
-    if (name === "other") this.write(`${folder}/${file}`, ALBUM["photo.jpg"]);
+    return folder;
+  }
 
-    const words = {
-      nothing: "",
-      caption: `--caption ${number}`,
-      finding: `--predicate {"finding":"${number}"}`,
-      remark: `--predicate {"remark":"${number}"}`,
-      review: `--predicate {"grade":"${number}"} --type ${REVIEW_TYPE}`,
+  /** Records the entry of a new receipt, and returns its index. @param {string} receipt */
+  async note(receipt) {
+    const [{ sha256 }] = attestationIn(receipt).statement.subjects;
+    const { index, no_later_than: date } = await verify({ sha256 }, receipt, this.anchor);
+    assert.ok(!this.entries.has(index), "the entry is new");
+    this.entries.set(index, { at: this.at, date });
+    return index;
+  }
+
+  /** @param {Event} event */
+  async attest(event) {
+    const { receipt, manifest } =
+      event.writer === "command"
+        ? await this.attestByCommand(event)
+        : { receipt: await this.attestByPackage(event, { caption: `${event.words}` }) };
+    const sizes = attestationIn(receipt).statement.subjects.map(({ sha256 }) => SIZES[sha256]);
+    if (!manifest) assert.deepEqual(sizes, event.files);
+    this.evidence.push({ index: await this.note(receipt), receipt, manifest });
+  }
+
+  /** @param {Event} event */
+  async attestByCommand({ words, key, task, form, says, name, file, files }) {
+    const folder = this.newFolder();
+    const path = `${folder}/${form.endsWith("folder") ? "album" : name === "other" ? "other.png" : PATHS[file]}`;
+    if (name === "other") this.write(path, PICTURES[file]);
+
+    const renditions = files.slice(1).map((size) => `--rendition ${folder}/${PATHS[size]}`);
+    const targets = {
+      publish: `${path} ${this.photoFlags()} ${renditions.join(" ")}`,
+      archive: `-r ${folder}/album ${this.photoFlags()}`,
     };
-    const options = `${FORMS[form]} ${words[says]} ${name === "none" ? "--no-names" : ""}`;
-    const { index } = await this.submit(`attest ${folder}/${file} ${options} --key ${key}.key`);
+    const predicates = {
+      nothing: "",
+      caption: `--caption ${words}`,
+      finding: `--predicate {"finding":"${words}"}`,
+      remark: `--predicate {"remark":"${words}"}`,
+      review: `--predicate {"grade":"${words}"} --type ${REVIEW_TYPE}`,
+    };
+    const options = `${FORMS[form]} ${predicates[says]} ${name === "none" ? "--no-names" : ""}`;
+    await this.submit(`attest ${targets[task] ?? path} ${options} --key ${key}.key`);
 
-    const signed = form === "entry" ? `${folder}/${file}` : `${folder}/${file}.jurat.json`;
+    const signed = form === "entry" ? path : `${path}.jurat.json`;
     const manifest = form === "entry" ? undefined : String(this.read(signed));
-    this.evidence.push({ index, receipt: String(this.read(`${signed}.jurat`)), manifest });
+    return { receipt: String(this.read(`${signed}.jurat`)), manifest };
+  }
+
+  /** A new address makes a new statement, even without words. */
+  photoFlags = () => `--photo --url https://images.example/${this.at}`;
+
+  /** Returns the receipt, or null if the package skips the file. @param {Event} event @param {object} options */
+  async attestByPackage({ writer, key, file = "photo" }, options) {
+    if (writer === "Python") return this.python.call("attest", { ...this.forPython(key, file), options });
+    const content = new File([PICTURES[file]], basename(PATHS[file]));
+    return attest(content, this.keys[key], this.url, this.anchor, options).then(
+      ({ receipt }) => receipt,
+      (error) => (error.check === "withdrawn" ? null : Promise.reject(error)),
+    );
+  }
+
+  /** @param {string} key @param {string} file */
+  forPython(key, file) {
+    const path = this.path(`${this.newFolder()}/${PATHS[file]}`);
+    return { path, key: this.path(`${key}.key`), node: this.url, anchor: this.anchor };
+  }
+
+  /** Makes a routine run that must leave the original out. @param {Event} event */
+  async skip(event) {
+    if (event.writer !== "command") return assert.equal(await this.attestByPackage(event, { routine: true }), null);
+    const folder = this.newFolder();
+    await this.submit(`attest -r ${folder}/album ${this.photoFlags()} --key ${event.key}.key`);
+    assert.ok(!existsSync(this.path(`${folder}/${PATHS.photo}.jurat`)), "the run skips the withdrawn photo");
+  }
+
+  /** Withdraws a file, and checks what the writer is told. @param {Event} event */
+  async retract({ writer, key, file, reason, taken, left }) {
+    const writers = {
+      command: () => this.submit(`withdraw ${this.newFolder()}/${PATHS[file]} --reason ${reason} --key ${key}.key`),
+      Python: () => this.python.call("retract", { ...this.forPython(key, file), reason }),
+      JavaScript: async () => {
+        const rows = await withdrawAll(PICTURES[file], reason, this.keys[key], this.url, this.anchor);
+        return rows.map(({ verdict, still_standing }) => ({ index: verdict.index, still_standing }));
+      },
+    };
+    const rows = await writers[writer]();
+    const added = rows.filter(({ index }) => !this.entries.has(index));
+    for (const { index } of added) this.entries.set(index, { at: this.at });
+    assert.equal(added.length, taken.length, JSON.stringify(rows));
+
+    const named = rows.flatMap((row) => row.still_standing).map(({ index }) => index);
+    assert.deepEqual(new Set(named), new Set(left.map((number) => this.evidence[number].index)));
   }
 
   /** Logs a statement again under another name, which needs no key. @param {Stage["evidence"][number]} evidence */
@@ -158,5 +258,6 @@ export class Stage extends Log {
     const answer = await response.json();
     assert.ok(response.ok, JSON.stringify(answer));
     evidence.copy = answer.receipt;
+    await this.note(answer.receipt);
   }
 }

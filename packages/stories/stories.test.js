@@ -2,17 +2,18 @@
 
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, mock, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { digest } from "../js/src/index.js";
+import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
-import { drawStory, FORMS, WEIGHTS } from "./draw.js";
+import { drawStory, FORMS, WEIGHTS, WRITERS } from "./draw.js";
 import { isFolder } from "./model.js";
-import { Python, Reader, VERIFIERS } from "./readers.js";
-import { ALBUM, Stage } from "./stage.js";
+import { Python } from "./python.js";
+import { Reader, VERIFIERS } from "./readers.js";
+import { PICTURES, SIZES, Stage } from "./stage.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [11, 18, 27, 38, 42, 49, 54];
+const DEFAULT_SEEDS = [2, 3, 26, 217, 266, 376, 395];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 
@@ -40,20 +41,75 @@ const WANTED = [
   "report gives stolen",
   "trusted, and by replay disputed",
   "a copy is held",
+  "archive by command",
+  ...WRITERS.flatMap((writer) => ["correct", "retract", "skip"].map((task) => `${task} by ${writer}`)),
+  "two authors have words",
+  "a colleague corrects",
+  "a size is corrected",
+  "two reasons",
+  "words beside a withdrawal",
+  "a finding reaches new sizes",
+  "a withdrawn statement links a finding",
 ];
 
+/** Returns the event that logged an entry, provided that the date beside it is that entry's. */
+function eventOf({ index, no_later_than: shown }, stage) {
+  const { at, date } = stage.entries.get(index);
+  return shown === date ? at : `${at}, dated ${shown} in place of ${date}`;
+}
+
+/** Puts an account into the model's terms. */
+function retold(account, stage) {
+  const nameOf = (vkey) =>
+    Object.keys(stage.keys).find((name) => fingerprint(stage.keys[name].vkey) === fingerprint(vkey));
+  const said = (one) => ({
+    at: eventOf(one, stage),
+    key: nameOf(one.attestor),
+    caption: one.caption,
+    finding: one.finding,
+  });
+  return {
+    isAsked: account.corrections_asked,
+    authors: account.authors.map(({ federation, first_logged, current, replaced, withdrawals, sizes }) => ({
+      federation,
+      first: first_logged && eventOf(first_logged, stage),
+      current: current && said(current),
+      replaced: replaced.map(said),
+      withdrawals: withdrawals.map(({ reason, index, by, statements }) => ({
+        reason,
+        at: stage.entries.get(index).at,
+        by: by.map(nameOf),
+        statements: statements.map(said),
+      })),
+      sizes: sizes.map(({ sha256, stands }) => ({ size: SIZES[sha256], stands })),
+    })),
+    findings: account.findings.map(said),
+    doubtful: account.doubtful_findings.map(said),
+  };
+}
+
+/** Whether `trusted()` has returned a statement, or a copy of it, with its own words and date. */
+function isStatement(returned, { at, copiedAt, says, words }, stage) {
+  return (
+    [at, copiedAt].includes(eventOf(returned, stage)) && returned.caption === (says === "caption" ? `${words}` : null)
+  );
+}
+
 /** Returns the first way in which an answer differs from the model's. */
-function faultIn(answer, expected) {
-  const { outcome, doubt, vouchers, notAsked } = expected;
-  const isWrongYes = (answer.outcome === "trusted" && outcome !== "trusted") || (answer.isYes && vouchers.length === 0);
+function faultIn(answer, expected, stage) {
+  const { outcome, doubt, voucher, notAsked } = expected;
+  const isWrongYes = (answer.outcome === "trusted" && outcome !== "trusted") || (answer.isYes && !voucher);
   const named = (one) => `${one.outcome}${one.doubt ? ` (${one.doubt})` : ""}`;
   if (isWrongYes) return `a WRONG YES; the model says ${outcome === "trusted" ? "that none vouches" : named(expected)}`;
   if (named(answer) !== named(expected)) return `${named(answer)}; the model says ${named(expected)}`;
-  if (answer.isYes === false && vouchers.length > 0) return "a refusal, although a statement vouches";
+  if (answer.isYes === false && voucher) return "a refusal, although a statement vouches";
 
-  const words = answer.predicate && (answer.predicate.caption ?? answer.predicate.grade ?? "nothing");
-  if (words && !vouchers.some(({ says, number }) => words === says || words === `${number}`)) {
-    return `a WRONG YES: it returns the statement that says ${words}`;
+  if (answer.returned && !isStatement(answer.returned, voucher, stage)) {
+    return `${JSON.stringify(answer.returned)}; the model says statement ${voucher.number}`;
+  }
+  const account = answer.account ? retold(answer.account, stage) : null;
+  if (doubt !== "no-evidence" && !isDeepStrictEqual(account, expected.account)) {
+    return `the account\n      ${JSON.stringify(account)}; the model says\n      ${JSON.stringify(expected.account)}`;
   }
   const isComparable = outcome !== "invalid" && doubt !== "no-evidence" && "notAsked" in answer;
   if (isComparable && !isDeepStrictEqual(answer.notAsked, notAsked)) {
@@ -64,7 +120,7 @@ function faultIn(answer, expected) {
 
 /** Asks all verifiers, and describes their faults. */
 async function faultsOf(t, reader, answers) {
-  const secret = await digest(ALBUM["photo.jpg"]);
+  const secret = await digest(PICTURES.photo);
   const faults = [];
   for (const { name, source, ask } of VERIFIERS) {
     const expected = answers[source];
@@ -73,7 +129,7 @@ async function faultsOf(t, reader, answers) {
     const url = expected.isSecret ? await reader.stage.proxy(t, /./, record) : reader.stage.url;
 
     const answer = await ask.call(reader, source, url);
-    const fault = answer && faultIn(answer, expected);
+    const fault = answer && faultIn(answer, expected, reader.stage);
     if (fault) faults.push({ line: `${name}, ${source}, gives ${fault}`, said: answer.said });
     if (String(requests).includes(secret)) faults.push({ line: `${name} sends a private digest`, said: requests });
   }
@@ -89,7 +145,7 @@ const briefly = (fields) =>
 
 /** Returns all faults, with the story up to the last of them. */
 async function play(t, seed, python) {
-  const stage = new Stage();
+  const stage = new Stage(python);
   const told = [];
   const statements = [];
   const faults = [];
@@ -102,12 +158,12 @@ async function play(t, seed, python) {
       for (const event of events) {
         const { kind, chapter: _, ...details } = event;
         if (kind === "attest") statements.push(event);
-        told.push(`  ${kind} ${briefly(details)}`);
+        told.push(`  ${stage.at + 1}: ${kind} ${briefly(details)}`);
         await stage.play(event);
       }
 
       for (const [number, { answers, traits: _, ...question }] of questions.entries()) {
-        const reader = new Reader(stage, python, question, `reader-${chapter}-${number}`);
+        const reader = new Reader(stage, question, `reader-${chapter}-${number}`);
         await reader.prepare((held) => isFolder(statements[held]));
         const found = await faultsOf(t, reader, answers);
         if (found.length > 0) told.push(`  ASK ${briefly(question)}`, ...found.map(({ line }) => `    ${line}`));
@@ -127,6 +183,8 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   let python;
   before(() => {
     python = new Python();
+    // The stories provoke the writers' warnings on purpose.
+    mock.method(console, "warn", () => {});
   });
   after(() => python.stop());
 
@@ -145,7 +203,9 @@ if (isDefault || count >= MANY_STORIES) {
     const chapters = seeds.flatMap(drawStory);
     const questions = chapters.flatMap((chapter) => chapter.questions);
     const reached = new Set([
-      ...chapters.flatMap(({ events }) => events.flatMap(({ kind, form, says }) => [kind, form, says])),
+      ...chapters.flatMap(({ events }) =>
+        events.flatMap(({ kind, form, says, task = kind, writer }) => [kind, form, says, `${task} by ${writer}`]),
+      ),
       ...questions.flatMap(({ traits }) => traits),
     ]);
     const missing = WANTED.filter((name) => !reached.has(name));

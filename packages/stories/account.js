@@ -1,0 +1,113 @@
+// The model's account of a file: its words, dates, reasons and sizes. It shares no code with a verifier.
+
+/** @import { Model, Pins, Size, Statement } from "./model.js" */
+/** @typedef {{ link: Statement, isFirm: boolean }} Link */
+
+/** @template T @param {T[]} items */
+export const distinct = (items) => [...new Set(items)];
+
+/** @template {{ at: number }} T @param {T[]} items */
+export const newestFirst = (items) => [...items].sort((one, other) => other.at - one.at);
+
+/** What one reader knows about the statements of a story. */
+export class Knowledge {
+  /** @param {Model} model @param {boolean} isOffline @param {boolean} hasCopies */
+  constructor(model, isOffline, hasCopies) {
+    Object.assign(this, { model, isOffline, hasCopies });
+  }
+
+  /** @param {Statement} one */
+  federationOf = ({ key }) => (this.isOffline ? null : (this.model.key(key).federation ?? null));
+  /** @param {Statement} one */
+  authorOf = (one) => this.federationOf(one) ?? one.key;
+  /** @param {Statement} one */
+  withdrawalsOf = (one) => (this.isOffline ? [] : this.model.withdrawalsOf(one));
+  /** @param {Statement} one */
+  mayBeStolen = (one) => !this.isOffline && this.model.mayBeStolen(one);
+  /** @param {Statement} one */
+  stands = (one) => this.withdrawalsOf(one).length === 0 && !this.mayBeStolen(one);
+  /** Only the log tells that a receipt is that of a copy. @param {Statement} one */
+  placeOf = ({ at, copiedAt }) => (this.isOffline && this.hasCopies && copiedAt) || at;
+  /** @param {Statement[]} statements */
+  inOrder = (statements) => [...statements].sort((one, other) => this.placeOf(one) - this.placeOf(other));
+
+  /**
+   * Returns the statements that give a file its sizes, the firm ones first. A story has only one original.
+   * @param {Statement[]} seen The statements about the file.
+   * @param {Statement[]} logged All entries that the reader can find.
+   * @param {Pins} pins
+   * @returns {Link[]}
+   */
+  links(seen, logged, pins) {
+    const photos = distinct([...seen, ...logged])
+      .filter((one) => one.isPhoto && this.model.isByTrustedKey(one, pins))
+      .filter((one) => !this.mayBeStolen(one));
+    const links = this.inOrder(photos).flatMap((link) => {
+      const near = photos.filter((one) => seen.includes(one) && this.authorOf(one) === this.authorOf(link));
+      return near.length > 0 ? { link, isFirm: this.stands(link) && near.some(this.stands) } : [];
+    });
+    return links.reverse().sort((one, other) => other.isFirm - one.isFirm);
+  }
+
+  /** Returns the standing captions, the newest first. A folder's caption corrects no file's. @param {Statement[]} own */
+  captions(own) {
+    const all = this.inOrder(own).filter((one) => one.says === "caption" && this.stands(one));
+    const ofFile = all.filter(({ form }) => !form.endsWith("folder"));
+    return (ofFile.length > 0 ? ofFile : all).reverse();
+  }
+
+  /** Returns the statement that `trusted()` gives. @param {Statement[]} vouchers */
+  best(vouchers) {
+    const [first] = this.inOrder(vouchers);
+    return this.captions(vouchers.filter((one) => this.authorOf(one) === this.authorOf(first)))[0] ?? first;
+  }
+
+  /** @param {Statement} one */
+  said = (one) => ({
+    at: this.placeOf(one),
+    key: one.key,
+    caption: one.says === "caption" ? `${one.words}` : null,
+    finding: one.says === "finding" ? `${one.words}` : null,
+  });
+
+  /** @param {Statement[]} statements */
+  list = (statements) => newestFirst(distinct(statements).map(this.said));
+
+  /** @param {Statement[]} statements They include no finding. @param {Link[]} links */
+  authors(statements, links) {
+    return distinct(this.inOrder(statements).map(this.authorOf)).map((author) => {
+      const own = this.inOrder(statements).filter((one) => this.authorOf(one) === author);
+      const [current, ...earlier] = this.captions(own);
+      const first = own.find((one) => !this.mayBeStolen(one));
+      const ownLinks = links.filter(({ link }) => this.authorOf(link) === author);
+      return {
+        federation: this.federationOf(own[0]),
+        first: first ? this.placeOf(first) : null,
+        current: current ? this.said(current) : null,
+        replaced: this.list(earlier.filter(({ words }) => words !== current.words)),
+        withdrawals: this.reasons(own),
+        sizes: sizesIn(ownLinks).map((size) => ({ size, stands: firmSizesIn(ownLinks).includes(size) })),
+      };
+    });
+  }
+
+  /** @param {Statement[]} own */
+  reasons(own) {
+    const all = newestFirst(own.flatMap((one) => this.withdrawalsOf(one).map((how) => ({ ...how, one }))));
+    return distinct(all.map(({ reason }) => reason)).map((reason) => {
+      const same = all.filter((withdrawal) => withdrawal.reason === reason);
+      return {
+        reason,
+        at: same[0].at,
+        by: distinct(same.map(({ key }) => key)),
+        statements: this.list(same.map(({ one }) => one)),
+      };
+    });
+  }
+}
+
+/** @param {Link[]} links @returns {Size[]} */
+export const sizesIn = (links) => distinct(links.flatMap(({ link }) => link.files));
+
+/** @param {Link[]} links */
+export const firmSizesIn = (links) => sizesIn(links.filter(({ isFirm }) => isFirm));

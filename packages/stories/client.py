@@ -1,0 +1,58 @@
+"""Reads and writes with the Python package for python.js, one line of JSON for each call."""
+
+import dataclasses
+import json
+import sys
+import warnings
+from collections.abc import Callable
+from typing import Any
+
+import jurat
+
+
+def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict[str, Any]) -> dict[str, object]:
+    held = [jurat.Evidence(**{name: text.encode() for name, text in each.items()}) for each in evidence]
+    try:
+        statement = jurat.trusted(path, held, anchor.encode(), **options)
+    except jurat.NotTrusted as refusal:
+        return {
+            "outcome": refusal.outcome,
+            "doubt": refusal.doubt,
+            "isYes": False,
+            "account": refusal.account,
+            "said": str(refusal),
+        }
+
+    verdict = statement.verdict
+    return {
+        "outcome": verdict.outcome,
+        "doubt": verdict.doubt,
+        "notAsked": verdict.not_asked,
+        "isYes": True,
+        "account": statement.account,
+        "returned": {"index": verdict.index, "caption": statement.caption, "no_later_than": statement.no_later_than},
+        "said": repr(verdict),
+    }
+
+
+def attest(path: str, key: str, node: str, anchor: str, options: dict[str, Any]) -> str | None:
+    try:
+        return jurat.attest(path, jurat.read_key(key), node, anchor.encode(), **options).receipt.decode()
+    except jurat.Failure as failure:
+        if failure.check != "withdrawn":
+            raise
+    return None
+
+
+def retract(path: str, key: str, node: str, anchor: str, reason: str) -> list[dict[str, object]]:
+    withdrawals = jurat.withdraw_all(path, reason, jurat.read_key(key), node, anchor.encode())
+    return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]
+
+
+CALLS: dict[str, Callable[..., object]] = {"answer": answer, "attest": attest, "retract": retract}
+
+# The stories provoke the writers' warnings on purpose.
+warnings.simplefilter("ignore", UserWarning)
+for line in sys.stdin:
+    call, arguments = json.loads(line)
+    print(json.dumps(CALLS[call](**arguments), default=dataclasses.asdict), flush=True)
