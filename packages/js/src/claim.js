@@ -23,6 +23,7 @@ import { isIncluded } from "./tree.js";
 /** @import { Attestation } from "./statement.js" */
 
 /** @typedef {{ id: string, index: number, attestation: Attestation, checkpoint: Checkpoint }} Signed */
+/** @typedef {{ index: number, by: string, reason: string | null }} Reason One withdrawal of a statement. */
 /**
  * @typedef {object} Claim A receipt with its verdict, whoever signed it.
  * @property {api.Text} receipt A string if it came from the log.
@@ -33,6 +34,7 @@ import { isIncluded } from "./tree.js";
  * @property {Failure} [unwanted] Set if the caller asked for another signer or type.
  * @property {boolean} [isUnrelated] Whether it fails because it is about other content, or of another log.
  * @property {boolean} [isPrivate] Whether its manifest may be private, so that the file's digest must not be sent.
+ * @property {Reason[]} [withdrawals] All that count, if it is no finding. The verdict has only the first.
  * @property {boolean} [isWithdrawnBySuspect]
  * @property {boolean} [areKeysProven] Whether the log proved the standing of every key on which its fate depends.
  * @property {string[]} [parts] The digests of the files, if it is about a folder.
@@ -48,6 +50,7 @@ const UNJUDGED = {
   as_of: null,
   not_asked: QUESTIONS,
   strangers: 0,
+  account: null,
 };
 
 /**
@@ -271,7 +274,7 @@ function withType(claim, { type }) {
 }
 
 /** @param {string} path */
-const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
+export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
 
 /**
  * Finds a file among subjects, under its present name if possible.

@@ -1,18 +1,21 @@
 // Attesting and withdrawing at a node, whose answers are checked against the caller's anchor.
 
 import { randomBytes } from "@noble/hashes/utils.js";
+import { saidIn, wordsIn } from "./account.js";
 import { readAnchor, updateAnchor } from "./anchor.js";
 import { equal, fromUtf8, hash, hex, toBytes, utf8 } from "./bytes.js";
-import { nameOf } from "./claim.js";
+import { checkFile, nameOf } from "./claim.js";
+import { inherit, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
+import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
-import { fingerprint } from "./identity.js";
 import { fieldsOf } from "./json.js";
 import { Lookup, receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
 import { PLAIN_TYPE } from "./nature.js";
-import { warn, warnOfUnknown } from "./options.js";
-import { describePhoto, digestsOfPhoto, photoIn, subjectsIn } from "./photo.js";
+import { quoted, warn, warnOfUnknown } from "./options.js";
+import { stands } from "./outcome.js";
+import { describePhoto, digestsOfPhoto } from "./photo.js";
 import { readReceipt } from "./receipt.js";
 import { refuseSecrets } from "./secrets.js";
 import { Source, unusable } from "./source.js";
@@ -25,13 +28,15 @@ import {
   withdrawalSubject,
   writeEnvelope,
 } from "./statement.js";
-import { checkedDigest, judge, ruleOnFile, verify } from "./verify.js";
+import { checkedDigest, verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
 import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 
+/** @import { Known } from "./account.js" */
 /** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
 /** @import { Subject } from "./photo.js" */
+/** @import { Attestation } from "./statement.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 const SALT_BYTES = 32;
@@ -39,7 +44,8 @@ const SALT_BYTES = 32;
 /** @type {Record<Exclude<api.Status, "stands">, string>} */
 const STATUS_WARNINGS = {
   withdrawn: "was withdrawn, which is final; to vouch for the file again, give it another caption",
-  corrected: "was logged before, and you gave the file another caption since; to go back, use other words",
+  corrected:
+    "was logged before, and the file got another caption since; to go back, withdraw that one or use other words",
   unknown: "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
 };
 
@@ -58,15 +64,45 @@ export async function attest(file, key, node, anchor, options = {}) {
   const { sha256 } = subject.digest;
   if (options.private) return attestPrivately(writer, subject, type, predicate);
 
+  let subjects = options.photo ? await subjectsOfPhoto(subject, options.photo, options) : [subject];
+  // Not even the digest is sent for a statement that has a secret in it.
+  writeStatement(subjects, type, predicate);
+  const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
+  // Another log must not learn the digest.
+  if (vouches) await writer.checkLog();
+  const past = vouches ? await writer.desk().pastOf(sha256) : { statements: [] };
+  const retraction = retractionIn(past);
+  if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
+
+  const notices = notChecked(past);
   const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
-  let subjects = [subject];
-  if (options.photo) subjects = await subjectsOfPhoto(subject, options.photo, options);
-  else if (isCaption) subjects = (await writer.latestPhoto(sha256)) ?? subjects;
+  if (isCaption) notices.push(...notEnrolled(past));
+  if (isCaption && options.photo) notices.push(...unreached(subjects, past));
+  else if (isCaption) {
+    const inherited = inherit(subject, past, writer.desk());
+    subjects = inherited.subjects;
+    notices.push(...inherited.notices);
+  }
+  for (const { message } of notices) warn(message);
 
   const logged = await writer.log(subjects, type, predicate, sha256);
-  const status = await statusOf(writer, sha256, logged);
+  const status = await statusOf(writer.desk(), sha256, logged);
   if (status !== "stands") warn(`the statement in entry ${logged.verdict.index} ${STATUS_WARNINGS[status]}`);
-  return { ...logged, status };
+  if (retraction && status !== "withdrawn") {
+    const message = `${retraction}, and this statement vouches for it again`;
+    notices.push({ kind: "vouches-again", message });
+    warn(message);
+  }
+  return { ...logged, status, notices };
+}
+
+/** @type {typeof api.federationOf} */
+export async function federationOf(vkey, node, anchor, options = {}) {
+  warnOfUnknown("federationOf", options);
+  const lookup = await Lookup.updated(new Source(node, options.signal), readAnchor(anchor, options).requiring(null));
+  const standing = await new Desk(vkey, lookup).standing();
+  if (!standing) throw unusable("the log doesn't say whose key this is");
+  return standing.federation?.id ?? null;
 }
 
 /** @param {api.Content} file @param {api.Options & { name?: string | null }} options @returns {Promise<Subject>} */
@@ -99,7 +135,10 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   if (!own || !(await mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor)))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
-  return new Writer(key, lookup.source, lookup.anchor).withdraw(withdrawalSubject(attestation), reason);
+  const writer = new Writer(key, lookup.source, lookup.anchor);
+  const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
+  const files = verdict.finding ? [] : digestsIn(attestation);
+  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files) };
 }
 
 /** @type {typeof api.withdrawAll} */
@@ -109,31 +148,53 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const writer = new Writer(key, new Source(node, signal), readAnchor(anchor, options));
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
-  const first = await writer.plainStatements(sha256);
-  const { own } = first;
-  const sizes = new Set(first.standing.flatMap(({ attestation }) => digestsOfPhoto(attestation)));
-  sizes.delete(sha256);
-  const others = [];
-  for (const size of sizes) others.push(await writer.plainStatements(size));
+  await writer.checkLog();
+  const desk = writer.desk();
+  const past = await desk.pastOf(sha256);
+  // An admin who has signed nothing about the file can only mean the federation's statements.
+  const takesAll = past.standing?.role === "admin" && !past.statements.some((one) => one.isPlain && desk.isOwn(one));
+  /** @param {Known} one */
+  const isMeant = (one) => one.isPlain && (takesAll || desk.isOwn(one));
+  /** @param {Known[]} statements */
+  const open = (statements) =>
+    statements.filter((one) => isMeant(one) && one.withdrawn === "no").map(({ claim }) => claim.signed);
 
+  const direct = open(past.statements);
+  const sizes = direct.flatMap(({ attestation }) => digestsOfPhoto(attestation));
+  const others = await desk.pastOfAll(sizes.filter((size) => size !== sha256));
   // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
-  const linked = others.flatMap(({ standing }) => standing).filter(({ id }) => own.every((one) => one.id !== id));
+  const linked = open(others.statements).filter(({ id }) => direct.every((one) => one.id !== id));
+  const taken = [...linked, ...direct].filter(({ id }) => id !== spared);
   const withdrawals = [];
-  for (const id of new Set([...linked, ...first.standing].map(({ id }) => id))) {
-    if (id !== spared) withdrawals.push(await writer.withdraw(id, reason));
-  }
+  for (const { id } of taken) withdrawals.push(await writer.withdraw(id, reason));
 
-  const broken = [first, ...others].find(({ list }) => !list?.complete);
-  if (broken) {
-    const cause = broken.list?.reason ?? "the node doesn't list them all";
-    throw unusable(`statements about the file may still stand: ${cause}; try again, or ask another node`);
-  }
-  if (own.length === 0) {
-    const advice = "withdraw a finding or a private statement by its receipt";
+  const gap = past.gap ?? others.gap;
+  if (gap) throw unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
+  if (!past.statements.some(isMeant)) {
+    const advice = "withdraw a finding or a private statement by its receipt, and a colleague's with an admin's key";
     throw new Failure("subject", `the log has no plain statement by this key about the file; ${advice}`);
   }
-  return withdrawals;
+  const left = await stillStanding(writer.desk(), [
+    sha256,
+    ...taken.flatMap(({ attestation }) => digestsIn(attestation)),
+  ]);
+  return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: left }));
 }
+
+/** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */
+async function stillStanding(desk, digests) {
+  const { statements, gap } = await desk.pastOfAll(digests);
+  const left = statements.filter((one) => stands(one) && !desk.isOwn(one)).map(saidIn);
+  for (const { index, attestor } of left) {
+    const advice = "withdraw it with that key, or with an admin's";
+    warn(`entry ${index} by ${quoted(attestor.split("+")[0])} still vouches for the file; ${advice}`);
+  }
+  if (gap) warn(`can't tell whether a colleague still vouches for the file: ${gap}`);
+  return gap ? null : left;
+}
+
+/** @param {Attestation} attestation */
+const digestsIn = ({ statement }) => statement.subjects.flatMap(({ sha256 }) => sha256 ?? []);
 
 /** @param {api.Text} receipt */
 const attestationIn = (receipt) => parseAttestation(readReceipt(toBytes(receipt)).extra);
@@ -197,32 +258,8 @@ class Writer {
     }
   }
 
-  /** Returns this key's plain statements about a digest, the oldest first. @param {string} sha256 */
-  async plainStatements(sha256) {
-    const { key, source, anchor } = this;
-    const options = { attestors: [key.vkey], node: source.url, signal: source.signal };
-    const { claims, list } = await ruleOnFile(sha256, [], anchor, options);
-
-    const own = claims
-      .filter(({ verdict }) => verdict.plain && verdict.fingerprint === fingerprint(key.vkey))
-      .flatMap(({ signed, verdict }) => (signed ? { ...signed, isWithdrawn: verdict.failed === "withdrawn" } : []))
-      .sort((one, other) => one.index - other.index);
-    return { own, standing: own.filter(({ isWithdrawn }) => !isWithdrawn), list };
-  }
-
-  /** Returns the subjects of this key's latest standing photo statement about a file, for a new caption. @param {string} sha256 */
-  async latestPhoto(sha256) {
-    // Another log must not learn the digest.
-    await this.checkLog();
-    // An empty log has no photos, and answers a request for a proof with an error.
-    const checkpoint = await this.source.file("checkpoint");
-    if (checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0") return undefined;
-
-    const { standing, list } = await this.plainStatements(sha256);
-    const latest = standing.filter(({ attestation }) => photoIn(attestation)).pop();
-    if (!latest && list?.proof && !list.complete)
-      warn("the node's list has gaps, so the caption may miss a photo's other sizes");
-    return latest && subjectsIn(latest.attestation);
+  desk() {
+    return new Desk(this.key.vkey, new Lookup(this.source, this.anchor));
   }
 
   /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
@@ -273,40 +310,37 @@ async function attestPrivately(writer, subject, type, predicate) {
   if ("finding" in predicate) warn("the finding is private, so no reader will find it without its manifest");
 
   const logged = await writer.log([{ digest: { sha256: await digest(manifest) } }], MANIFEST_TYPE, {});
-  return { ...logged, manifest, status: "stands" };
+  return { ...logged, manifest, status: "stands", notices: [] };
 }
 
 /**
  * The log answers a repeated statement with its first receipt, whatever has happened since.
- * @param {Writer} writer
+ * @param {Desk} desk
  * @param {string} sha256
  * @param {{ receipt: string, verdict: api.Valid }} logged
  * @returns {Promise<api.Status>}
  */
-async function statusOf({ key, source, anchor }, sha256, { receipt, verdict }) {
+async function statusOf(desk, sha256, { receipt, verdict }) {
   // Two proofs settle the usual case, a file's first statement.
-  const lookup = new Lookup(source, anchor);
+  const id = withdrawalSubject(attestationIn(receipt));
   /** @param {string} subject */
-  const entriesAbout = async (subject) => (await lookup.open(subject)).proven.entries;
+  const entriesAbout = async (subject) => (await desk.lookup.open(subject)).proven.entries;
   try {
-    const withdrawals = await entriesAbout(withdrawalSubject(attestationIn(receipt)));
+    const withdrawals = await entriesAbout(id);
     if (withdrawals === 0 && (await entriesAbout(sha256)) === 1) return "stands";
   } catch (error) {
     if (error instanceof Failure) return "unknown";
     throw error;
   }
 
-  const options = { attestors: [key.vkey], node: source.url, signal: source.signal };
-  const { verdicts, doubt } = await judge({ sha256 }, [{ receipt }], anchor, options);
-  const own = verdicts.find(({ index }) => index === verdict.index);
-  if (own?.failed === "withdrawn") return "withdrawn";
+  const held = await checkFile({ sha256 }, { receipt }, desk.lookup.anchor, {});
+  const { ruling } = await desk.pastOf(sha256, [held]);
+  const own = ruling?.statements.find(({ claim }) => claim.signed.id === id);
+  if (!ruling || !own) return "unknown";
+  if (own.withdrawn !== "no") return "withdrawn";
 
-  /** @param {api.Verdict} one */
-  const captionOf = (one) => fieldsOf(one.predicate).caption;
-  const [latest] = verdicts
-    .flatMap((one) => (one.valid && one.pinned && one.plain && captionOf(one) ? [one] : []))
-    .sort((one, other) => other.index - one.index);
-  const isCorrected = latest && latest.index > verdict.index && captionOf(latest) !== captionOf(verdict);
+  const current = ruling.account?.authors[0]?.current;
+  const isCorrected = current && current.index > own.index && current.caption !== wordsIn(verdict).caption;
   if (verdict.plain && isCorrected) return "corrected";
-  return own?.valid && doubt !== "incomplete" ? "stands" : "unknown";
+  return own.claim.verdict.valid && ruling.doubt !== "incomplete" ? "stands" : "unknown";
 }

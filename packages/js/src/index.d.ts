@@ -71,6 +71,75 @@ export interface Judgement {
   not_asked: Question[];
   /** Number of statements that are not by a pinned key, or not of the type that you asked for. */
   strangers: number;
+  /** What to show with the outcome; `null` if that is `invalid`. */
+  account: Account | null;
+}
+
+/** What became of a file, by the statements that you trust. */
+export interface Account {
+  /** If `false`, the account covers only the evidence at hand. */
+  corrections_asked: boolean;
+  /** The earliest first. One author never corrects another, so show them all. */
+  authors: Author[];
+  /** The standing findings about the file or another size of it, the newest first. */
+  findings: Said[];
+  /** Findings that a thief may have voided, or that only a withdrawn statement links to the file. */
+  doubtful_findings: Said[];
+}
+
+/** A federation, for the keys that the log proves to be its own, or else one key. Lists have the newest first. */
+export interface Author {
+  federation: string | null;
+  /** `false` if you pinned nobody. The account is then that of the receipts' signers. */
+  trusted: boolean;
+  /** This date is proven for the file, and not for the current words. `null` if a thief may have signed everything. */
+  first_logged: Logged | null;
+  /** The last standing plain statement that has a caption. */
+  current: Said | null;
+  /** The earlier standing statements with another caption. */
+  replaced: Said[];
+  /** One for each reason, even if the file was vouched for again. */
+  withdrawals: Retraction[];
+  /** The files in the author's photo statements with the same original, this one included. */
+  sizes: Size[];
+}
+
+export interface Logged {
+  /** The entry at which the statement was first logged. */
+  index: number;
+  /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
+  no_later_than: string | null;
+}
+
+/** The words of one statement, with their own date and signer. */
+export interface Said extends Logged {
+  /** The signer's vkey. */
+  attestor: string;
+  /** Only a plain statement has one. */
+  caption: string | null;
+  /** A finding that is not a string is given as JSON. */
+  finding: string | null;
+}
+
+/** The withdrawals that give one reason. */
+export interface Retraction {
+  reason: string | null;
+  /** The entry of the newest one. */
+  index: number;
+  /** Their signers' vkeys. */
+  by: string[];
+  /** The statements that they took back. */
+  statements: Said[];
+}
+
+/** One file of a photo. */
+export interface Size {
+  sha256: string;
+  name: string | null;
+  /** The signer chose it, so it may lead anywhere. */
+  url: string | null;
+  /** `false` if only a withdrawn statement links it to the file. */
+  stands: boolean;
 }
 
 /** A receipt, with its manifest if it is a manifest's. */
@@ -310,11 +379,16 @@ export interface AttestOptions extends NetworkOptions {
   private?: boolean;
   /**
    * Makes the file a photo that readers can find from a copy. The hash reveals its outlines, so it can't be `private`.
-   * Without this, a caption keeps the hash and renditions of the key's standing photo statement about the file.
+   * Without this, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo.
    */
   photo?: Photo;
   /** Up to 16 other sizes of the `photo`. The receipt holds for each, and a withdrawal or finding reaches them all. */
   renditions?: Rendition[];
+  /**
+   * For a run over many files: rejects with an error whose `check` is "withdrawn", and logs nothing, if all statements
+   * about the file by you and your colleagues were withdrawn. Findings and private statements are never skipped.
+   */
+  routine?: boolean;
 }
 
 /** A picture as it is shown, after its EXIF turn. This package decodes nothing, so you supply these values. */
@@ -343,16 +417,45 @@ export type Status =
   | "stands"
   // A withdrawal is final, so the file needs another caption.
   | "withdrawn"
-  // The key has given the file another caption since.
+  // The key or a colleague has given the file another caption since.
   | "corrected"
   // The statement is logged, but the node doesn't prove what became of it.
   | "unknown";
+
+/** Something that a writer should know. It is also a warning on the console. */
+export interface Notice {
+  kind: // The caption inherits sizes that only a colleague had signed.
+    | "colleagues-sizes"
+    // The photo has sizes that the caption doesn't reach.
+    | "sizes-left-out"
+    // All of the author's statements about the file were withdrawn, and this one stands.
+    | "vouches-again"
+    // A federation vouches for the file, and your key is in none, so it corrects nothing.
+    | "not-enrolled"
+    // The log didn't prove what became of the file.
+    | "not-checked";
+  message: string;
+  /** The digests of the sizes that it is about. */
+  sizes?: string[];
+}
+
+export interface Withdrawn {
+  /** The receipt of the withdrawal. */
+  receipt: string;
+  verdict: Valid;
+  /**
+   * The statements by your federation's other keys that still vouch for the file or its sizes; `null` if the node doesn't
+   * prove them. Their signers or an admin can withdraw them.
+   */
+  still_standing: Said[] | null;
+}
 
 export interface Attested {
   receipt: string;
   /** The verdict on the receipt alone. With a manifest, it is about that. */
   verdict: Valid;
   status: Status;
+  notices: Notice[];
   /** Present if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it. */
   manifest?: string;
 }
@@ -373,6 +476,8 @@ export interface Statement {
   predicate: Predicate;
   /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
   no_later_than: string | null;
+  /** What else became of the file: earlier words, withdrawals and other authors. */
+  account: Account;
   /** The verdict on its receipt, which also says what the log was asked. */
   verdict: Valid;
 }
@@ -388,6 +493,8 @@ export class NotTrusted extends Error {
   /** It is `trusted` unless `kind` is "outcome". */
   readonly outcome: Outcome;
   readonly doubt: Doubt | null;
+  /** It has the reasons of withdrawals, and the words of findings. */
+  readonly account: Account | null;
 }
 
 /** What a subject proof shows. It covers files attested by their own digest, not files inside manifests. */
@@ -446,7 +553,7 @@ export interface Key {
 /**
  * Returns the standing statement by which a pinned key vouches for a file or folder, and otherwise rejects with
  * `NotTrusted`. Given the same evidence, it says yes exactly when `jurat verify --strict` does; for a folder, give it
- * the newest manifest. The statement may be another than the receipt's.
+ * the newest manifest. Of one author's equally good statements it returns the current one, which may not be the receipt's.
  * `evidence` is one receipt, or a list, which may be empty if there is a `node`.
  */
 export function trusted(
@@ -507,6 +614,14 @@ export function attest(
   options?: AttestOptions,
 ): Promise<Attested>;
 
+/** Returns the id of the federation in which a key was enrolled, or `null`. Only its keys correct each other's captions. */
+export function federationOf(
+  vkey: string,
+  node: string | URL,
+  anchor: Text | Anchor,
+  options?: NetworkOptions,
+): Promise<string | null>;
+
 /** Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation. */
 export function withdraw(
   receipt: Text,
@@ -515,11 +630,12 @@ export function withdraw(
   node: string | URL,
   anchor: Text | Anchor,
   options?: NetworkOptions,
-): Promise<{ receipt: string; verdict: Valid }>;
+): Promise<Withdrawn>;
 
 /**
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
- * For a photo, that includes those about its other sizes. Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
+ * For a photo, that includes those about its other sizes. An admin who signed none withdraws those of the federation.
+ * Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
  */
 export function withdrawAll(
   file: Content,
@@ -528,7 +644,7 @@ export function withdrawAll(
   node: string | URL,
   anchor: Text | Anchor,
   options?: NetworkOptions & { keep?: Text },
-): Promise<{ receipt: string; verdict: Valid }[]>;
+): Promise<Withdrawn[]>;
 
 /** Reads a policy, or verifies a council's history from its genesis on. Throws if it is neither. */
 export function readAnchor(anchor: Text | Anchor, options?: { network?: string }): Anchor;

@@ -1,5 +1,5 @@
 export { describePolicy, readAnchor, requireWitnesses, updateAnchor } from "./anchor.js";
-export { attest, withdraw, withdrawAll } from "./client.js";
+export { attest, federationOf, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
 export { fetchFederation, fingerprint } from "./identity.js";
 export { generateKey, readKey } from "./key.js";

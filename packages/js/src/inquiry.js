@@ -1,5 +1,6 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
+import { accountOf, authorOf, lastWord } from "./account.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { reportOf } from "./failure.js";
 import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
@@ -11,9 +12,11 @@ import { applyPacked, gapsInPack } from "./packed.js";
 import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
 import { signerIn } from "./redaction.js";
+import { linksOf, sizesOf, withLooseFindings } from "./sizes.js";
 import { withdrawalSubject } from "./statement.js";
 import { checkHistory, consult } from "./withdrawal.js";
 
+/** @import { Known } from "./account.js" */
 /** @import { Claim, Genuine } from "./claim.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
@@ -41,7 +44,7 @@ export async function inquire(evidence, lookup, options) {
 }
 
 /** @param {Ruling} ruling @returns {api.Judgement} */
-export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, strangers }) => ({
+export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, strangers, account }) => ({
   outcome,
   outcome_reason: reason,
   doubt,
@@ -49,6 +52,7 @@ export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, s
   as_of: asOf,
   not_asked: notAsked,
   strangers,
+  account,
 });
 
 /** @param {Claim} claim @returns {claim is Genuine} */
@@ -68,6 +72,10 @@ class Inquiry {
     this.firsts = new Map();
     for (const { signed } of this.claims.filter(isGenuine)) this.note(signed.id, signed.index);
 
+    /** The originals of which the file is a size. @type {Set<string>} */
+    this.originals = new Set();
+    /** Their trusted photo statements that don't name the file, by id. @type {Map<string, Genuine>} */
+    this.far = new Map();
     /** Entries that the rules count without their receipts. @type {Map<string, number>} */
     this.unfetched = new Map();
     /** @type {{ index: number, fingerprint: string | null }[]} */
@@ -120,7 +128,9 @@ class Inquiry {
 
     await this.consultFrom(lookup, 0);
     const consulted = this.claims.length;
-    await this.readParts(lookup, this.otherSizes());
+    this.findOriginals();
+    await this.readParts(lookup, this.originals);
+    await this.readParts(lookup, new Set(this.otherSizes().filter((size) => !this.originals.has(size))));
     await this.consultFrom(lookup, consulted);
   }
 
@@ -134,14 +144,42 @@ class Inquiry {
     }
   }
 
-  /** Returns the other files in their standing photo statements. Only findings about these count, so links never chain. */
+  /** Returns the photo statements that give the file its sizes. */
+  links() {
+    const near = this.known().filter(({ claim, index }) => this.pins.trusts(claim.verdict.fingerprint ?? "", index));
+    return linksOf(near, this.farStatements());
+  }
+
+  farStatements() {
+    return Array.from(this.far.values(), (claim) => this.describe(claim));
+  }
+
+  findOriginals() {
+    const originals = this.links().map(({ original }) => original);
+    this.originals = new Set(originals.filter((digest) => digest !== this.evidence.sha256));
+  }
+
   otherSizes() {
-    const digests = this.statements().flatMap((one) => {
-      const attestation = one.claim?.signed.attestation;
-      const links = attestation && !this.pins.isEmpty && this.matters(attestation, one.index) && stands(one);
-      return links ? digestsOfPhoto(attestation) : [];
-    });
-    return new Set(digests.filter((digest) => digest !== this.evidence.sha256));
+    const digests = sizesOf(this.links()).map(({ sha256 }) => sha256);
+    return digests.filter((digest) => digest !== this.evidence.sha256);
+  }
+
+  /** Whether a new statement gives one of the file's originals other sizes. @param {Attestation} attestation */
+  isFar(attestation) {
+    const digests = this.originals.size > 0 ? digestsOfPhoto(attestation) : [];
+    const isOfOriginal = this.originals.has(digests[0]) && !digests.includes(this.evidence.sha256 ?? "");
+    return isOfOriginal && !this.firsts.has(withdrawalSubject(attestation));
+  }
+
+  /** @param {Lookup} lookup @param {Search} search @param {Entry} entry */
+  async addFar(lookup, search, entry) {
+    const first = Number(entry.index);
+    this.note(withdrawalSubject(entry.attestation), first);
+    await this.identify(search, entry.attestation.attestor.key);
+    if (!this.matters(entry.attestation, first)) return;
+    const logged = await checkLogged(lookup, search, entry, { ...this.options, name: null });
+    const claim = await consult(lookup, logged, false, { first, federations: this.pins.ids });
+    if (isGenuine(claim)) this.far.set(claim.signed.id, claim);
   }
 
   /** Looks for findings against the files of a folder or a photo. @param {Lookup} lookup @param {Set<string>} parts */
@@ -211,6 +249,8 @@ class Inquiry {
   /** @param {Lookup} lookup @param {Search} search @param {Entry} entry @param {Genuine | "part"} [listing] */
   async add(lookup, search, entry, listing) {
     const { attestation } = entry;
+    if (this.isFar(attestation)) return this.addFar(lookup, search, entry);
+
     const { predicateType, predicate } = attestation.statement;
     const { finding } = natureOf(predicateType, predicate);
     const endorsed = predicateType === MANIFEST_TYPE && !finding && listing !== "part" ? listing : undefined;
@@ -233,7 +273,13 @@ class Inquiry {
   /** @param {Pack} pack */
   unpack(pack) {
     this.claims = this.claims.map((claim) => (isGenuine(claim) ? applyPacked(claim, pack) : claim));
-    const sizes = this.otherSizes();
+    this.findOriginals();
+    for (const photo of pack.photos ?? []) {
+      const { id, index, attestation } = photo.signed;
+      if (this.isFar(attestation) && this.matters(attestation, index)) this.far.set(id, applyPacked(photo, pack));
+    }
+
+    const sizes = new Set(this.otherSizes());
     for (const finding of pack.findings ?? []) {
       const { subjects } = finding.signed.attestation.statement;
       if (subjects.some(({ sha256 }) => sizes.has(sha256 ?? ""))) this.claims.push(applyPacked(finding, pack));
@@ -246,24 +292,27 @@ class Inquiry {
     }
   }
 
-  /** Returns each statement once, by its earliest receipt. @returns {(Statement & { claim?: Genuine })[]} */
-  statements() {
+  /** Returns each statement once, by its earliest receipt, the oldest first. */
+  known() {
     /** @type {Map<string, Genuine>} */
     const earliest = new Map();
     for (const claim of this.claims.filter(isGenuine)) {
       const known = earliest.get(claim.signed.id);
       if (!known || isEarlier(claim, known)) earliest.set(claim.signed.id, claim);
     }
-
-    const fetched = Array.from(earliest.values(), (claim) => this.describe(claim));
-    const unknown = { isTheirs: false, isJudged: false, isFinding: false, isPlain: false, isStolen: false };
-    const others = [...this.unfetched]
-      .filter(([id]) => !earliest.has(id))
-      .map(([, index]) => ({ ...unknown, index, withdrawn: /** @type {const} */ ("no") }));
-    return [...fetched.sort((one, other) => one.index - other.index), ...others];
+    return Array.from(earliest.values(), (claim) => this.describe(claim)).sort((one, other) => one.index - other.index);
   }
 
-  /** @param {Genuine} claim @returns {Statement & { claim: Genuine }} */
+  /** Returns the strangers' statements whose receipts were not fetched. @param {Known[]} known @returns {Statement[]} */
+  unknown(known) {
+    const ids = new Set(known.map(({ claim }) => claim.signed.id));
+    const blank = { isTheirs: false, isJudged: false, isFinding: false, isPlain: false, isStolen: false };
+    return [...this.unfetched]
+      .filter(([id]) => !ids.has(id))
+      .map(([, index]) => ({ ...blank, index, withdrawn: "no" }));
+  }
+
+  /** @param {Genuine} claim @returns {Known} */
   describe(claim) {
     const { verdict, signed } = claim;
     const index = this.firsts.get(signed.id) ?? signed.index;
@@ -274,6 +323,7 @@ class Inquiry {
     return {
       claim,
       index,
+      author: authorOf(verdict),
       isJudged,
       isTheirs: isJudged && !this.pins.isEmpty,
       isFinding: verdict.finding,
@@ -301,12 +351,15 @@ class Inquiry {
   }
 
   conclude() {
-    const statements = this.statements();
-    for (const { claim, isJudged, isTheirs } of statements) if (claim && isJudged) this.noteDoubts(claim, isTheirs);
+    const links = this.links();
+    const known = withLooseFindings(this.known(), links, this.evidence.sha256);
+    const judged = known.filter(({ isJudged }) => isJudged);
+    const statements = [...known, ...this.unknown(known)];
+    for (const { claim, isTheirs } of judged) this.noteDoubts(claim, isTheirs);
     const signers = [...this.seen, ...this.erased.map(({ fingerprint }) => fingerprint)];
     if (signers.some((signer) => this.pins.isOpen(signer ?? "", this.isAsked))) this.doubts.push("key-unproven");
     // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
-    const privateStands = statements.some((one) => one.isTheirs && stands(one) && one.claim?.verdict.manifest?.private);
+    const privateStands = known.some((one) => one.isTheirs && stands(one) && one.claim.verdict.manifest?.private);
     if (this.isSilenced && !this.pins.isEmpty && !privateStands) this.doubts.push("incomplete");
     const now = Number(this.options.now ?? Date.now());
     if (this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
@@ -323,9 +376,11 @@ class Inquiry {
       .map(({ index }) => index)
       .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
     const decision = decide({ statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts });
-    const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : decision.decisive?.claim);
+    const chosen = known.find((one) => one === decision.decisive);
+    const leading = chosen?.isJudged ? lastWord(chosen, judged) : chosen;
+    const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : leading?.claim);
 
-    const theirs = statements.flatMap(({ claim, isTheirs }) => (claim && isTheirs ? [claim] : []));
+    const theirs = known.filter(({ isTheirs, isLoose }) => isTheirs || isLoose).map(({ claim }) => claim);
     const claims = [
       ...new Set([...(decisive ? [decisive] : []), ...theirs, ...this.claims.filter(isGenuine), ...flawed]),
     ];
@@ -335,8 +390,10 @@ class Inquiry {
       /** The decisive claim, then theirs, then all others. */
       claims,
       atHand,
-      /** Their standing statements, the oldest first. */
-      standing: statements.flatMap((one) => (one.claim && one.isTheirs && stands(one) ? [one.claim] : [])),
+      /** Each statement whose receipt was checked, the oldest first. */
+      statements: known,
+      far: this.farStatements(),
+      account: refuting ? null : accountOf(known, links, !this.notAsked().includes("findings")),
       /** The outcome that each genuine claim would give alone. @type {Map<Claim, api.Outcome>} */
       alone: new Map(
         claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),

@@ -1,17 +1,21 @@
 // Saving receipts beside their files, under the names that `jurat verify` looks for. Only this module needs Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { constants, copyFile, link, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { constants, copyFile, link, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { basename, dirname } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { Failure } from "./failure.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
-import { leafHash, parseAttestation } from "./statement.js";
+import { leafHash, parseAttestation, withdrawalSubject } from "./statement.js";
 
 /** Other users of the machine must not read a private manifest's salt. */
 const PRIVATE_MODE = 0o600;
 const PUBLIC_MODE = 0o666;
+/** What follows a file's name in that of its receipt, or of its manifest's receipt. */
+const RECEIPT_SUFFIX = /^((\.[0-9a-f]{8})?\.jurat\.json)?(\.[0-9a-f]{8})?\.jurat$/;
 
 /** @type {typeof import("./node.js").saveReceipt} */
 export async function saveReceipt(path, { receipt, manifest }) {
@@ -21,6 +25,28 @@ export async function saveReceipt(path, { receipt, manifest }) {
 
   const places = [`${base}.jurat`, `${base}.${attestor.id}.jurat`, `${base}.${idOf(entry)}.jurat`];
   return saveAtFirst(places, bytes, PUBLIC_MODE, (known) => isReceiptOf(known, entry));
+}
+
+/** @type {typeof import("./node.js").withdrawnReceipts} */
+export async function withdrawnReceipts(path, withdrawals) {
+  /** @param {Uint8Array} receipt */
+  const attestationIn = (receipt) => parseAttestation(readReceipt(receipt).extra);
+  const ids = withdrawals.map(({ receipt }) => attestationIn(toBytes(receipt)).statement.subjects[0].sha256);
+
+  const base = basename(path);
+  const found = [];
+  for (const name of (await readdir(dirname(path))).sort()) {
+    const suffix = name.slice(base.length);
+    if (!name.startsWith(base) || !RECEIPT_SUFFIX.test(suffix)) continue;
+    const there = await stat(path + suffix).catch(() => null);
+    if (!there?.isFile() || there.size > MAX_RECEIPT_BYTES) continue;
+    try {
+      if (ids.includes(withdrawalSubject(attestationIn(await readFile(path + suffix))))) found.push(path + suffix);
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+    }
+  }
+  return found;
 }
 
 /** @param {string} path @param {Uint8Array} manifest */

@@ -6,8 +6,9 @@ const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers"
 const VERIFYING = [...DEMANDS, "node"];
 
 const KNOWN = {
-  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private", "photo", "renditions"],
+  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private", "photo", "renditions", "routine"],
   export: ["passphrase"],
+  federationOf: NETWORK,
   find: [...DEMANDS, "limit"],
   judge: VERIFYING,
   readKey: ["passphrase"],
@@ -17,6 +18,11 @@ const KNOWN = {
   withdraw: NETWORK,
   withdrawAll: [...NETWORK, "keep"],
 };
+
+const MAX_QUOTED_CHARACTERS = 200;
+
+/** A message may be printed, so it has no control characters. @param {string | null} text */
+export const quoted = (text) => (text ?? "").slice(0, MAX_QUOTED_CHARACTERS).replace(/\p{C}/gu, " ");
 
 /** @param {string} message */
 export const warn = (message) => console.warn(`jurat: ${message}`);

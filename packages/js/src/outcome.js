@@ -8,6 +8,7 @@
  * @property {boolean} isTheirs Whether a trusted key signed it.
  * @property {boolean} isJudged Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's.
  * @property {boolean} isFinding
+ * @property {boolean} [isLoose] Whether it is a trusted key's finding that only a withdrawn statement links to the file.
  * @property {boolean} isPlain
  * @property {boolean} isStolen Whether a thief may have signed it.
  * @property {"no" | "yes" | "by-suspect"} withdrawn A suspect is a key that was retired or possibly stolen by then.
@@ -53,6 +54,12 @@ export const isStale = (time, now) => !(now - Date.parse(time ?? "") <= STALE_MS
 /** @param {Statement} statement */
 export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
 
+/** Whether a finding neither disputes the file nor is cleared. @param {Statement} one */
+export function isDoubtful(one) {
+  if (!one.isFinding || one.withdrawn === "yes") return false;
+  return Boolean(one.isLoose) || (one.isJudged && !stands(one));
+}
+
 /**
  * Applies the first rule that fits, and returns the statement that decides.
  * @template {Statement} T
@@ -76,13 +83,18 @@ export function decide({ statements, isRefuted, erased = [], doubts = [] }) {
   }
 
   const open = new Set(doubts);
-  if (theirs.some(({ isFinding, withdrawn }) => isFinding && withdrawn !== "yes")) open.add("voided-finding");
+  const loose = statements.find((one) => one.isLoose && isDoubtful(one));
+  if (loose || theirs.some(isDoubtful)) open.add("voided-finding");
   if (erased.some((gap) => standing.every(({ index }) => index < gap))) open.add("erased");
   if (statements.length === 0) open.add("no-evidence");
 
   // A statement that has to be read is never hidden behind a plain one.
   const decisive = standing.find(({ isPlain }) => !isPlain) ?? judged.find(stands) ?? statements[0];
   const doubt = /** @type {Doubt[]} */ (Object.keys(DOUBTS)).find((known) => open.has(known));
+  if (doubt === "voided-finding" && loose) {
+    const reason = `a withdrawn statement links the file to the finding in entry ${loose.index}`;
+    return { outcome: "unchecked", reason, doubt, decisive };
+  }
   if (doubt) return { outcome: "unchecked", reason: DOUBTS[doubt], doubt, decisive };
   return settled(standing.length > 0 ? "trusted" : "unknown-signer", decisive);
 }

@@ -13,6 +13,7 @@ import { BLANK, withWithdrawal } from "./withdrawal.js";
  * @typedef {object} Pack
  * @property {{ sha256: string, verdict: Valid }[]} withdrawals The verified withdrawals, each with its subject.
  * @property {Genuine[]} [findings] The verified findings. One about any file of a photo disputes them all.
+ * @property {Genuine[]} [photos] Verified photo statements, which may link the file to further sizes.
  * @property {StandIn[]} standIns They only raise doubts, so they need no proof.
  */
 
@@ -27,10 +28,14 @@ export function applyPacked(claim, { withdrawals, standIns }) {
   const claimed = withdrawals.filter(({ sha256 }) => sha256 === id).map(({ verdict }) => verdict);
   const own = claimed.filter((verdict) => verdict.fingerprint === fingerprint);
   if (own.length > 0) {
-    const [{ index, attestor: by, log_size, predicate }] = own;
-    const reason = textOf(fieldsOf(predicate).reason) || null;
+    own.sort((one, other) => one.index - other.index);
+    const reasons = own
+      // Anyone can log a copy of an old withdrawal, which must not become the newest.
+      .filter((one, at) => own.findIndex((first) => first.predicate_text === one.predicate_text) === at)
+      .map(({ index, attestor: by, predicate }) => ({ index, by, reason: textOf(fieldsOf(predicate).reason) || null }));
     return {
-      ...withWithdrawal(claim, { ...BLANK, status: "withdrawn", index, by, log_size, reason }),
+      ...withWithdrawal(claim, { ...BLANK, status: "withdrawn", log_size: own[0].log_size, ...reasons[0] }),
+      withdrawals: reasons,
       isWithdrawnBySuspect: own.every(({ no_later_than: time, index }) => isSuspect(standing, time, index)),
     };
   }

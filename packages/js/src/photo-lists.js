@@ -29,7 +29,7 @@ const MAX_ROWS = 4_000_000;
 /** Maximum number of files that are read from a published log. */
 const MAX_FILES = 20_000;
 /** Any proof comes with a checkpoint, and this subject tells the source nothing. */
-const NO_SUBJECT = "0".repeat(64);
+export const NO_SUBJECT = "0".repeat(64);
 
 /**
  * Returns the rows of all signers whom the reader searches, end to end, and whether the lists cover the whole log.

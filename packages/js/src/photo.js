@@ -18,7 +18,7 @@ import { natureOf } from "./nature.js";
 /** @typedef {{ pdq: string, width: number, height: number, files: PhotoFile[] }} Photo The first file is the original. */
 /** @typedef {{ name?: string, digest: { sha256: string }, downloadLocation?: string, annotations?: object }} Subject */
 
-const MAX_RENDITIONS = 16;
+export const MAX_RENDITIONS = 16;
 const MAX_SIDE_PIXELS = 2 ** 32 - 1;
 /** A file with this many pixels on its longer side has all the detail that a comparison uses. */
 const AMPLE_PIXELS = 640;

@@ -1,24 +1,25 @@
 // One yes or no for programs, as `jurat verify --strict` gives it.
 
+import { lastWord } from "./account.js";
 import { checkFolder, nameOf } from "./claim.js";
 import { judgementOf } from "./inquiry.js";
 import { fieldsOf, textOf } from "./json.js";
-import { warnOfUnknown } from "./options.js";
+import { quoted, warnOfUnknown } from "./options.js";
+import { stands } from "./outcome.js";
 import { checkedDigest, rule, ruleOnFile } from "./verify.js";
 
 /** @import * as api from "./index.js" */
 
-const MAX_QUOTED_CHARACTERS = 200;
-
 /** @implements {api.NotTrusted} */
 export class NotTrusted extends Error {
   /** @param {api.NotTrusted["kind"]} kind @param {string} message @param {api.Judgement} judgement */
-  constructor(kind, message, { outcome, doubt }) {
+  constructor(kind, message, { outcome, doubt, account }) {
     super(message);
     this.name = "NotTrusted";
     this.kind = kind;
     this.outcome = outcome;
     this.doubt = doubt;
+    this.account = account;
   }
 }
 
@@ -30,14 +31,14 @@ export async function trusted(file, evidence, anchor, options = {}) {
   const { outcome, outcome_reason } = judgement;
   if (outcome !== "trusted") throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, judgement);
 
-  const standing = ruling.standing.map(({ verdict }) => /** @type {api.Valid} */ ({ ...verdict, ...judgement }));
-  const named = standing.filter(({ renamed }) => !renamed);
-  if (named.length === 0) {
-    const { name } = statementIn(standing[0]);
-    throw new NotTrusted("renamed", `the file was signed under another name: ${quoted(name)}`, judgement);
+  const standing = ruling.statements.filter((one) => one.isTheirs && stands(one));
+  const named = standing.filter(({ claim }) => !claim.verdict.renamed);
+  const plain = named.find(({ isPlain }) => isPlain);
+  const { verdict } = lastWord(plain ?? named[0] ?? standing[0], standing).claim;
+  const statement = statementIn(/** @type {api.Valid} */ ({ ...verdict, ...judgement }));
+  if (verdict.renamed) {
+    throw new NotTrusted("renamed", `the file was signed under another name: ${quoted(statement.name)}`, judgement);
   }
-  const plain = named.find(({ plain }) => plain);
-  const statement = statementIn(plain ?? named[0]);
   if (!plain && options.type === undefined) {
     const problem = "the statement says more than a caption, and you did not ask for its type";
     throw new NotTrusted("not-plain", `${problem}, ${quoted(statement.predicate_type)}`, judgement);
@@ -80,8 +81,6 @@ function statementIn(verdict) {
   const { predicate_type, predicate } = manifest ?? verdict;
   const name = manifest ? manifest.name : verdict.subject_name;
   const caption = textOf(fieldsOf(predicate).caption) || null;
-  return { attestor, name, caption, predicate_type, predicate, no_later_than, verdict };
+  const account = /** @type {api.Account} */ (verdict.account);
+  return { attestor, name, caption, predicate_type, predicate, no_later_than, account, verdict };
 }
-
-/** An error's message may be printed, so it has no control characters. @param {string | null} text */
-const quoted = (text) => (text ?? "").slice(0, MAX_QUOTED_CHARACTERS).replace(/\p{C}/gu, " ");

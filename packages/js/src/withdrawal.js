@@ -10,12 +10,12 @@ import { fieldsOf, valueOrText } from "./json.js";
 import { Keys, Listing } from "./lookup.js";
 import { topics } from "./records.js";
 import { unusable } from "./source.js";
-import { signedMessage } from "./statement.js";
+import { signedMessage, withdrawalSubject } from "./statement.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
-/** @import { Claim, Genuine } from "./claim.js" */
+/** @import { Claim, Genuine, Reason } from "./claim.js" */
 /** @import { Vkey } from "./vkey.js" */
 /**
  * @typedef {object} Context
@@ -130,16 +130,13 @@ async function findWithdrawal(keys, claim, context, standing) {
     }
 
     const isOwn = equal(attestor.key, signer.key);
-    const given = fieldsOf(valueOrText(statement.predicate ?? "{}")).reason;
     const withdrawn = withWithdrawal(claim, {
       ...known,
       status: "withdrawn",
-      index: Number(entry.index),
-      by: attestor.text,
+      ...reasonIn(entry),
       federation: isOwn ? null : (standing?.federation?.id ?? null),
-      reason: typeof given === "string" ? given : null,
     });
-    if (!claim.verdict.finding) return withdrawn;
+    if (!claim.verdict.finding) return { ...withdrawn, withdrawals: await allReasons(keys, entry, signer, standing) };
 
     // A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
     const hasAuthority = isOwn || (await wasEnrolled(search, context, standing));
@@ -158,6 +155,40 @@ async function findWithdrawal(keys, claim, context, standing) {
   if (listing.isBroken) throw unusable("the list of withdrawals is incomplete");
   if (!listing.isComplete) throw unusable(ONLY_A_COPY);
   return withWithdrawal(claim, { ...known, status: "not-withdrawn", ignored });
+}
+
+/** @param {Entry} entry @returns {Reason} */
+function reasonIn({ index, attestation: { attestor, statement } }) {
+  const { reason } = fieldsOf(valueOrText(statement.predicate ?? "{}"));
+  return { index: Number(index), by: attestor.text, reason: typeof reason === "string" ? reason : null };
+}
+
+/**
+ * Returns the first withdrawal that counts, and the later ones. The first has settled the outcome, so a failure or an
+ * unproven key here raises no doubt.
+ * @param {Keys} keys
+ * @param {Entry} first
+ * @param {Vkey} signer
+ * @param {api.Standing} [standing] of the signer
+ */
+async function allReasons({ lookup, search }, first, signer, standing) {
+  if (search.proven.entries === 1) return [reasonIn(first)];
+
+  // Anyone can log a copy of an old withdrawal, which must not become the newest.
+  const reasons = new Map([[withdrawalSubject(first.attestation), reasonIn(first)]]);
+  const keys = new Keys(lookup, search);
+  try {
+    for await (const entry of withOwn(new Listing(lookup, search), signer)) {
+      const { attestor, statement, signature } = entry.attestation;
+      const id = withdrawalSubject(entry.attestation);
+      if (reasons.has(id) || statement.predicateType !== WITHDRAWAL_TYPE) continue;
+      const counts = await mayWithdraw((key) => keys.role(key), attestor, signer, standing);
+      if (counts && holds(signature, signedMessage(entry.attestation), attestor.key)) reasons.set(id, reasonIn(entry));
+    }
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+  return [...reasons.values()];
 }
 
 /**

@@ -70,10 +70,10 @@ describe("a newsroom", { skip }, () => {
     assert.equal(await service.publish("photo.jpg", "On Monday"), "photo.jpg.jurat");
     assert.match(await reader(offline), /^On Monday 2\d{3}-/);
 
-    assert.equal(await service.correct("photo.jpg", "On Sunday"), `photo.jpg.${desk.vkey.split("+")[1]}.jurat`);
+    assert.equal(await service.publish("photo.jpg", "On Sunday"), `photo.jpg.${desk.vkey.split("+")[1]}.jurat`);
     assert.equal(await reader(online), "On Sunday");
 
-    await service.retract("photo.jpg", "staged");
+    assert.deepEqual(await service.retract("photo.jpg", "staged"), []);
     assert.equal(warnings(), "");
     await assert.rejects(service.publish("photo.jpg", "On Sunday"), /status is withdrawn/);
     assert.match(await reader(online), /^Refused \(withdrawn\)/);
@@ -136,6 +136,13 @@ describe("a newsroom", { skip }, () => {
     const { attestations } = await find("all", log.url, log.anchor);
     const fates = attestations.map(({ verdict }) => verdict.failed);
     assert.deepEqual(fates, ["withdrawn", "withdrawn", null, null]);
+  });
+
+  test("withdrawAll spares the statement to keep", async () => {
+    const { receipt } = await sign("kept", { caption: "one" });
+    await sign("kept", { caption: "two" });
+    await withdrawAll("kept", "a mistake", desk, log.url, log.anchor, { keep: receipt });
+    assert.equal((await ask("kept", [])).caption, "one");
   });
 
   test("a private statement keeps the file out of every request, and the program reads it", async (t) => {

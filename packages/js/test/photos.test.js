@@ -53,7 +53,7 @@ describe("photos", { skip }, () => {
     assert.equal((await inquire(packed, null, pins)).outcome, "disputed");
 
     await withdraw(first.receipt, "wrong size", desk, log.url, log.anchor);
-    assert.deepEqual(await outcomes("a small"), ["trusted"]);
+    assert.deepEqual(await outcomes("a small"), ["unchecked"]);
   });
 
   test("a caption keeps the sizes, and a withdrawal takes them all", async () => {

@@ -17,6 +17,8 @@ def project(found, expected):
     """The part of a verdict that an expectation is about, as JSON would have it."""
     if dataclasses.is_dataclass(found) and isinstance(expected, dict):
         return {name: project(getattr(found, name), value) for name, value in expected.items()}
+    if isinstance(found, tuple) and isinstance(expected, list) and len(found) == len(expected):
+        return list(map(project, found, expected))
     return list(found) if isinstance(found, tuple) else found
 
 

@@ -69,10 +69,10 @@ class Newsroom(unittest.TestCase):
         self.assertRegex(reader(offline), r"^On Monday 2\d{3}-")
 
         second = f"report.pdf.{DESK.vkey.split('+')[1]}.jurat"
-        self.assertEqual(service["correct"]("report.pdf", "On Sunday").name, second)
+        self.assertEqual(service["publish"]("report.pdf", "On Sunday").name, second)
         self.assertEqual(reader(online), "On Sunday\n")
 
-        service["retract"]("report.pdf", "staged")
+        self.assertEqual(service["retract"]("report.pdf", "staged"), ())
         with self.assertWarns(UserWarning), self.assertRaisesRegex(ValueError, "status is withdrawn"):
             service["publish"]("report.pdf", "On Sunday")
         self.assertRegex(reader(online), r"^Refused \(withdrawn\)")
@@ -132,6 +132,12 @@ class Newsroom(unittest.TestCase):
         self.assertEqual([len(take_back(b"all")), len(take_back(b"all"))], [2, 0])
         found = jurat.find(b"all", self.log.url, self.log.anchor)
         self.assertEqual([each.verdict.failed for each in found.attestations], ["withdrawn", "withdrawn", None, None])
+
+    def test_withdraw_all_spares_the_statement_to_keep(self):
+        receipt = self.attest(b"kept", caption="one").receipt
+        self.attest(b"kept", caption="two")
+        jurat.withdraw_all(b"kept", "a mistake", DESK, self.log.url, self.log.anchor, keep=receipt)
+        self.assertEqual(self.ask(b"kept", []).caption, "one")
 
     def test_a_private_statement_keeps_the_file_out_of_the_log_and_the_program_reads_it(self):
         memo = self.log.write("memo.txt", b"memo")

@@ -41,7 +41,7 @@ class Photos(unittest.TestCase):
         self.assertTrue(jurat.find(b"a small", self.log.url, self.log.anchor, attestors=[DESK.vkey]).complete)
 
         jurat.withdraw(first.receipt, "wrong size", DESK, self.log.url, self.log.anchor)
-        self.assertEqual(self.outcome(b"a small"), "trusted")
+        self.assertEqual(self.outcome(b"a small"), "unchecked")
 
     def test_a_caption_keeps_the_sizes_and_a_withdrawal_takes_them_all(self) -> None:
         self.attest(b"d small")

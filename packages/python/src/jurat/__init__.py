@@ -1,14 +1,16 @@
 """Attests files in a Jurat log, finds attestations with proof, and verifies receipts offline."""
 
+from ._account import Account, Author, Logged, Retraction, Said, Size
 from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
-from ._client import Attested, Found, Status, attest, find, withdraw, withdraw_all
+from ._client import Attested, Found, Status, attest, federation_of, find, withdraw, withdraw_all
 from ._content import Digest
+from ._correction import Notice
 from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
 from ._outcome import Doubt, Outcome, Question
 from ._photo import Photo, Rendition
-from ._place import save_receipt
+from ._place import save_receipt, withdrawn_receipts
 from ._proof import ProofVerdict, verify_proof
 from ._redaction import Redacted
 from ._text import Failure
@@ -17,8 +19,10 @@ from ._verdict import Cosignature, Judgement, Verdict, Withdrawal
 from ._verify import Evidence, Ruling, judge, verify
 
 __all__ = [
+    "Account",
     "Anchor",
     "Attested",
+    "Author",
     "Cosignature",
     "Digest",
     "Doubt",
@@ -28,15 +32,20 @@ __all__ = [
     "Found",
     "Judgement",
     "Key",
+    "Logged",
     "Manifest",
     "NotTrusted",
+    "Notice",
     "Outcome",
     "Photo",
     "ProofVerdict",
     "Question",
     "Redacted",
     "Rendition",
+    "Retraction",
     "Ruling",
+    "Said",
+    "Size",
     "Standing",
     "Statement",
     "Status",
@@ -44,6 +53,7 @@ __all__ = [
     "Voucher",
     "Withdrawal",
     "attest",
+    "federation_of",
     "fetch_federation",
     "find",
     "fingerprint",
@@ -59,4 +69,5 @@ __all__ = [
     "verify_proof",
     "withdraw",
     "withdraw_all",
+    "withdrawn_receipts",
 ]

@@ -32,6 +32,15 @@ from ._verdict import Verdict, with_standing
 LazyDigest = Callable[[], str]
 
 
+@dataclass(frozen=True)
+class Reason:
+    """One withdrawal of a statement."""
+
+    index: int
+    by: str
+    reason: str | None
+
+
 @dataclass(frozen=True, kw_only=True, eq=False)
 class Claim:
     """A receipt with its verdict, whoever signed it."""
@@ -60,6 +69,8 @@ class Genuine(Claim):
     attestation: Attestation
     checkpoint: Checkpoint
     withdrawn: Literal["no", "yes", "by-suspect"] = "no"
+    withdrawals: tuple[Reason, ...] = ()
+    """All that count, if it is no finding. The verdict has only the first."""
     are_keys_proven: bool = False
     """Whether the log proved the standing of every key on which its fate depends."""
     parts: tuple[str, ...] = ()
@@ -221,10 +232,10 @@ def _subject_for(
     if not names:
         raise Unrelated("subject", f"the attestation is not about this file, whose SHA-256 digest is {sha256}")
     for signed in names:
-        if name is None or (signed is not None and _base_name(signed) == _base_name(name)):
+        if name is None or (signed is not None and base_name(signed) == base_name(name)):
             return signed, False
     return names[0], names[0] is not None
 
 
-def _base_name(path: str) -> str:
+def base_name(path: str) -> str:
     return normal(path.rpartition("/")[2])

@@ -11,17 +11,20 @@ from dataclasses import dataclass, field, fields, replace
 from types import EllipsisType
 from typing import Literal
 
+from ._account import Said
 from ._anchor import Anchor, read_anchor, requiring, update_anchor
 from ._claim import Checker, Genuine, failed
-from ._content import Content, Digest, digest, name_of, read
-from ._identity import Federation, Pins, fingerprint
+from ._content import Content, digest, name_of, read
+from ._correction import Notice, inherit, not_checked, not_enrolled, retraction_in, unreached
+from ._desk import Desk, Past
+from ._identity import Federation, Pins
 from ._inquiry import Inquiry
-from ._json import fields_of
 from ._key import Key
+from ._known import Known
 from ._lookup import Listing, Lookup, Search, receipt_in
 from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
-from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo, subject_of, subjects_in
+from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo, subject_of
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
@@ -29,9 +32,9 @@ from ._secrets import contains_secret
 from ._source import Source, unusable
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
-from ._text import Failure
+from ._text import Failure, quoted
 from ._verdict import Judgement, Verdict, judged
-from ._verify import Evidence, Question, judge
+from ._verify import Question
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
@@ -40,7 +43,9 @@ SALT_BYTES = 32
 Status = Literal["stands", "withdrawn", "corrected", "unknown"]
 STATUS_WARNINGS: dict[Status, str] = {
     "withdrawn": "was withdrawn, which is final; to vouch for the file again, give it another caption",
-    "corrected": "was logged before, and you gave the file another caption since; to go back, use other words",
+    "corrected": (
+        "was logged before, and the file got another caption since; to go back, withdraw that one or use other words"
+    ),
     "unknown": "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
 }
 
@@ -55,6 +60,13 @@ class Attested:
     """Set by `attest`: what has become of the statement. The log answers a repeated one with its first receipt."""
     manifest: bytes | None = field(default=None, repr=False)
     """Set if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it."""
+    notices: tuple[Notice, ...] = ()
+    """Set by `attest`: what the writer should know."""
+    still_standing: tuple[Said, ...] | None = None
+    """Set for a withdrawal: the statements by your federation's other keys that still vouch for the file or its sizes.
+
+    Their signers or an admin can withdraw them. It stays `None` if the node doesn't prove them.
+    """
 
     def __bool__(self) -> bool:
         return self.verdict.valid
@@ -91,6 +103,7 @@ def attest(
     private: bool = False,
     photo: Photo | None = None,
     renditions: Sequence[Rendition] = (),
+    routine: bool = False,
 ) -> Attested:
     """Signs a statement and has it logged.
 
@@ -98,11 +111,14 @@ def attest(
     - `caption` has your words about the file, and a `finding` disputes it.
     - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
     - `photo` lets readers find the file from a copy, and up to 16 `renditions` share its receipt and its fate. Without
-      these, a caption keeps the hash and renditions of the key's standing photo statement about the file.
+      these, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo.
+    - `routine` is for a run over many files. If all statements about the file by you and your colleagues were
+      withdrawn, it logs nothing and raises a `Failure` whose `check` is `withdrawn`. Findings and private statements
+      are never skipped.
 
     Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
     unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
-    unless the result's `status` is `stands`.
+    unless the result's `status` is `stands`, and of each of its `notices`.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     words = _predicate_of(predicate or {}, caption, finding)
@@ -133,14 +149,38 @@ def attest(
     subjects = [subject_of(sha256, name)]
     if photo:
         subjects = describe_photo(subjects[0], photo, renditions, has_names)
-    elif type == PLAIN_TYPE and words.keys() == {"caption"}:
-        subjects = _latest_photo(sha256, key, node, checker.anchor) or subjects
+    # Not even the digest is sent for a statement that has a secret in it.
+    _write_statement(subjects, type, words)
+    desk = _desk_at(node, key, checker.anchor)
+    vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
+    past = desk.past_of(sha256) if vouches else Past()
+    retraction = retraction_in(past)
+    if retraction and routine:
+        raise Failure("withdrawn", f"{retraction}, so it was skipped")
+
+    notices = not_checked(past)
+    if type == PLAIN_TYPE and words.keys() == {"caption"}:
+        subjects, of_sizes = (subjects, unreached(subjects, past)) if photo else inherit(subjects[0], past, desk)
+        notices += not_enrolled(past) + of_sizes
+    for notice in notices:
+        warnings.warn(notice.message, stacklevel=2)
 
     logged = _submit(_sign_subjects(subjects, key, type, words), sha256, Source(node), checker)
-    status = _status_of(logged, sha256, key, node, requiring(checker.anchor, None))
+    status = _status_of(logged, sha256, desk)
     if status != "stands":
         warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
-    return replace(logged, status=status)
+    if retraction and status != "withdrawn":
+        notices.append(Notice("vouches-again", f"{retraction}, and this statement vouches for it again"))
+        warnings.warn(notices[-1].message, stacklevel=2)
+    return replace(logged, status=status, notices=tuple(notices))
+
+
+def federation_of(vkey: str, node: str, anchor: Content | Anchor) -> str | None:
+    """The id of the federation in which a key was enrolled. Only its keys correct each other's captions."""
+    standing = Desk(vkey, Lookup(Source(node), requiring(read_anchor(anchor), None))).standing()
+    if not standing:
+        raise unusable("the log doesn't say whose key this is")
+    return standing.federation.id if standing.federation else None
 
 
 def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content | Anchor) -> Attested:
@@ -151,14 +191,17 @@ def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content
     attestation = parse_attestation(read_receipt(data).extra)
     if attestation.statement.predicate_type == WITHDRAWAL_TYPE:
         raise Failure("type", "a withdrawal is final")
-    _accept(data, attestation.statement.subjects[0][0] or "", Checker(trusted))
+    is_finding = _accept(data, attestation.statement.subjects[0][0] or "", Checker(trusted)).verdict.finding
 
     subject = withdrawal_subject(attestation)
     envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
     signer = attestation.attestor.key
     if not may_withdraw(lookup.standing, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
-    return _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
+    desk = _desk_at(node, key, trusted)
+    withdrawal = _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
+    files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
+    return replace(withdrawal, still_standing=_still_standing(desk, files))
 
 
 def withdraw_all(
@@ -166,59 +209,59 @@ def withdraw_all(
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
-    For a photo, that includes those about its other sizes. Returns the new withdrawals. Raises `Failure` if there never
-    was such a statement, or if the node doesn't prove its list.
+    For a photo, that includes those about its other sizes. An admin who signed none withdraws those of the federation.
+    Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node doesn't prove its
+    list.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
     sha256 = digest(file)
-    first = _OwnStatements(sha256, key, node, checker.anchor)
-    sizes = {size for claim in first.standing for size in digests_of_photo(claim.attestation)} - {sha256}
-    others = [_OwnStatements(size, key, node, checker.anchor) for size in sorted(sizes)]
+    desk = _desk_at(node, key, checker.anchor)
+    past = desk.past_of(sha256)
+    # An admin who has signed nothing about the file can only mean the federation's statements.
+    is_admin = past.standing is not None and past.standing.role == "admin"
+    takes_all = is_admin and not any(each.is_plain and desk.is_own(each) for each in past.statements)
 
+    def is_meant(statement: Known) -> bool:
+        return statement.is_plain and (takes_all or desk.is_own(statement))
+
+    direct = {each.id: each for each in past.statements if is_meant(each) and each.withdrawn == "no"}
+    sizes = {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
+    others = desk.past_of_all(sorted(sizes - {sha256}))
     # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
-    direct = [claim.id for claim in first.standing]
-    linked = [claim.id for other in others for claim in other.standing if claim.id not in direct]
+    linked = [each for each in others.statements if is_meant(each) and each.withdrawn == "no" and each.id not in direct]
+    taken = [each for each in (*linked, *direct.values()) if each.id != spared]
     withdrawals = [
-        _submit(sign(id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), id, Source(node), checker)
-        for id in dict.fromkeys(linked + direct)
-        if id != spared
+        _submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, Source(node), checker)
+        for each in taken
     ]
 
-    for answer in (each.answer for each in (first, *others)):
-        if not isinstance(answer, Listing) or not answer.is_complete:
-            cause = answer if isinstance(answer, Failure) else "the node doesn't list them all"
-            raise unusable(f"statements about the file may still stand: {cause}; try again, or ask another node")
-    if not first.all:
-        advice = "withdraw a finding or a private statement by its receipt"
+    if gap := past.gap or others.gap:
+        raise unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
+    if not any(map(is_meant, past.statements)):
+        advice = "withdraw a finding or a private statement by its receipt, and a colleague's with an admin's key"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
-    return withdrawals
+    left = _still_standing(desk, [sha256, *(size for each in taken for size in each.digests)])
+    return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
 
 
-class _OwnStatements:
-    """A key's plain statements about a digest, the oldest first."""
-
-    def __init__(self, sha256: str, key: Key, node: str, anchor: Anchor) -> None:
-        inquiry = Question(Digest(sha256), None, Pins([key.vkey]), None).inquire(
-            [], requiring(anchor, None), None, node
-        )
-        claims = [claim for claim in inquiry.conclude().claims if isinstance(claim, Genuine)]
-        own = [claim for claim in claims if claim.verdict.plain and claim.verdict.fingerprint == fingerprint(key.vkey)]
-
-        self.all = sorted(own, key=lambda claim: claim.index)
-        self.standing = [claim for claim in self.all if claim.verdict.failed != "withdrawn"]
-        self.answer = inquiry.answer
-
-
-def _latest_photo(sha256: str, key: Key, node: str, anchor: Anchor) -> list[Subject]:
-    """The subjects of a key's latest standing photo statement about a file, for a new caption."""
-    # Another log must not learn the digest.
+def _desk_at(node: str, key: Key, anchor: Anchor) -> Desk:
+    # Another log must not learn a digest.
     _check_log(Source(node), anchor)
-    own = _OwnStatements(sha256, key, node, anchor)
-    photos = [claim.attestation for claim in own.standing if digests_of_photo(claim.attestation)]
-    if not photos and isinstance(own.answer, Listing) and own.answer.search.proof and not own.answer.is_complete:
-        warnings.warn("the node's list has gaps, so the caption may miss a photo's other sizes", stacklevel=3)
-    return subjects_in(photos[-1]) if photos else []
+    return Desk(key.vkey, Lookup(Source(node), requiring(anchor, None)))
+
+
+def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:
+    """Returns the colleagues' statements that keep some files trusted, and warns of each."""
+    past = desk.past_of_all(digests)
+    left = tuple(each.said for each in past.statements if each.stands and not desk.is_own(each))
+    for said in left:
+        signer = quoted(said.attestor.partition("+")[0])
+        advice = "withdraw it with that key, or with an admin's"
+        warnings.warn(f"entry {said.index} by {signer} still vouches for the file; {advice}", stacklevel=3)
+    if past.gap:
+        warnings.warn(f"can't tell whether a colleague still vouches for the file: {past.gap}", stacklevel=3)
+    return None if past.gap else left
 
 
 def find(
@@ -314,31 +357,29 @@ def _id_of(receipt: bytes) -> str:
     return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
 
 
-def _status_of(logged: Attested, sha256: str, key: Key, node: str, anchor: Anchor) -> Status:
+def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     """The log answers a repeated statement with its first receipt, whatever has happened since."""
+    id = _id_of(logged.receipt)
     try:
         # Two proofs settle the usual case, a file's first statement.
-        lookup = Lookup(Source(node), anchor)
-        if Search(lookup, _id_of(logged.receipt)).proven.entries == 0 and Search(lookup, sha256).proven.entries == 1:
+        if Search(desk.lookup, id).proven.entries == 0 and Search(desk.lookup, sha256).proven.entries == 1:
             return "stands"
     except Failure:
         return "unknown"
 
-    verdict = logged.verdict
-    ruling = judge(Digest(sha256), [Evidence(logged.receipt)], lookup.anchor, attestors=[key.vkey], node=node)
-    own = next((each for each in ruling.verdicts if each.index == verdict.index), None)
-    if own is not None and own.failed == "withdrawn":
+    held = Checker(desk.lookup.anchor).file(lambda: sha256, None, logged.receipt)
+    conclusion = desk.past_of(sha256, [held]).conclusion
+    own = next((each for each in conclusion.statements if each.id == id), None) if conclusion else None
+    if not conclusion or not own:
+        return "unknown"
+    if own.withdrawn != "no":
         return "withdrawn"
 
-    captions = (each for each in ruling.verdicts if each.valid and each.pinned and each.plain and _caption_of(each))
-    latest = max((verdict, *captions), key=lambda each: each.index or 0)
-    if verdict.plain and _caption_of(latest) != _caption_of(verdict):
+    account = conclusion.judgement.account
+    current = account.authors[0].current if account and account.authors else None
+    if own.is_plain and current and current.index > own.index and current.caption != own.said.caption:
         return "corrected"
-    return "stands" if own is not None and own.valid and ruling.doubt != "incomplete" else "unknown"
-
-
-def _caption_of(verdict: Verdict) -> object:
-    return fields_of(verdict.predicate).get("caption")
+    return "stands" if own.claim.verdict.valid and conclusion.judgement.doubt != "incomplete" else "unknown"
 
 
 def _check_log(source: Source, anchor: Anchor) -> None:

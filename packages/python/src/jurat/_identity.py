@@ -63,7 +63,7 @@ class Federation:
     keys: Sequence[str | Standing]
 
 
-def _public_key(text: str) -> bytes:
+def public_key(text: str) -> bytes:
     vkey = parse_vkey(text.strip())
     key = vkey.key if vkey and vkey.type == LOG else parse_hex_hash(text.strip().lower())
     if not key:
@@ -74,7 +74,7 @@ def _public_key(text: str) -> bytes:
 
 def fingerprint(key: str) -> str:
     """The fingerprint of a vkey, or of a public key in hex."""
-    return fingerprint_of(_public_key(key))
+    return fingerprint_of(public_key(key))
 
 
 def fingerprint_of(key: bytes) -> str:

@@ -7,12 +7,15 @@ from typing import Literal
 
 from ._claim import Checker, Claim, Genuine
 from ._identity import Pins, fingerprint_of, may_be_stolen
+from ._known import Known
+from ._last_word import account_of, last_word
 from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
 from ._photo import digests_of_photo
 from ._redaction import Redacted, signer_in
+from ._sizes import Link, links_of, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
 from ._time import is_before, is_stale
@@ -29,8 +32,10 @@ class Conclusion:
     decisive: Claim | None
     claims: list[Claim]
     """The decisive claim, then theirs, then all others."""
-    standing: list[Genuine]
-    """Their standing statements, the oldest first."""
+    statements: list[Known]
+    """Each statement whose receipt was checked, the oldest first."""
+    far: list[Known]
+    """The trusted photo statements about the file's originals that don't name the file."""
 
 
 class Inquiry:
@@ -50,6 +55,12 @@ class Inquiry:
         # The first index of each statement. Anyone can log a copy later, under another name.
         self._firsts = {claim.id: claim.index for claim in sorted(self._held, key=lambda claim: -claim.index)}
 
+        self._sha256: str | None = None
+        # The originals of which the file is a size.
+        self._originals: set[str] = set()
+        # Their photo statements that don't name the file, by id. A stranger's is not fetched.
+        self._far: dict[str, Known | None] = {}
+
         self._erased: list[Redacted] = []
         self._doubts: set[Doubt] = set()
         self._times: list[str | None] = []
@@ -62,6 +73,7 @@ class Inquiry:
     def ask(self, lookup: Lookup, sha256: str | None, name: str | None) -> None:
         """A folder has no digest."""
         self._is_asked = True
+        self._sha256 = sha256
 
         # The receipt of a manifest, even of a public one, has only the manifest's digest.
         is_published = any(not claim.verdict.manifest for claim in self._held)
@@ -83,20 +95,42 @@ class Inquiry:
         self._logged = [self._consult(lookup, claim, is_at_hand=False) for claim in self._logged]
 
         consulted = len(self._logged)
-        self._read_parts(lookup, self._sizes() - {sha256})
+        self._originals = {link.statement.digests[0] for link in self._links()} - {sha256}
+        self._read_parts(lookup, self._originals)
+        self._read_parts(lookup, {size.sha256 for size in sizes_of(self._links())} - self._originals - {sha256})
         self._logged[consulted:] = [
             self._consult(lookup, claim, is_at_hand=False) for claim in self._logged[consulted:]
         ]
 
-    def _sizes(self) -> set[str]:
-        """The files in their standing photo statements. Only findings about these count, so links never chain."""
-        genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
-        sizes = set()
-        for claim in () if self._pins.is_empty else _earliest(genuine).values():
-            facts = self._describe(claim)
-            if facts.stands and self._matters(claim.attestation, facts.index):
-                sizes.update(digests_of_photo(claim.attestation))
-        return sizes
+    def _genuine(self) -> list[Genuine]:
+        return [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
+
+    def _known(self) -> list[Known]:
+        """Each statement once, by its earliest receipt, the oldest first."""
+        known = (self._describe(claim, self._firsts[id]) for id, claim in _earliest(self._genuine()).items())
+        return sorted(known, key=lambda each: each.index)
+
+    def _far_statements(self) -> list[Known]:
+        return [each for each in self._far.values() if each]
+
+    def _links(self) -> list[Link]:
+        """The photo statements that give the file its sizes."""
+        near = [each for each in self._known() if self._pins.trusts(each.claim.verdict.fingerprint, each.index)]
+        return links_of(near, self._far_statements())
+
+    def _is_far(self, attestation: Attestation) -> bool:
+        """Whether a new statement gives one of the file's originals other sizes."""
+        digests = digests_of_photo(attestation) if self._originals else []
+        is_of_original = bool(digests) and digests[0] in self._originals and self._sha256 not in digests
+        return is_of_original and withdrawal_subject(attestation) not in self._far
+
+    def _fetch_far(self, search: Search, entry: Entry) -> Known | None:
+        self._identify(search, entry.attestation.attestor.key)
+        if not self._matters(entry.attestation, entry.index):
+            return None
+        logged = Checker(search.lookup.anchor, self._pins).logged(search, entry)
+        claim = consult(search.lookup, logged, entry.index, self._pins, is_at_hand=False)
+        return self._describe(claim, entry.index) if isinstance(claim, Genuine) else None
 
     def _consult(self, lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
         if not isinstance(claim, Genuine):
@@ -156,6 +190,10 @@ class Inquiry:
         return listing
 
     def _add(self, search: Search, entry: Entry, name: str | None, about: About) -> None:
+        if self._is_far(entry.attestation):
+            self._far[withdrawal_subject(entry.attestation)] = self._fetch_far(search, entry)
+            return
+
         statement = entry.attestation.statement
         is_finding = nature_of(statement.predicate_type, statement.predicate).finding
         is_endorsement = statement.predicate_type == MANIFEST_TYPE and not is_finding
@@ -174,12 +212,12 @@ class Inquiry:
             if not known or _is_earlier(claim, known):
                 self._logged.append(_with_manifest(claim, endorsed) if endorsed else claim)
 
-    def _describe(self, claim: Genuine) -> Facts:
+    def _describe(self, claim: Genuine, index: int) -> Known:
         verdict = claim.verdict
-        index = self._firsts[claim.id]
         is_wanted = verdict.finding or self._type in (None, claim.type)
         is_judged = is_wanted and self._matters(claim.attestation, index)
-        return Facts(
+        return Known(
+            claim=claim,
             id=claim.id,
             index=index,
             is_judged=is_judged,
@@ -204,13 +242,10 @@ class Inquiry:
         ):
             self._doubts.add("key-unproven")
 
-    def _statements(self, earliest: dict[str, Genuine]) -> list[Facts]:
-        fetched = sorted(map(self._describe, earliest.values()), key=lambda facts: facts.index)
-        for facts in fetched:
-            if facts.is_judged:
-                self._note_doubts(earliest[facts.id], facts.is_theirs)
-        unfetched = self._firsts.keys() - earliest.keys() - {claim.id for claim in self._held}
-        return fetched + [Facts(id=id, index=self._firsts[id]) for id in unfetched]
+    def _unknown(self) -> list[Facts]:
+        """The strangers' statements whose receipts were not fetched."""
+        fetched = {claim.id for claim in self._genuine() + self._held}
+        return [Facts(id=id, index=index) for id, index in self._firsts.items() if id not in fetched]
 
     def _not_asked(self) -> tuple[Question, ...]:
         if not self._is_asked or not self._times:
@@ -218,14 +253,17 @@ class Inquiry:
         return () if self._is_searched else ("findings",)
 
     def conclude(self, now: datetime.datetime | None = None) -> Conclusion:
-        genuine = [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
-        earliest = _earliest(genuine)
-        statements = self._statements(earliest)
+        links = self._links()
+        known = with_loose_findings(self._known(), links, self._sha256)
+        judged = [each for each in known if each.is_judged]
+        statements = [*known, *self._unknown()]
+        for each in judged:
+            self._note_doubts(each.claim, each.is_theirs)
         signers = self._signers | {gap.fingerprint for gap in self._erased}
         if any(self._pins.is_open(signer, self._is_asked) for signer in signers):
             self._doubts.add("key-unproven")
         # Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
-        manifests = (earliest[facts.id].verdict.manifest for facts in statements if facts.is_theirs and facts.stands)
+        manifests = (each.claim.verdict.manifest for each in known if each.is_theirs and each.stands)
         if self._is_silenced and not self._pins.is_empty and not any(each and each.private for each in manifests):
             self._doubts.add("incomplete")
         if any(is_stale(time, now) for time in self._times):
@@ -241,10 +279,11 @@ class Inquiry:
         erased = {gap.index for gap in self._erased if self._pins.trusts(gap.fingerprint, gap.index)}
         erased -= {claim.index for claim in self._held}
         decision = decide(statements, refuting is not None, erased, self._doubts)
-        leading = earliest.get(decision.decisive.id) if decision.decisive else None
+        chosen = decision.decisive
+        leading = last_word(chosen, judged if chosen.is_judged else ()).claim if isinstance(chosen, Known) else None
         decisive = refuting or (flawed[0] if flawed and decision.doubt else leading)
 
-        theirs = [earliest[facts.id] for facts in statements if facts.is_theirs]
+        theirs = [each.claim for each in known if each.is_theirs or each.is_loose]
         judgement = Judgement(
             outcome=decision.outcome,
             outcome_reason=decision.reason,
@@ -253,10 +292,10 @@ class Inquiry:
             as_of=min((time or "" for time in self._times), default="") or None,
             not_asked=self._not_asked(),
             strangers=len(statements) - len(theirs),
+            account=None if refuting else account_of(known, links, "findings" not in self._not_asked()),
         )
-        ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *genuine, *flawed) if claim)
-        standing = [earliest[facts.id] for facts in statements if facts.is_theirs and facts.stands]
-        return Conclusion(judgement, decisive, list(ordered), standing)
+        ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *self._genuine(), *flawed) if claim)
+        return Conclusion(judgement, decisive, list(ordered), known, self._far_statements())
 
 
 def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:

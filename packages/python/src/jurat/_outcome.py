@@ -39,6 +39,8 @@ class Facts:
     """Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's."""
     is_theirs: bool = False
     is_finding: bool = False
+    is_loose: bool = False
+    """Whether it is a trusted key's finding that only a withdrawn statement links to the file."""
     is_plain: bool = False
     is_stolen: bool = False
     withdrawn: Literal["no", "yes", "by-suspect"] = "no"
@@ -48,15 +50,25 @@ class Facts:
     def stands(self) -> bool:
         return self.withdrawn == "no" and not self.is_stolen
 
+    @property
+    def is_doubtful(self) -> bool:
+        """Whether it is a finding that neither disputes the file nor is cleared."""
+        if not self.is_finding or self.withdrawn == "yes":
+            return False
+        return self.is_loose or (self.is_judged and not self.stands)
+
 
 @dataclass(frozen=True)
 class Decision:
     outcome: Outcome
     decisive: Facts | None = None
     doubt: Doubt | None = None
+    loose_finding: Facts | None = None
 
     @property
     def reason(self) -> str:
+        if self.doubt == "voided-finding" and self.loose_finding:
+            return f"a withdrawn statement links the file to the finding in entry {self.loose_finding.index}"
         return DOUBTS[self.doubt] if self.doubt else REASONS[self.outcome]
 
 
@@ -78,7 +90,8 @@ def decide(
         return Decision("stolen", stolen) if stolen else Decision("withdrawn", judged[0])
 
     raised = set(doubts)
-    if any(each.is_finding and each.withdrawn != "yes" for each in theirs):
+    loose = next((each for each in statements if each.is_loose and each.is_doubtful), None)
+    if loose or any(each.is_doubtful for each in theirs):
         raised.add("voided-finding")
     if max(erased, default=-1) > max((each.index for each in standing), default=-1):
         raised.add("erased")
@@ -89,5 +102,5 @@ def decide(
     leading = [each for each in standing if not each.is_plain] or [each for each in judged if each.stands] or statements
     decisive = leading[0] if leading else None
     if doubt := next((known for known in DOUBTS if known in raised), None):
-        return Decision("unchecked", decisive, doubt)
+        return Decision("unchecked", decisive, doubt, loose)
     return Decision("trusted" if standing else "unknown-signer", decisive)

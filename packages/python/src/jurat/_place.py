@@ -3,20 +3,23 @@
 import contextlib
 import os
 import pathlib
+import re
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from ._checkpoint import parse_checkpoint
 from ._client import Attested
 from ._content import Path, digest, read
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
-from ._statement import parse_attestation
+from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure
 
 # Other users of the machine must not read a private manifest's salt.
 PRIVATE_MODE = 0o600
 PUBLIC_MODE = 0o666
 ID_DIGITS = 8
+# What follows a file's name in that of its receipt, or of its manifest's receipt.
+RECEIPT_SUFFIX = r"((\.[0-9a-f]{8})?\.jurat\.json)?(\.[0-9a-f]{8})?\.jurat"
 
 
 def save_receipt(path: Path, attested: Attested) -> pathlib.Path:
@@ -33,6 +36,26 @@ def save_receipt(path: Path, attested: Attested) -> pathlib.Path:
 
     places = [f"{base}.jurat", f"{base}.{key_id}.jurat", f"{base}.{entry[:ID_DIGITS]}.jurat"]
     return pathlib.Path(_save_at_first(places, attested.receipt, PUBLIC_MODE, lambda place: _is_of(place, entry)))
+
+
+def withdrawn_receipts(path: Path, withdrawals: Iterable[Attested]) -> list[pathlib.Path]:
+    """The paths of the receipts beside a file that these withdrawals took back.
+
+    A reader who gets such a receipt and doesn't ask the log still sees its words.
+    """
+    ids = {_attestation_in(each.receipt).statement.subjects[0][0] for each in withdrawals}
+    file = pathlib.Path(path)
+    found = []
+    for place in sorted(file.parent.iterdir()):
+        if re.fullmatch(re.escape(file.name) + RECEIPT_SUFFIX, place.name) and place.is_file():
+            with contextlib.suppress(Failure):
+                if withdrawal_subject(_attestation_in(read(place, MAX_RECEIPT_BYTES))) in ids:
+                    found.append(place)
+    return found
+
+
+def _attestation_in(receipt: bytes) -> Attestation:
+    return parse_attestation(read_receipt(receipt).extra)
 
 
 def _identify(data: bytes) -> tuple[str, str]:

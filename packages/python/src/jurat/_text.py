@@ -5,6 +5,8 @@ import hashlib
 import re
 import unicodedata
 
+MAX_QUOTED_CHARACTERS = 200
+
 
 class Failure(Exception):
     """A check that a receipt did not pass, by its name in `jurat verify --json`."""
@@ -68,3 +70,8 @@ def is_whole(text: str) -> bool:
 
 def sha256(*parts: bytes) -> bytes:
     return hashlib.sha256(b"".join(parts)).digest()
+
+
+def quoted(text: str | None) -> str:
+    """A message may be printed, so it has no control characters."""
+    return "".join(each if each.isprintable() else " " for each in (text or "")[:MAX_QUOTED_CHARACTERS])

@@ -5,15 +5,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+from ._account import Account
 from ._anchor import Anchor
 from ._content import Content
 from ._identity import Federation, Pins
 from ._json import Predicate, fields_of, text_of
+from ._last_word import last_word
 from ._outcome import Doubt, Outcome
+from ._text import quoted
 from ._verdict import Verdict, judged
 from ._verify import Evidence, Question
-
-MAX_QUOTED_CHARACTERS = 200
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,12 +33,18 @@ class Statement:
     verdict: Verdict = field(repr=False)
     """The verdict on its receipt, which also says what the log was asked."""
 
+    @property
+    def account(self) -> Account:
+        """What else became of the file: earlier words, withdrawals and other authors."""
+        return self.verdict.account or Account()
+
 
 class NotTrusted(Exception):
     """The reason why `trusted` refuses a file.
 
     `kind` is `outcome` unless the outcome is `trusted`. Then the file is `renamed`, and may be an old release in the
     place of a new one; or the statement is `not-plain`, and may say that the file is false.
+    `account` has the reasons of withdrawals, and the words of findings.
     """
 
     def __init__(
@@ -46,11 +53,13 @@ class NotTrusted(Exception):
         kind: Literal["outcome", "renamed", "not-plain"] = "outcome",
         outcome: Outcome = "trusted",
         doubt: Doubt | None = None,
+        account: Account | None = None,
     ) -> None:
         super().__init__(message)
         self.kind = kind
         self.outcome = outcome
         self.doubt = doubt
+        self.account = account
 
 
 def trusted(
@@ -70,7 +79,7 @@ def trusted(
     """Returns the standing statement by which a pinned key vouches for a file or folder, or raises `NotTrusted`.
 
     Given the same evidence, it says yes exactly when `jurat verify --strict` does; for a folder, give it the newest
-    manifest. The statement may be another than the receipt's.
+    manifest. Of one author's equally good statements it returns the current one, which may not be the receipt's.
     `evidence` is one receipt, or a list, which may be empty if there is a `node`. See `verify` for the options.
     """
     question = Question(file, name, Pins(attestors, federations), type)
@@ -78,16 +87,18 @@ def trusted(
     judgement = conclusion.judgement
     if judgement.outcome != "trusted":
         message = f"{judgement.outcome}: {judgement.outcome_reason}"
-        raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt)
+        raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt, judgement.account)
 
-    standing = [judged(claim.verdict, judgement) for claim in conclusion.standing]
-    best = min(standing, key=lambda verdict: (verdict.renamed, not verdict.plain))
+    standing = [each for each in conclusion.statements if each.is_theirs and each.stands]
+    chosen = min(standing, key=lambda each: (each.claim.verdict.renamed, not each.is_plain))
+    best = judged(last_word(chosen, standing).claim.verdict, judgement)
     statement = _statement_in(best)
     if best.renamed:
-        raise NotTrusted(f"the file was signed under another name: {_quoted(statement.name)}", "renamed")
+        problem = f"the file was signed under another name: {quoted(statement.name)}"
+        raise NotTrusted(problem, "renamed", account=judgement.account)
     if not best.plain and type is None:
         problem = "the statement says more than a caption, and you did not ask for its type"
-        raise NotTrusted(f"{problem}, {_quoted(statement.predicate_type)}", "not-plain")
+        raise NotTrusted(f"{problem}, {quoted(statement.predicate_type)}", "not-plain", account=judgement.account)
     return statement
 
 
@@ -111,8 +122,3 @@ def _statement_in(verdict: Verdict) -> Statement:
         no_later_than=verdict.no_later_than,
         verdict=verdict,
     )
-
-
-def _quoted(text: str | None) -> str:
-    """An error's message may be printed, so it has no control characters."""
-    return "".join(each if each.isprintable() else " " for each in (text or "")[:MAX_QUOTED_CHARACTERS])

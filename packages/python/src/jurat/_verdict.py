@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field, replace
 
+from ._account import Account
 from ._identity import Standing, may_be_stolen
 from ._json import Predicate
 from ._manifest import Manifest
@@ -54,6 +55,8 @@ class Judgement:
     """What the log was not asked, so that the outcome may miss it. For a private file, that includes findings."""
     strangers: int = 0
     """Number of statements that are not by a pinned key, or not of the type that you asked for."""
+    account: Account | None = None
+    """What to show with the outcome; `None` if that is `invalid`."""
 
 
 @dataclass(frozen=True)

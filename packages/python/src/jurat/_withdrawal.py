@@ -1,17 +1,18 @@
 """What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn."""
 
+import contextlib
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from ._checkpoint import Checkpoint
-from ._claim import Checker, Claim, Genuine, failed
+from ._claim import Checker, Claim, Genuine, Reason, failed
 from ._ed25519 import holds
 from ._identity import Pins, Standing, is_suspect
 from ._json import fields_of, value_or_text
 from ._lookup import Entry, Keys, Listing, Lookup, Search
 from ._redaction import redaction_about
 from ._source import unusable
-from ._statement import Attestation
+from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
 from ._verdict import Withdrawal, with_standing
 from ._vkey import Vkey
@@ -129,7 +130,7 @@ def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_
         federation = standing.federation if standing and key != signer.key else None
         withdrawn = _withdrawn(claim, entry, replace(known, federation=federation.id if federation else None))
         if not claim.verdict.finding:
-            return withdrawn
+            return replace(withdrawn, withdrawals=_all_reasons(search, entry, signer, standing))
 
         # A thief must not clear a finding, not even by enrolling the key and withdrawing as its admin.
         has_authority = key == signer.key or was_enrolled
@@ -151,6 +152,33 @@ def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_
     return replace(claim, verdict=replace(claim.verdict, withdrawal=replace(known, ignored=ignored)))
 
 
+def _reason_in(entry: Entry) -> Reason:
+    given = fields_of(value_or_text(entry.attestation.statement.predicate)).get("reason")
+    return Reason(entry.index, entry.attestation.attestor.text, given if isinstance(given, str) else None)
+
+
+def _all_reasons(search: Search, first: Entry, signer: Vkey, standing: Standing | None) -> tuple[Reason, ...]:
+    """The first withdrawal that counts, and the later ones.
+
+    The first has settled the outcome, so a failure or an unproven key here raises no doubt.
+    """
+    if search.proven.entries == 1:
+        return (_reason_in(first),)
+
+    # Anyone can log a copy of an old withdrawal, which must not become the newest.
+    reasons = {withdrawal_subject(first.attestation): _reason_in(first)}
+    keys = Keys(search)
+    with contextlib.suppress(Failure):
+        for entry in _with_own(Listing(search), signer):
+            logged = entry.attestation
+            if logged.statement.predicate_type != WITHDRAWAL_TYPE:
+                continue
+            counts = may_withdraw(keys.role, logged.attestor.key, signer.key, standing)
+            if counts and holds(logged.signature, logged.signed_message(), logged.attestor.key):
+                reasons.setdefault(withdrawal_subject(logged), _reason_in(entry))
+    return tuple(reasons.values())
+
+
 def _with_own(listing: Listing, signer: Vkey) -> Iterator[Entry]:
     """Strangers can fill a list, but that must not hide the signer's own withdrawal."""
     yield from listing
@@ -159,9 +187,7 @@ def _with_own(listing: Listing, signer: Vkey) -> Iterator[Entry]:
 
 
 def _withdrawn(claim: Genuine, entry: Entry, known: Withdrawal) -> Genuine:
-    given = fields_of(value_or_text(entry.attestation.statement.predicate)).get("reason")
-    words = given if isinstance(given, str) else None
-    withdrawal = replace(known, status="withdrawn", index=entry.index, by=entry.attestation.attestor.text, reason=words)
+    withdrawal = replace(known, status="withdrawn", **vars(_reason_in(entry)))
 
     reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {entry.index}"
     verdict = replace(claim.verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)

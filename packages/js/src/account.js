@@ -1,0 +1,120 @@
+// What became of a file: each author's words, dates, withdrawals and sizes, and the findings. It sends no request.
+
+import { fingerprint } from "./identity.js";
+import { fieldsOf, parseJson, textOf } from "./json.js";
+import { isDoubtful, stands } from "./outcome.js";
+import { sizesOf } from "./sizes.js";
+
+/** @import { Genuine } from "./claim.js" */
+/** @import * as api from "./index.js" */
+/** @import { Statement } from "./outcome.js" */
+/** @import { Link } from "./sizes.js" */
+/** @typedef {Statement & { claim: Genuine, author: string }} Known A statement whose receipt was checked. */
+
+/** A node's mere word on a key would let it choose who corrects whom. @param {api.Verdict} verdict */
+export const provenFederation = ({ attestor_key: standing }) => (standing?.proven && standing.federation?.id) || null;
+
+/** Keys are replaced only inside a federation, so its id also covers a key's predecessors. @param {api.Verdict} verdict */
+export const authorOf = (verdict) => provenFederation(verdict) ?? String(verdict.fingerprint);
+
+/** @param {api.Verdict} verdict @returns {Pick<api.Said, "caption" | "finding">} */
+export function wordsIn(verdict) {
+  const { predicate } = verdict.manifest ?? verdict;
+  const { caption, finding } = fieldsOf(typeof predicate === "string" ? parseJson(predicate) : predicate);
+  return {
+    caption: verdict.plain && /\P{White_Space}/u.test(textOf(caption)) ? textOf(caption) : null,
+    finding: typeof finding === "string" ? finding : (JSON.stringify(finding) ?? null),
+  };
+}
+
+/** @param {Known} statement @returns {api.Said} */
+export const saidIn = ({ index, claim: { verdict } }) => ({
+  index,
+  attestor: String(verdict.attestor),
+  no_later_than: verdict.no_later_than,
+  ...wordsIn(verdict),
+});
+
+/** @template {{ index: number }} T @param {T[]} items */
+const newestFirst = (items) => [...new Set(items)].sort((one, other) => other.index - one.index);
+
+/** Groups keep the order of their first items. @template T @param {T[]} items @param {(item: T) => unknown} keyOf */
+function groups(items, keyOf) {
+  /** @type {Map<unknown, T[]>} */
+  const byKey = new Map(items.map((item) => [keyOf(item), []]));
+  for (const item of items) byKey.get(keyOf(item))?.push(item);
+  return [...byKey.values()];
+}
+
+/** Returns one author's standing statements that have a caption, the current one first. @param {Known[]} own */
+function captioned(own) {
+  const all = newestFirst(own.filter((one) => stands(one) && wordsIn(one.claim.verdict).caption));
+  // The caption of a whole folder doesn't correct that of one file.
+  const ofFile = all.filter(({ claim }) => !claim.verdict.manifest?.folder);
+  return ofFile.length > 0 ? ofFile : all;
+}
+
+/**
+ * Returns the statement that vouches as well as a chosen one, and has its author's current words.
+ * @param {Known} chosen
+ * @param {Known[]} statements
+ */
+export function lastWord(chosen, statements) {
+  if (!chosen.isPlain || !stands(chosen)) return chosen;
+  const { renamed } = chosen.claim.verdict;
+  const equals = statements.filter(
+    ({ author, claim }) => author === chosen.author && claim.verdict.renamed === renamed,
+  );
+  return captioned(equals)[0] ?? chosen;
+}
+
+/**
+ * @param {Known[]} statements The oldest first.
+ * @param {Link[]} links
+ * @param {boolean} isAsked Whether the log was searched for corrections.
+ * @returns {api.Account}
+ */
+export function accountOf(statements, links, isAsked) {
+  const judged = statements.filter(({ isJudged }) => isJudged);
+  const vouching = judged.filter(({ isFinding }) => !isFinding);
+  return {
+    corrections_asked: isAsked,
+    authors: groups(vouching, ({ author }) => author).map((own) => authorIn(own, links)),
+    findings: newestFirst(judged.filter((one) => one.isFinding && stands(one))).map(saidIn),
+    doubtful_findings: newestFirst(statements.filter(isDoubtful)).map(saidIn),
+  };
+}
+
+/** @param {Known[]} own The oldest first. @param {Link[]} links @returns {api.Author} */
+function authorIn(own, links) {
+  const [{ author, claim, isTheirs }] = own;
+  const [current = null, ...earlier] = captioned(own).map(saidIn);
+  return {
+    federation: provenFederation(claim.verdict),
+    trusted: isTheirs,
+    first_logged: firstLogged(own),
+    current,
+    replaced: earlier.filter(({ caption }) => caption !== current?.caption),
+    withdrawals: retractionsOf(own),
+    sizes: sizesOf(links.filter((link) => link.author === author)),
+  };
+}
+
+/** @param {Known[]} own The oldest first. @returns {api.Logged | null} */
+function firstLogged(own) {
+  /** @param {Known} statement */
+  const timeOf = ({ claim }) => Date.parse(claim.verdict.no_later_than ?? "") || Number.MAX_VALUE;
+  const [first] = own.filter(({ isStolen }) => !isStolen).sort((one, other) => timeOf(one) - timeOf(other));
+  return first ? { index: first.index, no_later_than: first.claim.verdict.no_later_than } : null;
+}
+
+/** @param {Known[]} own @returns {api.Retraction[]} */
+function retractionsOf(own) {
+  const all = own.flatMap((statement) => (statement.claim.withdrawals ?? []).map((one) => ({ ...one, statement })));
+  return groups(newestFirst(all), ({ reason }) => reason).map((same) => ({
+    reason: same[0].reason,
+    index: same[0].index,
+    by: groups(same, ({ by }) => fingerprint(by)).map(([{ by }]) => by),
+    statements: newestFirst(same.map(({ statement }) => statement)).map(saidIn),
+  }));
+}

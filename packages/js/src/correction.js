@@ -1,0 +1,111 @@
+// What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
+
+import { provenFederation } from "./account.js";
+import { baseName } from "./claim.js";
+import { quoted } from "./options.js";
+import { stands } from "./outcome.js";
+import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
+import { photosAmong, sizesOf } from "./sizes.js";
+
+/** @import { Desk, Past } from "./desk.js" */
+/** @import { Notice, Size } from "./index.js" */
+/** @import { Subject } from "./photo.js" */
+/** @import { PhotoStatement } from "./sizes.js" */
+
+/** Says why a file was withdrawn, unless one of the author's statements stands. @param {Past} past */
+export function retractionIn({ statements, ruling }) {
+  const [newest] = ruling?.account?.authors.flatMap(({ withdrawals }) => withdrawals) ?? [];
+  if (!newest || statements.some(stands)) return null;
+  return `the file was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
+}
+
+/** @param {Past} past @returns {Notice[]} */
+export function notChecked({ statements, gap }) {
+  const fates = statements.map(({ claim }) => claim.verdict.withdrawal);
+  const cause = gap ?? fates.find((fate) => fate?.status === "unknown")?.reason;
+  const message = `can't tell whether the file was withdrawn, or has other sizes: ${cause}`;
+  return cause ? [{ kind: "not-checked", message }] : [];
+}
+
+/** @param {Past} past @returns {Notice[]} */
+export function notEnrolled({ ruling, standing }) {
+  if (!ruling || !standing || standing.federation) return [];
+  const vouching = ruling.statements.filter((one) => stands(one) && !one.isFinding);
+  const [owner] = vouching.flatMap(({ claim }) => provenFederation(claim.verdict) ?? []);
+  const message = `your key is not enrolled, so its words don't correct those of ${owner}; an admin can enrol it`;
+  return owner ? [{ kind: "not-enrolled", message }] : [];
+}
+
+/** Returns the author's plain photo statements about a file and its originals, the newest first. @param {Past} past */
+const photosIn = ({ statements, ruling }) =>
+  photosAmong([...statements, ...(ruling?.far ?? [])].filter(({ isPlain }) => isPlain));
+
+/** A statement whose fate the log leaves open may have been withdrawn. @param {PhotoStatement} one */
+const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;
+
+/**
+ * Returns the subjects for a new caption: all sizes that still stand, or else the file alone.
+ * @param {Subject} subject
+ * @param {Past} past
+ * @param {Desk} desk
+ */
+export function inherit(subject, past, desk) {
+  const { sha256 } = subject.digest;
+  const photos = photosIn(past);
+  const standing = photos.filter(isProvenToStand);
+  const near = standing.filter(({ photo }) => photo.files.some((file) => file.sha256 === sha256));
+  // A run over an archive logs each size as a photo of its own.
+  const model = near.find(({ photo }) => photo.files.length > 1) ?? near[0];
+  if (!model) return { subjects: [subject], notices: leftOut([subject], photos) };
+
+  const sources = standing.filter(
+    ({ original, photo }) => original === model.original && photo.pdq === model.photo.pdq,
+  );
+  const offered = sources.flatMap(({ claim }) => subjectsIn(claim.signed.attestation));
+  // Under a colleague's names alone, the writer's own file would count as renamed.
+  if (!sources.every(desk.isOwn) && isRenamed(subject, offered)) offered.push(subject);
+  const subjects = merge(offered, sha256);
+
+  const own = new Set(sizesOf(sources.filter(desk.isOwn)).map((size) => size.sha256));
+  const borrowed = sizesOf(sources).filter((size) => isAmong(size, subjects) && !own.has(size.sha256));
+  const taken = noticeOfSizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed);
+  return { subjects, notices: [...taken, ...leftOut(subjects, photos)] };
+}
+
+/** Names the standing sizes that a caption with sizes of its own doesn't reach. @param {Subject[]} subjects @param {Past} past */
+export const unreached = (subjects, past) => leftOut(subjects, photosIn(past).filter(stands));
+
+/** @param {Subject} own @param {Subject[]} subjects */
+function isRenamed({ name, digest }, subjects) {
+  const signed = subjects.filter((one) => one.digest.sha256 === digest.sha256);
+  return name && signed.every((one) => one.name && baseName(one.name) !== baseName(name));
+}
+
+/** Returns each subject once, as many as fit. @param {Subject[]} offered @param {string} kept The last place is held for this digest. */
+function merge(offered, kept) {
+  /** @type {Map<string, Subject>} */
+  const merged = new Map();
+  let hasKept = false;
+  for (const subject of offered) {
+    const id = JSON.stringify([subject.digest.sha256, subject.name]);
+    hasKept ||= subject.digest.sha256 === kept;
+    if (!merged.has(id) && merged.size < MAX_RENDITIONS + Number(hasKept)) merged.set(id, subject);
+  }
+  return [...merged.values()];
+}
+
+/** @param {Size} size @param {Subject[]} subjects */
+const isAmong = ({ sha256 }, subjects) => subjects.some(({ digest }) => digest.sha256 === sha256);
+
+/** @param {Subject[]} subjects @param {PhotoStatement[]} photos */
+function leftOut(subjects, photos) {
+  const sizes = sizesOf(photos).filter((size) => !isAmong(size, subjects));
+  return noticeOfSizes("sizes-left-out", "the caption doesn't reach these sizes", sizes);
+}
+
+/** @param {Notice["kind"]} kind @param {string} text @param {Size[]} sizes @returns {Notice[]} */
+function noticeOfSizes(kind, text, sizes) {
+  if (sizes.length === 0) return [];
+  const names = sizes.map(({ name, url, sha256 }) => quoted(name ?? url ?? sha256));
+  return [{ kind, message: `${text}: ${names.join(", ")}`, sizes: sizes.map(({ sha256 }) => sha256) }];
+}

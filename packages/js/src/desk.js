@@ -1,0 +1,76 @@
+// What a writer asks the log: the statements of its own key and of its colleagues, as their readers see them.
+
+import { fromUtf8 } from "./bytes.js";
+import { reportOf } from "./failure.js";
+import { fingerprint, publicKey } from "./identity.js";
+import { inquire } from "./inquiry.js";
+import { provenStanding } from "./lookup.js";
+import { NO_SUBJECT } from "./photo-lists.js";
+
+/** @import { Known } from "./account.js" */
+/** @import { Claim } from "./claim.js" */
+/** @import * as api from "./index.js" */
+/** @import { Ruling } from "./inquiry.js" */
+/** @import { Lookup } from "./lookup.js" */
+/**
+ * @typedef {object} Past What the log has about one file.
+ * @property {Known[]} statements Those of the key and its colleagues, without findings, the oldest first.
+ * @property {Ruling} [ruling]
+ * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
+ * @property {string} [gap] Why a statement may be missing.
+ */
+
+/** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
+const MAX_STRANGERS = 10;
+
+export class Desk {
+  /** @param {string} vkey @param {Lookup} lookup */
+  constructor(vkey, lookup) {
+    this.vkey = vkey;
+    this.lookup = lookup;
+  }
+
+  /** @param {{ claim: { verdict: api.Verdict } }} statement */
+  isOwn = ({ claim }) => claim.verdict.fingerprint === fingerprint(this.vkey);
+
+  /** An empty log answers a request for a proof with an error, so it is not asked. @param {string} sha256 */
+  async search(sha256) {
+    const checkpoint = await this.lookup.source.file("checkpoint");
+    return checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0" ? null : this.lookup.open(sha256);
+  }
+
+  /** Returns the key's standing: proven, or else by the node's word. */
+  async standing() {
+    const key = publicKey(this.vkey);
+    const search = await this.search(NO_SUBJECT);
+    return (search && (await provenStanding(search, key))) ?? this.lookup.standing({ key });
+  }
+
+  /** @param {string} sha256 @param {Claim[]} claims The receipts at hand. @returns {Promise<Past>} */
+  async pastOf(sha256, claims = []) {
+    const { vkey, lookup } = this;
+    try {
+      // One proof settles the usual case, a file's first statement.
+      const search = await this.search(sha256);
+      if (!search || search.proven.entries === 0) return { statements: [] };
+
+      const standing = await provenStanding(search, publicKey(vkey));
+      const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
+      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], ...others });
+      const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);
+      const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
+      return { statements, ruling, standing, gap };
+    } catch (error) {
+      return { statements: [], gap: reportOf(error).reason };
+    }
+  }
+
+  /** Returns the statements about any of some files, each once. @param {Iterable<string>} digests @returns {Promise<Past>} */
+  async pastOfAll(digests) {
+    const pasts = [];
+    for (const sha256 of new Set(digests)) pasts.push(await this.pastOf(sha256));
+    const byIndex = new Map(pasts.flatMap(({ statements }) => statements).map((one) => [one.index, one]));
+    const statements = [...byIndex.values()].sort((one, other) => one.index - other.index);
+    return { statements, gap: pasts.find(({ gap }) => gap)?.gap };
+  }
+}

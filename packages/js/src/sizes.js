@@ -1,0 +1,70 @@
+// Which files are sizes of one photo. Links go through one original and one author, so they never chain.
+
+import { stands } from "./outcome.js";
+import { photoIn } from "./photo.js";
+
+/** @import { Known } from "./account.js" */
+/** @import { Size } from "./index.js" */
+/** @import { Photo } from "./photo.js" */
+/** @typedef {Known & { photo: Photo, original: string }} PhotoStatement */
+/** @typedef {PhotoStatement & { isFirm: boolean }} Link It is firm if no withdrawn statement is needed to reach it. */
+
+/** Returns the photo statements among others, the newest first. @param {Known[]} statements @returns {PhotoStatement[]} */
+export const photosAmong = (statements) =>
+  statements
+    .flatMap((one) => {
+      const photo = photoIn(one.claim.signed.attestation);
+      return photo ? { ...one, photo, original: photo.files[0].sha256 } : [];
+    })
+    .sort((one, other) => other.index - one.index);
+
+/**
+ * Returns the statements that give a file its sizes: the firm ones first, and then the newest.
+ * @param {Known[]} near Trusted statements about the file.
+ * @param {Known[]} far Trusted statements about its originals, which don't name the file.
+ * @returns {Link[]}
+ */
+export function linksOf(near, far) {
+  /** @param {Known[]} statements */
+  const usable = (statements) => photosAmong(statements.filter(({ isStolen }) => !isStolen));
+  /** @param {PhotoStatement} statement */
+  const familyOf = ({ author, original }) => `${original} ${author}`;
+
+  const direct = usable(near);
+  const families = new Set(direct.map(familyOf));
+  const standing = new Set(direct.filter(stands).map(familyOf));
+  return [...direct, ...usable(far).filter((one) => families.has(familyOf(one)))]
+    .map((one) => ({ ...one, isFirm: stands(one) && standing.has(familyOf(one)) }))
+    .sort((one, other) => Number(other.isFirm) - Number(one.isFirm) || other.index - one.index);
+}
+
+/** Returns each file as its first link describes it. @param {{ photo: Photo, isFirm?: boolean }[]} links */
+export function sizesOf(links) {
+  /** @type {Map<string, Size>} */
+  const sizes = new Map();
+  for (const { photo, isFirm = false } of links) {
+    for (const { sha256, name, url } of photo.files) {
+      if (!sizes.has(sha256)) sizes.set(sha256, { sha256, name, url, stands: isFirm });
+    }
+  }
+  return [...sizes.values()];
+}
+
+/**
+ * Sets apart the trusted findings that only a withdrawn statement links to the file. That statement may have named a
+ * wrong size, so they raise a doubt and dispute nothing.
+ * @param {Known[]} statements
+ * @param {Link[]} links
+ * @param {string | null} [file] Its digest.
+ * @returns {Known[]}
+ */
+export function withLooseFindings(statements, links, file) {
+  const isFirm = new Map(sizesOf(links).map(({ sha256, stands }) => [sha256, stands || sha256 === file]));
+  return statements.map((one) => {
+    const ties = one.claim.signed.attestation.statement.subjects.flatMap(
+      ({ sha256 }) => isFirm.get(sha256 ?? "") ?? [],
+    );
+    const isLoose = one.isTheirs && one.isFinding && ties.length > 0 && !ties.includes(true);
+    return isLoose ? { ...one, isLoose, isTheirs: false, isJudged: false } : one;
+  });
+}

@@ -1,0 +1,113 @@
+// A desk's week at a real node: what each writer is told, and what a reader of the served size sees.
+
+import assert from "node:assert/strict";
+import { after, before, describe, mock, test } from "node:test";
+import { attest, digest, federationOf, generateKey, judge, trusted, withdraw, withdrawAll } from "../src/index.js";
+import { saveReceipt, withdrawnReceipts } from "../src/node.js";
+import { Log, skip } from "./log.js";
+
+const [day, night, admin, guest] = ["day", "night", "admin", "guest"].map((name) => generateKey(name));
+const photo = { pdq: "5a".repeat(32), width: 1200, height: 800 };
+
+const kindsOf = ({ notices }) => notices.map(({ kind }) => kind);
+const captionsOf = (statements) => statements.map(({ caption }) => caption);
+
+describe("corrections", { skip }, () => {
+  let log;
+  before(async () => {
+    mock.method(console, "warn", () => {});
+    log = new Log();
+    await log.start();
+    for (const key of [day, night, admin]) log.write(`${key.name}.key`, await key.export());
+    const administer = (line) => log.run(`federation ${line} --key admin.key --node ${log.url}`);
+    administer(`register fed:paper --name paper --admin ${admin.vkey}`);
+    administer(`add-attestors ${day.vkey} ${night.vkey} --as fed:paper --key day.key --key night.key`);
+  });
+  after(() => log.remove());
+
+  const sign = (file, key, options) => attest(file, key, log.url, log.anchor, options);
+  const publish = (file, caption, sizes) =>
+    sign(file, day, { caption, photo, renditions: sizes.map((size) => ({ file: size })) });
+  const retract = (file, key) => withdrawAll(file, "staged", key, log.url, log.anchor);
+  const ask = (file, evidence, options) =>
+    trusted(file, evidence, log.anchor, { federations: ["fed:paper"], node: log.url, ...options });
+
+  test("a colleague corrects, a retraction names what is left, and a routine run undoes nothing", async () => {
+    const monday = await publish("a", "Sunday", ["a small"]);
+    const tuesday = await sign("a", night, { caption: "Saturday" });
+    assert.deepEqual([kindsOf(monday), kindsOf(tuesday)], [[], ["colleagues-sizes"]]);
+    const { caption, attestor, no_later_than, account } = await ask("a small", [monday]);
+    assert.deepEqual([caption, attestor, no_later_than], ["Saturday", night.vkey, tuesday.verdict.no_later_than]);
+    assert.equal(account.authors[0].first_logged.index, monday.verdict.index);
+    assert.deepEqual(captionsOf(account.authors[0].replaced), ["Sunday"]);
+    assert.equal((await publish("a", "Sunday", ["a small"])).status, "corrected");
+
+    for (const attested of [monday, tuesday]) await saveReceipt(log.path("a"), attested);
+    const wednesday = await retract("a", day);
+    assert.deepEqual(captionsOf(wednesday[0].still_standing), ["Saturday"]);
+    assert.deepEqual(await withdrawnReceipts(log.path("a"), wednesday), [log.path("a.jurat")]);
+    assert.equal((await ask("a small", [monday])).account.authors[0].withdrawals[0].reason, "staged");
+
+    assert.deepEqual((await retract("a", admin))[0].still_standing, []);
+    await assert.rejects(sign("a", day, { photo, routine: true }), { check: "withdrawn", message: /"staged"/ });
+    const refusal = await ask("a", [monday]).catch((error) => error);
+    const [{ by, statements }] = refusal.account.authors[0].withdrawals;
+    assert.deepEqual([refusal.outcome, by], ["withdrawn", [admin.vkey, day.vkey]]);
+    assert.deepEqual(captionsOf(statements), ["Saturday", "Sunday"]);
+
+    assert.equal((await sign("a", day, { finding: "staged", routine: true })).status, "stands");
+    assert.deepEqual(kindsOf(await sign("a", day, { caption: "Friday" })), ["sizes-left-out", "vouches-again"]);
+  });
+
+  test("a key that isn't enrolled is told so, inherits nothing and corrects nobody", async () => {
+    const federations = [day, guest].map(({ vkey }) => federationOf(vkey, log.url, log.anchor));
+    assert.deepEqual(await Promise.all(federations), ["fed:paper", null]);
+    await publish("b", "ours", ["b small"]);
+    assert.deepEqual(kindsOf(await sign("b", guest, { caption: "theirs" })), ["not-enrolled"]);
+
+    for (const [file, captions] of Object.entries({ b: ["ours", "theirs"], "b small": ["ours"] })) {
+      const { account } = await ask(file, [], { attestors: [guest.vkey] });
+      assert.deepEqual(captionsOf(account.authors.map(({ current }) => current)), captions);
+    }
+  });
+
+  test("new sizes don't shed a finding", async () => {
+    const first = await publish("c", "Monday", ["c 640"]);
+    const { index } = (await sign("c 640", night, { finding: "A ship was added" })).verdict;
+    assert.deepEqual((await publish("c", "Monday", ["c 500"])).notices[0].sizes, [await digest("c 640")]);
+    await assert.rejects(ask("c 500", []), { outcome: "disputed" });
+
+    await withdraw(first.receipt, "new sizes", day, log.url, log.anchor);
+    await assert.rejects(ask("c 500", []), { outcome: "unchecked", message: RegExp(`finding in entry ${index}$`) });
+  });
+
+  test("a caption keeps its own file among too many sizes, and under its own name", async () => {
+    await publish("d", "old", ["d lost", "d kept"]);
+    await publish(
+      "d",
+      "newer",
+      Array.from({ length: 16 }, (_, at) => `d ${at}`),
+    );
+    const { notices } = await sign("d kept", day, { caption: "newest" });
+    assert.deepEqual(notices[0].sizes, [await digest("d 15"), await digest("d lost")]);
+    assert.equal((await ask("d 0", [])).caption, "newest");
+
+    await sign("e", day, { photo, name: "IMG_1.jpg" });
+    await sign("e", night, { caption: "renamed", name: "harbour.jpg" });
+    assert.equal((await ask("e", [], { name: "harbour.jpg" })).caption, "renamed");
+  });
+
+  test("a failed look-up is reported, and a statement keeps both of its reasons", async (t) => {
+    const { receipt } = await publish("f", "Monday", []);
+    const node = await log.proxy(t, /subject=/, () => "{}");
+    assert.equal((await withdraw(receipt, "wrong day", day, node, log.anchor)).still_standing, null);
+    assert.deepEqual(kindsOf(await attest("f", day, node, log.anchor, { routine: true })), ["not-checked"]);
+
+    await withdraw(receipt, "staged", admin, log.url, log.anchor);
+    const { account } = await judge("f", [{ receipt }], log.anchor, { node: log.url });
+    assert.deepEqual(
+      account.authors[0].withdrawals.map(({ reason }) => reason),
+      ["staged", "wrong day"],
+    );
+  });
+});

@@ -1,0 +1,83 @@
+"""What became of a file, with the fields of `account` in `jurat verify --json`."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, kw_only=True)
+class Logged:
+    """A statement's place in the log."""
+
+    index: int
+    """The entry at which the statement was first logged."""
+    no_later_than: str | None
+    """The statement existed by this time (RFC 3339, UTC); `None` where the cosignatures prove no time."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Said(Logged):
+    """The words of one statement, with their own date and signer."""
+
+    attestor: str
+    """The signer's vkey."""
+    caption: str | None
+    """Only a plain statement has one."""
+    finding: str | None
+    """A finding that is not a string is given as JSON."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Retraction:
+    """The withdrawals that give one reason."""
+
+    reason: str | None
+    index: int
+    """The entry of the newest one."""
+    by: tuple[str, ...]
+    """Their signers' vkeys."""
+    statements: tuple[Said, ...]
+    """The statements that they took back."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Size:
+    """One file of a photo."""
+
+    sha256: str
+    name: str | None
+    url: str | None
+    """The signer chose it, so it may lead anywhere."""
+    stands: bool
+    """`False` if only a withdrawn statement links it to the file."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Author:
+    """A federation, for the keys that the log proves to be its own, or else one key. Lists have the newest first."""
+
+    federation: str | None
+    trusted: bool
+    """`False` if you pinned nobody. The account is then that of the receipts' signers."""
+    first_logged: Logged | None
+    """This date is proven for the file, and not for the current words. `None` if a thief may have signed everything."""
+    current: Said | None
+    """The last standing plain statement that has a caption."""
+    replaced: tuple[Said, ...]
+    """The earlier standing statements with another caption."""
+    withdrawals: tuple[Retraction, ...]
+    """One for each reason, even if the file was vouched for again."""
+    sizes: tuple[Size, ...]
+    """The files in the author's photo statements with the same original, this one included."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Account:
+    """What became of a file, by the statements that you trust."""
+
+    corrections_asked: bool = False
+    """If `False`, the account covers only the evidence at hand."""
+    authors: tuple[Author, ...] = ()
+    """The earliest first. One author never corrects another, so show them all."""
+    findings: tuple[Said, ...] = ()
+    """The standing findings about the file or another size of it, the newest first."""
+    doubtful_findings: tuple[Said, ...] = ()
+    """Findings that a thief may have voided, or that only a withdrawn statement links to the file."""

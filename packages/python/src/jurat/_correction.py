@@ -1,0 +1,134 @@
+"""What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from ._account import Size
+from ._claim import base_name
+from ._desk import Desk, Past
+from ._json import fields_of, text_of
+from ._known import Known
+from ._photo import MAX_RENDITIONS, Subject, subjects_in
+from ._sizes import Link, photos_among, sizes_of
+from ._text import quoted
+
+Kind = Literal["colleagues-sizes", "sizes-left-out", "vouches-again", "not-enrolled", "not-checked"]
+
+
+@dataclass(frozen=True)
+class Notice:
+    """Something that a writer should know. It is also given as a warning.
+
+    - `colleagues-sizes`: the caption inherits sizes that only a colleague had signed.
+    - `sizes-left-out`: the photo has sizes that the caption doesn't reach.
+    - `vouches-again`: all of the author's statements about the file were withdrawn, and this one stands.
+    - `not-enrolled`: a federation vouches for the file, and your key is in none, so it corrects nothing.
+    - `not-checked`: the log didn't prove what became of the file.
+    """
+
+    kind: Kind
+    message: str
+    sizes: tuple[str, ...] = ()
+    """The digests of the sizes that it is about."""
+
+
+def retraction_in(past: Past) -> str | None:
+    """Says why a file was withdrawn, unless one of the author's statements stands."""
+    withdrawals = (withdrawal for each in past.statements for withdrawal in each.claim.withdrawals)
+    newest = max(withdrawals, key=lambda withdrawal: withdrawal.index, default=None)
+    if not newest or any(each.stands for each in past.statements):
+        return None
+    reason = f' as "{quoted(newest.reason)}"' if newest.reason else ""
+    return f"the file was withdrawn in entry {newest.index}{reason}"
+
+
+def not_checked(past: Past) -> list[Notice]:
+    fates = (each.claim.verdict.withdrawal for each in past.statements)
+    gap = past.gap or next((fate.reason for fate in fates if fate and fate.status == "unknown"), None)
+    message = f"can't tell whether the file was withdrawn, or has other sizes: {gap}"
+    return [Notice("not-checked", message)] if gap else []
+
+
+def not_enrolled(past: Past) -> list[Notice]:
+    if not past.conclusion or not past.standing or past.standing.federation:
+        return []
+    owners = (each.federation for each in past.conclusion.statements if each.stands and not each.is_finding)
+    owner = next(filter(None, owners), None)
+    message = f"your key is not enrolled, so its words don't correct those of {owner}; an admin can enrol it"
+    return [Notice("not-enrolled", message)] if owner else []
+
+
+def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], list[Notice]]:
+    """The subjects for a new caption: all sizes that still stand, or else the file alone."""
+    photos = _photos_in(past)
+    # A statement whose fate the log leaves open may have been withdrawn.
+    standing = [each for each in photos if each.stands and each.claim.verdict.valid]
+    near = [each for each in standing if _digest_of(subject) in each.digests]
+    if not near:
+        return [subject], _left_out([subject], photos)
+
+    # A run over an archive logs each size as a photo of its own.
+    model = next((each for each in near if len(each.digests) > 1), near[0])
+    sources = [each for each in standing if _picture_of(each) == _picture_of(model)]
+    offered = [subject for each in sources for subject in subjects_in(each.claim.attestation)]
+    # Under a colleague's names alone, the writer's own file would count as renamed.
+    if not all(map(desk.is_own, sources)) and _is_renamed(subject, offered):
+        offered.append(subject)
+    subjects = _merge(offered, _digest_of(subject))
+
+    foreign = set(map(_digest_of, subjects)) - {
+        digest for each in filter(desk.is_own, sources) for digest in each.digests
+    }
+    borrowed = [size for size in sizes_of(map(Link, sources)) if size.sha256 in foreign]
+    taken = _notice_of_sizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed)
+    return subjects, taken + _left_out(subjects, photos)
+
+
+def unreached(subjects: Sequence[Subject], past: Past) -> list[Notice]:
+    """Names the standing sizes that a caption with sizes of its own doesn't reach."""
+    return _left_out(subjects, [each for each in _photos_in(past) if each.stands])
+
+
+def _photos_in(past: Past) -> list[Known]:
+    """The author's plain photo statements about a file and its originals, the newest first."""
+    far = past.conclusion.far if past.conclusion else []
+    return photos_among(each for each in (*past.statements, *far) if each.is_plain)
+
+
+def _digest_of(subject: Subject) -> str:
+    return text_of(fields_of(subject["digest"]).get("sha256"))
+
+
+def _picture_of(photo: Known) -> tuple[str, object]:
+    """The original's digest and hash."""
+    original = subjects_in(photo.claim.attestation)[0]
+    return _digest_of(original), fields_of(original["annotations"])["pdq"]
+
+
+def _is_renamed(own: Subject, subjects: Sequence[Subject]) -> bool:
+    name = text_of(own.get("name"))
+    signed = (text_of(each.get("name")) for each in subjects if _digest_of(each) == _digest_of(own))
+    return bool(name) and all(other and base_name(other) != base_name(name) for other in signed)
+
+
+def _merge(offered: Sequence[Subject], kept: str) -> list[Subject]:
+    """Each subject once, as many as fit. The last place is held for the digest `kept`."""
+    merged: dict[tuple[str, object], Subject] = {}
+    has_kept = False
+    for subject in offered:
+        has_kept |= _digest_of(subject) == kept
+        if len(merged) < MAX_RENDITIONS + has_kept:
+            merged.setdefault((_digest_of(subject), subject.get("name")), subject)
+    return list(merged.values())
+
+
+def _left_out(subjects: Sequence[Subject], photos: Sequence[Known]) -> list[Notice]:
+    reached = set(map(_digest_of, subjects))
+    sizes = [size for size in sizes_of(map(Link, photos)) if size.sha256 not in reached]
+    return _notice_of_sizes("sizes-left-out", "the caption doesn't reach these sizes", sizes)
+
+
+def _notice_of_sizes(kind: Kind, text: str, sizes: Sequence[Size]) -> list[Notice]:
+    names = ", ".join(quoted(size.name or size.url or size.sha256) for size in sizes)
+    return [Notice(kind, f"{text}: {names}", tuple(size.sha256 for size in sizes))] if sizes else []

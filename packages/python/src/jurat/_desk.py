@@ -1,0 +1,77 @@
+"""What a writer asks the log: the statements of its own key and of its colleagues, as their readers see them."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from ._claim import Claim
+from ._identity import Pins, Standing, public_key
+from ._inquiry import Conclusion, Inquiry
+from ._known import Known, newest_first
+from ._lookup import Listing, Lookup, Search
+from ._text import Failure
+
+# Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is.
+MAX_STRANGERS = 10
+# Any proof comes with a checkpoint, and this subject tells the source nothing.
+NO_SUBJECT = "0" * 64
+
+
+@dataclass(frozen=True)
+class Past:
+    """What the log has about one file."""
+
+    statements: Sequence[Known] = ()
+    """Those of the key and its colleagues, without findings, the oldest first."""
+    conclusion: Conclusion | None = None
+    standing: Standing | None = None
+    """That of the key, if it was needed and is proven."""
+    gap: str | None = None
+    """Why a statement may be missing."""
+
+
+class Desk:
+    def __init__(self, vkey: str, lookup: Lookup) -> None:
+        self.lookup = lookup
+        self._key = public_key(vkey)
+
+    def is_own(self, statement: Known) -> bool:
+        return statement.claim.attestation.attestor.key == self._key
+
+    def _search(self, sha256: str) -> Search | None:
+        """An empty log answers a request for a proof with an error, so it is not asked."""
+        checkpoint = self.lookup.source.file("checkpoint") or b""
+        return None if checkpoint.split(b"\n")[1:2] == [b"0"] else Search(self.lookup, sha256)
+
+    def standing(self) -> Standing | None:
+        """The key's standing: proven, or else by the node's word."""
+        search = self._search(NO_SUBJECT)
+        return (search.proven_standing(self._key) if search else None) or self.lookup.standing(self._key)
+
+    def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
+        try:
+            # One proof settles the usual case, a file's first statement.
+            search = self._search(sha256)
+            if not search or search.proven.entries == 0:
+                return Past()
+            standing = search.proven_standing(self._key)
+        except Failure as failure:
+            return Past(gap=str(failure))
+
+        federations = [standing.federation.id] if standing and standing.federation else []
+        inquiry = Inquiry(at_hand, Pins([self._key.hex()], federations), None, 0 if federations else MAX_STRANGERS)
+        inquiry.ask(self.lookup, sha256, None)
+        conclusion = inquiry.conclude()
+        statements = [each for each in conclusion.statements if each.is_theirs and not each.is_finding]
+        return Past(statements, conclusion, standing, _gap_in(inquiry.answer))
+
+    def past_of_all(self, digests: Iterable[str]) -> Past:
+        """The statements about any of some files, each once."""
+        pasts = [self.past_of(sha256) for sha256 in dict.fromkeys(digests)]
+        statements = newest_first(each for past in pasts for each in past.statements)
+        return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
+
+
+def _gap_in(answer: Listing | Failure | None) -> str | None:
+    if isinstance(answer, Failure):
+        return str(answer)
+    return None if answer and answer.is_complete else "the node doesn't list them all"

@@ -1,0 +1,85 @@
+"""The rules that give a file its account. They read no clock and send no request."""
+
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from typing import TypeVar
+
+from ._account import Account, Author, Logged, Retraction, Said
+from ._identity import fingerprint
+from ._known import Known, newest_first
+from ._sizes import Link, sizes_of
+
+T = TypeVar("T")
+
+
+def last_word(chosen: Known, statements: Iterable[Known]) -> Known:
+    """The statement that vouches as well as a chosen one, and has its author's current words."""
+    if not chosen.is_plain or not chosen.stands:
+        return chosen
+    renamed = chosen.claim.verdict.renamed
+    equals = (each for each in statements if each.author == chosen.author and each.claim.verdict.renamed == renamed)
+    return next(iter(_captioned(equals)), chosen)
+
+
+def account_of(statements: Sequence[Known], links: Sequence[Link], is_asked: bool) -> Account:
+    """`statements` has the oldest first."""
+    judged = [each for each in statements if each.is_judged]
+    vouching = (each for each in judged if not each.is_finding)
+    return Account(
+        corrections_asked=is_asked,
+        authors=tuple(_author_in(own, links) for own in _groups(vouching, lambda each: each.author)),
+        findings=_words_of(each for each in judged if each.is_finding and each.stands),
+        doubtful_findings=_words_of(each for each in statements if each.is_doubtful),
+    )
+
+
+def _groups(items: Iterable[T], key_of: Callable[[T], Hashable]) -> list[list[T]]:
+    """Groups keep the order of their first items."""
+    by_key: dict[Hashable, list[T]] = {}
+    for item in items:
+        by_key.setdefault(key_of(item), []).append(item)
+    return list(by_key.values())
+
+
+def _words_of(statements: Iterable[Known]) -> tuple[Said, ...]:
+    return tuple(each.said for each in newest_first(statements))
+
+
+def _captioned(own: Iterable[Known]) -> list[Known]:
+    """One author's standing statements that have a caption, the current one first."""
+    standing = newest_first(each for each in own if each.stands and each.said.caption)
+    # The caption of a whole folder doesn't correct that of one file.
+    of_file = [each for each in standing if not (each.claim.verdict.manifest and each.claim.verdict.manifest.folder)]
+    return of_file or standing
+
+
+def _author_in(own: list[Known], links: Sequence[Link]) -> Author:
+    captions = _words_of(_captioned(own))
+    return Author(
+        federation=own[0].federation,
+        trusted=own[0].is_theirs,
+        first_logged=_first_logged(own),
+        current=captions[0] if captions else None,
+        replaced=tuple(each for each in captions if each.caption != captions[0].caption),
+        withdrawals=_retractions_of(own),
+        sizes=sizes_of(link for link in links if link.statement.author == own[0].author),
+    )
+
+
+def _first_logged(own: list[Known]) -> Logged | None:
+    genuine = (each.said for each in own if not each.is_stolen)
+    # Proven times are whole seconds in UTC, so their texts sort as they do.
+    first = min(genuine, key=lambda said: (said.no_later_than is None, said.no_later_than, said.index), default=None)
+    return Logged(index=first.index, no_later_than=first.no_later_than) if first else None
+
+
+def _retractions_of(own: list[Known]) -> tuple[Retraction, ...]:
+    pairs = [(withdrawal, statement) for statement in own for withdrawal in statement.claim.withdrawals]
+    pairs.sort(key=lambda pair: -pair[0].index)
+
+    retractions = []
+    for same in _groups(pairs, lambda pair: pair[0].reason):
+        newest, _ = same[0]
+        signers = tuple(vkeys[0] for vkeys in _groups((withdrawal.by for withdrawal, _ in same), fingerprint))
+        statements = _words_of(statement for _, statement in same)
+        retractions.append(Retraction(reason=newest.reason, index=newest.index, by=signers, statements=statements))
+    return tuple(retractions)

@@ -1,0 +1,70 @@
+"""Which files are sizes of one photo. Links go through one original and one author, so they never chain."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+
+from ._account import Size
+from ._json import text_of
+from ._known import Known, newest_first
+from ._photo import digests_of_photo, subjects_in
+
+
+@dataclass(frozen=True)
+class Link:
+    """A photo statement."""
+
+    statement: Known
+    is_firm: bool = False
+    """Whether no withdrawn statement is needed to reach it."""
+
+
+def photos_among(statements: Iterable[Known]) -> list[Known]:
+    """The newest first."""
+    return newest_first(each for each in statements if digests_of_photo(each.claim.attestation))
+
+
+def links_of(near: Sequence[Known], far: Sequence[Known]) -> list[Link]:
+    """The statements that give a file its sizes: the firm ones first, and then the newest.
+
+    `near` has trusted statements about the file, and `far` those about its originals that don't name the file.
+    """
+
+    def family_of(photo: Known) -> tuple[str, str | None]:
+        return photo.digests[0], photo.author
+
+    direct = [each for each in photos_among(near) if not each.is_stolen]
+    families = {family_of(each) for each in direct}
+    standing = {family_of(each) for each in direct if each.stands}
+    related = [each for each in photos_among(far) if not each.is_stolen and family_of(each) in families]
+    links = [Link(each, each.stands and family_of(each) in standing) for each in newest_first(direct + related)]
+    return sorted(links, key=lambda link: not link.is_firm)
+
+
+def sizes_of(links: Iterable[Link]) -> tuple[Size, ...]:
+    """Each file as its first link describes it."""
+    sizes: dict[str, Size] = {}
+    for link in links:
+        attestation = link.statement.claim.attestation
+        for (sha256, name), subject in zip(attestation.statement.subjects, subjects_in(attestation), strict=True):
+            address = text_of(subject.get("downloadLocation"))
+            url = address if address.startswith(("http://", "https://")) else None
+            if sha256 and sha256 not in sizes:
+                sizes[sha256] = Size(sha256=sha256, name=name, url=url, stands=link.is_firm)
+    return tuple(sizes.values())
+
+
+def with_loose_findings(statements: Sequence[Known], links: Sequence[Link], file: str | None) -> list[Known]:
+    """Sets apart the trusted findings that only a withdrawn statement links to the file with this digest.
+
+    That statement may have named a wrong size, so they raise a doubt and dispute nothing.
+    """
+    is_firm = {size.sha256: size.stands or size.sha256 == file for size in sizes_of(links)}
+
+    def is_loose(statement: Known) -> bool:
+        ties = {is_firm[digest] for digest in statement.digests if digest in is_firm}
+        return statement.is_theirs and statement.is_finding and ties == {False}
+
+    return [
+        replace(each, is_loose=True, is_theirs=False, is_judged=False) if is_loose(each) else each
+        for each in statements
+    ]

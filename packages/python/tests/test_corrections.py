@@ -1,0 +1,125 @@
+"""A desk's week at a real node: what each writer is told, and what a reader of the served size sees."""
+
+import hashlib
+import os
+import unittest
+import warnings
+
+import jurat
+from real_log import Log
+
+DAY, NIGHT, ADMIN, GUEST = map(jurat.generate_key, ("day", "night", "admin", "guest"))
+PHOTO = jurat.Photo("5a" * 32, 1200, 800)
+
+
+def kinds_of(attested):
+    return [notice.kind for notice in attested.notices]
+
+
+def captions_of(statements):
+    return [said.caption for said in statements]
+
+
+def digests_of(*files):
+    return tuple(hashlib.sha256(file).hexdigest() for file in files)
+
+
+@unittest.skipUnless(os.environ.keys() & {"JURAT_BIN", "JURAT_NO_SKIPPING"}, "JURAT_BIN names no program")
+class Corrections(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.log = log = Log(cls.addClassCleanup)
+        log.start()
+        for key in (DAY, NIGHT, ADMIN):
+            log.write(f"{key.name}.key", key.export())
+        admin = f"--key admin.key --node {log.url}"
+        log.run(f"federation register fed:paper --name paper --admin {ADMIN.vkey} {admin}")
+        log.run(
+            f"federation add-attestors {DAY.vkey} {NIGHT.vkey} --as fed:paper --key day.key --key night.key {admin}"
+        )
+
+    def run(self, result=None):
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", UserWarning)
+            return super().run(result)
+
+    def sign(self, file, key, **options):
+        return jurat.attest(file, key, self.log.url, self.log.anchor, **options)
+
+    def publish(self, file, caption, *sizes):
+        return self.sign(file, DAY, caption=caption, photo=PHOTO, renditions=list(map(jurat.Rendition, sizes)))
+
+    def retract(self, file, key):
+        return jurat.withdraw_all(file, "staged", key, self.log.url, self.log.anchor)
+
+    def ask(self, file, evidence=(), **options):
+        return jurat.trusted(file, evidence, self.log.anchor, federations=["fed:paper"], node=self.log.url, **options)
+
+    def test_a_colleague_corrects_a_retraction_names_what_is_left_and_a_routine_run_undoes_nothing(self):
+        monday = self.publish(b"a", "Sunday", b"a small")
+        tuesday = self.sign(b"a", NIGHT, caption="Saturday")
+        self.assertEqual([kinds_of(monday), kinds_of(tuesday)], [[], ["colleagues-sizes"]])
+        statement = self.ask(b"a small", monday.receipt)
+        self.assertEqual((statement.caption, statement.no_later_than), ("Saturday", tuesday.verdict.no_later_than))
+        self.assertEqual(statement.account.authors[0].first_logged.index, monday.verdict.index)
+        self.assertEqual(captions_of(statement.account.authors[0].replaced), ["Sunday"])
+        self.assertEqual(self.publish(b"a", "Sunday", b"a small").status, "corrected")
+
+        path = self.log.folder / "a"
+        saved = [jurat.save_receipt(path, attested) for attested in (monday, tuesday)]
+        with self.assertWarnsRegex(UserWarning, "by night still vouches"):
+            wednesday = self.retract(b"a", DAY)
+        self.assertEqual(captions_of(wednesday[0].still_standing), ["Saturday"])
+        self.assertEqual(jurat.withdrawn_receipts(path, wednesday), saved[:1])
+        self.assertEqual(self.ask(b"a small", monday.receipt).account.authors[0].withdrawals[0].reason, "staged")
+
+        self.assertEqual(self.retract(b"a", ADMIN)[0].still_standing, ())
+        with self.assertRaisesRegex(jurat.Failure, '"staged", so it was skipped'):
+            self.sign(b"a", DAY, photo=PHOTO, routine=True)
+        with self.assertRaisesRegex(jurat.NotTrusted, "^withdrawn") as caught:
+            self.ask(b"a", monday.receipt)
+        (retraction,) = caught.exception.account.authors[0].withdrawals
+        self.assertEqual(retraction.by, (ADMIN.vkey, DAY.vkey))
+        self.assertEqual(captions_of(retraction.statements), ["Saturday", "Sunday"])
+
+        self.assertEqual(self.sign(b"a", DAY, finding="staged", routine=True).status, "stands")
+        self.assertEqual(kinds_of(self.sign(b"a", DAY, caption="Friday")), ["sizes-left-out", "vouches-again"])
+
+    def test_a_key_that_is_not_enrolled_is_told_so_inherits_nothing_and_corrects_nobody(self):
+        federations = [jurat.federation_of(key.vkey, self.log.url, self.log.anchor) for key in (DAY, GUEST)]
+        self.assertEqual(federations, ["fed:paper", None])
+        self.publish(b"b", "ours", b"b small")
+        self.assertEqual(kinds_of(self.sign(b"b", GUEST, caption="theirs")), ["not-enrolled"])
+
+        for file, captions in ((b"b", ["ours", "theirs"]), (b"b small", ["ours"])):
+            authors = self.ask(file, attestors=[GUEST.vkey]).account.authors
+            self.assertEqual(captions_of(author.current for author in authors), captions)
+
+    def test_new_sizes_do_not_shed_a_finding(self):
+        first = self.publish(b"c", "Monday", b"c 640")
+        index = self.sign(b"c 640", NIGHT, finding="A ship was added").verdict.index
+        self.assertEqual(self.publish(b"c", "Monday", b"c 500").notices[0].sizes, digests_of(b"c 640"))
+        self.assertRaisesRegex(jurat.NotTrusted, "^disputed", self.ask, b"c 500")
+
+        jurat.withdraw(first.receipt, "new sizes", DAY, self.log.url, self.log.anchor)
+        self.assertRaisesRegex(jurat.NotTrusted, f"^unchecked.*finding in entry {index}$", self.ask, b"c 500")
+
+    def test_a_caption_keeps_its_own_file_among_too_many_sizes_and_under_its_own_name(self):
+        self.publish(b"d", "old", b"d lost", b"d kept")
+        self.publish(b"d", "newer", *(b"d %d" % at for at in range(16)))
+        self.assertEqual(self.sign(b"d kept", DAY, caption="newest").notices[0].sizes, digests_of(b"d 15", b"d lost"))
+        self.assertEqual(self.ask(b"d 0").caption, "newest")
+
+        self.sign(b"e", DAY, photo=PHOTO, name="IMG_1.jpg")
+        self.sign(b"e", NIGHT, caption="renamed", name="harbour.jpg")
+        self.assertEqual(self.ask(b"e", name="harbour.jpg").caption, "renamed")
+
+    def test_a_failed_look_up_is_reported_and_a_statement_keeps_both_of_its_reasons(self):
+        receipt = self.publish(b"f", "Monday").receipt
+        node = self.log.proxy("subject=", lambda _: b"{}")
+        self.assertIsNone(jurat.withdraw(receipt, "wrong day", DAY, node, self.log.anchor).still_standing)
+        self.assertEqual(kinds_of(jurat.attest(b"f", DAY, node, self.log.anchor, routine=True)), ["not-checked"])
+
+        jurat.withdraw(receipt, "staged", ADMIN, self.log.url, self.log.anchor)
+        (author,) = jurat.verify(b"f", receipt, self.log.anchor, node=self.log.url).account.authors
+        self.assertEqual([each.reason for each in author.withdrawals], ["staged", "wrong day"])
