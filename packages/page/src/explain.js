@@ -31,6 +31,7 @@ import {
 import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
 
 /** @import { Manifest, Valid, Verdict } from "jurat" */
+/** @import { Story } from "./account.js" */
 /** @import { Child } from "./dom.js" */
 /** @import { Claim } from "../../js/src/claim.js" */
 /** @import { Headline } from "./headline.js" */
@@ -40,7 +41,8 @@ import { folded, otherName, showStatement, signedName, statementOf } from "./sta
  * @typedef {object} Context What the other statements about the file add to a verdict.
  * @property {string} [reported] A failure of the log that the caller reports, so that it isn't repeated.
  * @property {string} [photo] The digest of the file, if it is a picture.
- * @property {Child} [words] It is shown in place of the statement.
+ * @property {Partial<Story>} [story] These parts replace those of the statement.
+ * @property {Child} [tools]
  */
 
 /** @param {Child[]} children */
@@ -121,21 +123,34 @@ function titleOfWords({ pinned, finding }) {
   return pinned ? "words.signer" : "words.stranger";
 }
 
+/** Tells of one statement alone. @param {Valid} verdict @param {string} [reported] @param {Key} title @returns {Story} */
+export function storyOf(verdict, reported, title = titleOfWords(verdict)) {
+  const time = verdict.no_later_than;
+  return {
+    date: hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
+    fate: withdrawal(verdict, reported),
+    words: showStatement(statementOf(verdict), say(title)),
+  };
+}
+
 /** @param {Valid} verdict @param {string} path @param {string} sha256 @param {Context} context */
-function confirmation(verdict, path, sha256, { reported, photo, words }) {
-  const { manifest, pinned, no_later_than: time } = verdict;
+function confirmation(verdict, path, sha256, { reported, photo, story, tools }) {
+  const { manifest, pinned } = verdict;
+  const { date, fate, words, rest } = { ...storyOf(verdict, reported), ...story };
   const signer = signerOf(verdict);
   const isOtherSize = photo !== undefined && photo !== sha256 && !manifest;
   const formerName = !isOtherSize && otherName(verdict, path);
   const isOneOfFolder = path.endsWith("/") && !manifest;
 
   return [
-    hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
-    withdrawal(verdict, reported),
+    date,
+    fate,
     revocation(verdict, signer),
     soleOperator(verdict),
     outsideTerm(signer),
-    words || showStatement(statementOf(verdict), say(titleOfWords(verdict))),
+    words,
+    rest,
+    tools,
     !pinned && stranger(verdict, signer),
     isOneOfFolder && notice(say("folder.oneFile", { file: named(signedName(verdict) ?? sha256) })),
     isOtherSize && notice(say("file.otherSize")),

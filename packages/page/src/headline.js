@@ -1,5 +1,6 @@
 // The colour, sign and words for each outcome. The package decides the outcome.
 
+import { isDoubtful } from "../../js/src/outcome.js";
 import { ONLY_A_COPY } from "../../js/src/withdrawal.js";
 import { say } from "./language.js";
 import { signerOf } from "./signer.js";
@@ -17,6 +18,7 @@ import { signerOf } from "./signer.js";
  * @property {string} path
  * @property {import("./picture.js").Picture} [picture]
  * @property {() => import("./similar/panel.js").Panel | null} [offerSearch] For signed photos that it resembles.
+ * @property {() => Child} [offerTools] For an editor whose organisation signed it.
  * @property {Ruling} [ruling]
  * @property {Ruling} [search] A search of the log that found nothing better than the receipts, which then decide.
  * @property {Genuine[]} [objections] Standing findings by seated or admitted federations that the page doesn't pin.
@@ -86,7 +88,7 @@ export const decisiveObjection = ({ ruling, objections }) =>
 export function headlineOf(result) {
   const { ruling, instead } = result;
   if (ruling?.decisive) {
-    const own = headlineFor(ruling.decisive.verdict, ruling.outcome, ruling.doubt);
+    const own = headlineIn(ruling, ruling.decisive.verdict);
     const objection = decisiveObjection(result);
     return objection ? { ...headlineFor(objection.verdict, "disputed"), tone: own.tone } : own;
   }
@@ -100,6 +102,12 @@ export function headlineOf(result) {
   }
   if (list.absent) return unchecked("absent.proven", "absent.proven.advice");
   return unchecked("absent.unproven", "absent.unproven.advice");
+}
+
+/** @param {Ruling} ruling @param {Verdict} verdict @returns {Headline} */
+export function headlineIn({ outcome, doubt, statements }, verdict) {
+  const isLoose = doubt === "voided-finding" && statements.some((one) => one.isLoose && isDoubtful(one));
+  return isLoose ? unchecked("doubt.voided", "doubt.loose.advice") : headlineFor(verdict, outcome, doubt);
 }
 
 /** @param {Verdict} verdict @param {Outcome} outcome @param {Doubt | null} [doubt] @returns {Headline} */

@@ -4,13 +4,13 @@ import { byId, field } from "./dom.js";
 import { onChoice, onDrop, onPaste } from "./files.js";
 import { translatePage } from "./language.js";
 import { choose, showAttesting } from "./node/attesting.js";
+import { editorsTools } from "./node/editor.js";
 import { showEntries } from "./node/entries.js";
 import { introduce } from "./node/front.js";
 import { showRegistry } from "./node/registry.js";
 import { showStatus } from "./node/status.js";
 import { listTopics, showTopics } from "./node/topics.js";
 import { currentView, FRONT, showView } from "./node/views.js";
-import { offerWithdrawal } from "./node/withdrawal.js";
 import { loadAnchor } from "./trust.js";
 import { Checker } from "./verify/checker.js";
 
@@ -51,7 +51,7 @@ showTopics();
 showView();
 addEventListener("hashchange", showView);
 
-const checker = new Checker(byId("found"), offerWithdrawal);
+const checker = new Checker(byId("found"), editorsTools);
 for (const id of ["file", "folder"]) onChoice(field(id), (files) => checker.take(files, "document", { asksLog: true }));
 onDrop(document.documentElement, (files) => {
   if (currentView() === "attest") return choose(files);

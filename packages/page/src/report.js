@@ -1,6 +1,6 @@
 // The results for any number of files: one verdict in full, or a summary with a line for each.
 
-import { correctionOf, showCorrection, showReplaced } from "./captions.js";
+import { AccountView } from "./account.js";
 import {
   code,
   copy,
@@ -32,13 +32,12 @@ import {
 } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
-import { gist, otherName, statementOf } from "./statement.js";
+import { brief, gist, otherName, statementOf } from "./statement.js";
 import { council } from "./trust.js";
 
 /** @import { Redacted } from "jurat" */
 /** @import { Claim, Genuine } from "../../js/src/claim.js" */
 /** @import { List, Ruling } from "../../js/src/inquiry.js" */
-/** @import { Correction } from "./captions.js" */
 /** @import { Child } from "./dom.js" */
 /** @import { Headline, Result } from "./headline.js" */
 /** @typedef {Result & { headline: Headline, claims: Claim[], objections: Genuine[], found?: List }} Judged */
@@ -108,7 +107,7 @@ function inFull(judged, reservation) {
   const decisive = decisiveObjection(judged) ?? ruling?.decisive;
   const objections = judged.objections.filter((claim) => claim !== decisive);
   const isObjected = judged.objections.length > 0;
-  const correction = ruling && !path.endsWith("/") ? correctionOf(ruling) : null;
+  const account = ruling && new AccountView(ruling);
 
   const unseen = blindSpot(judged);
   const notes = [
@@ -120,7 +119,12 @@ function inFull(judged, reservation) {
   const photo = picture?.sha256;
   const top = { ...headline, notes };
   const first = decisive
-    ? explain(decisive, top, path, { reported: found?.reason, photo, words: correction && showCorrection(correction) })
+    ? explain(decisive, top, path, {
+        reported: found?.reason,
+        photo,
+        story: account?.leading(decisive),
+        tools: judged.offerTools?.(),
+      })
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
   const search = judged.offerSearch?.();
   if (search) first.lastElementChild?.append(search.offer);
@@ -132,7 +136,7 @@ function inFull(judged, reservation) {
 
   const further = [
     ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, { photo })),
-    ...furtherCards(judged, correction),
+    ...furtherCards(judged, account),
   ];
   if (further.length === 0 && !search) return first;
   const title = element("h3", {}, say("file.moreReceipts", { count: further.length }));
@@ -140,19 +144,14 @@ function inFull(judged, reservation) {
   return element("div", {}, first, search?.section, more);
 }
 
-/** @param {Judged} judged @param {Correction | null} correction */
-function furtherCards({ path, picture, claims, objections, found, ruling }, correction) {
+/** @param {Judged} judged @param {AccountView} [account] */
+function furtherCards({ path, picture, claims, objections, found, ruling }, account) {
   if (!ruling?.decisive) return [];
   const shown = new Set(objections.map(({ signed }) => signed.id));
   const others = claims.slice(1).filter(({ signed }) => !signed || !shown.has(signed.id));
   return others.sort(byInterest).map((claim) => {
-    const replaced = correction?.replaced.find(({ id }) => id === claim.signed?.id);
-    const words = replaced && showReplaced(replaced);
-    return explain(claim, furtherHeadline(claim, ruling), path, {
-      reported: found?.reason,
-      photo: picture?.sha256,
-      words,
-    });
+    const context = { reported: found?.reason, photo: picture?.sha256, story: account?.further(claim) };
+    return explain(claim, furtherHeadline(claim, ruling), path, context);
   });
 }
 
@@ -251,9 +250,13 @@ function warnings(judged) {
 
 /** @param {Judged} judged */
 function row(judged) {
-  const { path, claims, headline } = judged;
+  const { path, claims, headline, ruling } = judged;
+  const authors = ruling?.account?.authors ?? [];
+  const reasons = authors.flatMap(({ withdrawals }) => withdrawals[0]?.reason || []);
   const verdict = claims[0] && signed(claims[0].verdict);
-  const said = verdict && gist(statementOf(verdict));
+  const own = verdict && ruling?.outcome !== "withdrawn" ? gist(statementOf(verdict)) : "";
+  const captions = verdict?.plain ? authors.flatMap(({ current }) => current?.caption ?? []) : [];
+  const said = captions.length > 0 ? captions.map((caption) => brief(caption)) : [own].filter(Boolean);
   const line = span(
     named(path),
     element("small", {}, copy(headline.title)),
@@ -266,7 +269,8 @@ function row(judged) {
         element("br"),
         code(verdict.fingerprint),
       ),
-    said && element("small", {}, say("words.quoted", { words: prose(said) })),
+    ...said.map((words) => element("small", {}, say("words.quoted", { words: prose(words) }))),
+    ...reasons.map((reason) => element("small", {}, say("withdrawal.reason", { reason: prose(brief(reason)) }))),
     ...warnings(judged).map((warning) => element("small", { className: "warning" }, warning)),
   );
 

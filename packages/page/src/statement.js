@@ -43,7 +43,7 @@ export function statementOf({ manifest, plain: isPlain, predicate_type: loggedTy
 }
 
 /** The beginning of a text, on one line. @param {string} text @param {number} length */
-export function brief(text, length) {
+export function brief(text, length = BRIEF_CHARACTERS) {
   const line = text.replace(/\s*\n\s*/g, " ");
   return line.length > length ? `${line.slice(0, length).replace(/\p{Cs}$/u, "")}\u2026` : line;
 }

@@ -125,7 +125,7 @@ test("an edited crop is shown beside its photo, from a disk, and the picture nev
 
   const text = await search();
   page.off("request", note);
-  assert.match(text, /Resembles a photo signed by The Paper.*On record by.*Corrected.*The old harbour/s);
+  assert.match(text, /Resembles a photo signed by The Paper.*Corrected.*The old harbour.*first on record by/s);
   assert.match(text, /differ \(top left\)\..*lacks about 2\d% of the signed photo/s);
   assert.doesNotMatch(text, /unchanged|retouched/i);
   assert.equal(await matches().getAttribute("class"), "verdict similar match");

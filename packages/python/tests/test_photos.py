@@ -50,7 +50,8 @@ class Photos(unittest.TestCase):
         self.assertTrue(jurat.verify(b"d small", corrected.receipt, self.log.anchor).valid)
 
         self.assertEqual(len(jurat.withdraw_all(b"d", "staged", DESK, self.log.url, self.log.anchor)), 3)
-        self.attest(b"d", caption="Wednesday")
+        with self.assertWarnsRegex(UserWarning, "vouches for it again"):
+            self.attest(b"d", caption="Wednesday")
         self.assertEqual([self.outcome(file) for file in (b"d", b"d small")], ["trusted", "withdrawn"])
 
     def test_a_photo_is_never_private_or_malformed(self) -> None:

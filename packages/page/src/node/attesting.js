@@ -2,6 +2,7 @@
 
 import { attest } from "jurat";
 import { checkFile } from "../../../js/src/claim.js";
+import { Failure } from "../../../js/src/failure.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { Source } from "../../../js/src/source.js";
 import {
@@ -28,12 +29,13 @@ import { settings } from "../settings.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor, lookupAt, refreshHistory } from "../trust.js";
+import { remarksOn } from "./correction.js";
 import { download } from "./download.js";
-import { offerEnrolment } from "./enrolment.js";
+import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
 import { ownKey, showKey } from "./key.js";
 import { describePhotos, flawOf, photoOptions, readPhotos, warningsAbout } from "./photos.js";
 
-/** @import { Key } from "jurat" */
+/** @import { Demands, Key } from "jurat" */
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Hashed, Photo } from "./photos.js" */
@@ -81,6 +83,14 @@ function useKey() {
   settings.attestors = [...builtInPins, ...own];
   offerEnrolment(ownKey());
   preview();
+  checkEnrolment();
+}
+
+/** An admin may enrol the key while the page is open, so the node is asked for each choice of files. */
+async function checkEnrolment() {
+  const key = ownKey();
+  const standing = key && chosen.length > 0 ? await standingOf(key) : undefined;
+  if (key === ownKey()) byId("key-warning").replaceChildren(enrolmentNotice(standing) ?? "");
 }
 
 /** @param {unknown} error */
@@ -117,6 +127,7 @@ function readPicks() {
     (files) => {
       chosen = files;
       preview();
+      checkEnrolment();
     },
     showProblem,
   );
@@ -219,10 +230,14 @@ async function submit() {
 /** Each file gets its own statement, so that it can be published and withdrawn alone. @param {Key} key @param {AbortSignal} signal */
 async function attestAll(key, signal) {
   await refreshHistory(new Source(".", signal));
+  const federation = (await standingOf(key))?.federation;
+  const options = { attestors: [key.vkey], federations: federation ? [federation.id] : [] };
 
   /** @type {Result[]} */
   const results = [];
   const attested = [];
+  /** @type {string[]} */
+  const remarks = [];
   let failures = 0;
   let missing = 0;
   for (const one of chosen) {
@@ -230,16 +245,24 @@ async function attestAll(key, signal) {
     await task.step(signal, "progress.attesting", results.length, chosen.length);
     try {
       if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
-      const { receipt } = await attest({ sha256 }, key, ".", anchor(), {
+      const logged = await attest({ sha256 }, key, ".", anchor(), {
         name: publicName(path),
         predicate: predicate(),
         ...(photo && photoOptions(photo, publicity())),
+        routine: chosen.length > 1,
         signal,
       });
-      results.push({ path, ruling: await ruleOnOwn(sha256, receipt, key, signal) });
+      const { receipt } = logged;
+      remarks.push(...remarksOn(logged).map((text) => `${path}: ${text}`));
+      results.push({ path, ruling: await ruleOnOwn(sha256, receipt, options, signal) });
       attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
       failures = 0;
     } catch (error) {
+      if (error instanceof Failure && error.check === "withdrawn") {
+        remarks.push(`${path}: ${error.message}. To vouch for it again, choose it alone.`);
+        results.push({ path, ruling: await inquire({ sha256, claims: [] }, lookupAt(".", signal), options) });
+        continue;
+      }
       results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: messageOf(error) } });
       failures += 1;
       missing += 1;
@@ -251,6 +274,7 @@ async function attestAll(key, signal) {
     {},
     missing > 0 &&
       notice(`${count(missing, "file")} got no receipt. It is safe to try again: nothing is logged twice.`),
+    remarks.length > 0 && element("div", { className: "notice" }, longList(remarks, isolated, 20)),
     attested.length > 0 && (await download(attested)),
     attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
     report(results),
@@ -262,11 +286,10 @@ async function attestAll(key, signal) {
  * that it leaves open is the signer's own key, the page shows what a reader of the receipt will see.
  * @param {string} sha256
  * @param {string} receipt
- * @param {Key} key
+ * @param {Demands} options
  * @param {AbortSignal} signal
  */
-async function ruleOnOwn(sha256, receipt, key, signal) {
-  const options = { attestors: [key.vkey] };
+async function ruleOnOwn(sha256, receipt, options, signal) {
   const claims = [await checkFile({ sha256 }, { receipt: new TextEncoder().encode(receipt) }, anchor(), options)];
   const ruling = await inquire({ sha256, claims }, lookupAt(".", signal), options);
   const isSound = ruling.doubt === "key-unproven" && ruling.decisive === ruling.atHand[0];

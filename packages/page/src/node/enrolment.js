@@ -2,15 +2,33 @@
 
 import { hexToBytes } from "@noble/hashes/utils.js";
 import { concat, prefixed, toBase64 } from "../../../js/src/bytes.js";
+import { readStanding } from "../../../js/src/identity.js";
 import { byId, code, element, field, messageOf, paragraph, problem, saveLink } from "../dom.js";
+import { notice } from "../explain.js";
 import { publicKeyIn } from "../signer.js";
 import { printable } from "../text.js";
 import { council } from "../trust.js";
 import { ask } from "./api.js";
 
-/** @import { Key } from "jurat" */
+/** @import { Key, Standing } from "jurat" */
 
 const DOMAIN = "jurat/v1/registry/enrolment";
+
+/** Returns the node's word on a key, if it gives one. It decides only what the page offers. @param {Key} key */
+export const standingOf = ({ vkey }) =>
+  ask(`api/v1/registry/keys/${publicKeyIn(vkey)}`)
+    .then(readStanding)
+    .catch(() => undefined);
+
+/** Says why readers won't take a key's words for an organisation's, if they won't. @param {Standing} [standing] */
+export function enrolmentNotice(standing) {
+  if (!standing) return null;
+  const { federation, role } = standing;
+  const effect = "Readers won't take its words for your organisation's, and it can't correct a colleague's caption.";
+  if (!federation) return notice(`Your key is not enrolled. ${effect} You can ask to enrol in step 1 of Attest.`);
+  if (role !== "attestor") return notice(`Your key is not an attestor's, but has the role "${role}". ${effect}`);
+  return federation.status === "active" ? null : notice(`Your key's federation is ${federation.status}. ${effect}`);
+}
 
 /** A follower that has only a policy doesn't know its network, and so offers nothing. @param {Key} [key] */
 export function offerEnrolment(key) {

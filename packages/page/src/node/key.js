@@ -28,6 +28,8 @@ let onChange = () => {};
 /** The key that can sign, if there is one. */
 export const ownKey = () => state.key;
 
+export const isKeyLocked = () => !state.key && state.sealed !== undefined;
+
 /** @param {() => void} changed Called whenever the key changes. */
 export function showKey(changed) {
   onChange = changed;

@@ -1,28 +1,45 @@
-// Withdrawing your own statements about the files that you looked up.
+// Withdrawing your own statements about the files that you looked up, or as an admin your federation's.
 
-import { fingerprint, withdraw, withdrawAll } from "jurat";
+import { withdraw, withdrawAll } from "jurat";
 import { photoIn } from "../../../js/src/photo.js";
 import { details, element, problem } from "../dom.js";
-import { signed } from "../headline.js";
+import { nameIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor } from "../trust.js";
-import { ownKey } from "./key.js";
 
-/**
- * Returns a form if the reader's key has statements among the results.
- * @param {import("../headline.js").Result[]} results
- * @param {() => void} done
- */
-export function offerWithdrawal(results, done) {
-  const key = ownKey();
-  if (!key) return null;
-  const own = results
-    .flatMap(({ ruling }) => ruling?.claims ?? [])
-    .filter(({ verdict }) => signed(verdict)?.fingerprint === fingerprint(key.vkey) && verdict.failed !== "withdrawn");
+/** @import { Withdrawn } from "jurat" */
+/** @import { Result } from "../headline.js" */
+/** @import { Editor } from "./editor.js" */
+
+/** Names the colleagues' statements that are left. @param {Withdrawn[]} withdrawals @param {number[]} taken The withdrawn entries. */
+function remarksOn(withdrawals, taken) {
+  const left = withdrawals.flatMap((one) => one.still_standing ?? []).filter(({ index }) => !taken.includes(index));
+  const entries = new Set(left.map(({ index, attestor }) => `entry ${index} by ${nameIn(attestor)}`));
+  const remarks = [];
+  if (entries.size > 0) {
+    const advice = "To withdraw the rest, check the file with the signer's key or an admin's.";
+    remarks.push(`Your organisation still vouches: ${[...entries].join(", ")}. ${advice}`);
+  }
+  if (withdrawals.some((one) => one.still_standing === null)) {
+    remarks.push("The node doesn't prove whether a colleague still vouches. Check each size again.");
+  }
+  return remarks;
+}
+
+/** Returns a form if the editor can withdraw statements among the results. @param {Result[]} results @param {Editor} editor */
+export function offerWithdrawal(results, { key, standing, isOwn, isOurs, askAgain }) {
+  const isAdmin = standing?.role === "admin";
+  const claims = results
+    .flatMap(({ ruling }) => ruling?.statements ?? [])
+    .map(({ claim }) => claim)
+    .filter(({ verdict }) => verdict.failed !== "withdrawn")
+    // An admin who retracts a file doesn't mean to clear a colleague's finding against it.
+    .filter(({ verdict }) => isOwn(verdict) || (isAdmin && verdict.plain && isOurs(verdict)));
+  const own = [...new Map(claims.map((claim) => [claim.signed.id, claim])).values()];
   if (own.length === 0) return null;
   const photos = new Set(
     own.flatMap(({ sha256, signed, verdict }) =>
-      sha256 && signed && verdict.plain && photoIn(signed.attestation) ? sha256 : [],
+      sha256 && verdict.plain && photoIn(signed.attestation) ? sha256 : [],
     ),
   );
 
@@ -38,12 +55,14 @@ export function offerWithdrawal(results, done) {
     try {
       // This also reaches the key's earlier statements about a photo's other sizes.
       for (const sha256 of photos) await withdrawAll({ sha256 }, text, key, ".", anchor());
-      for (const { receipt } of own) await withdraw(receipt, text, key, ".", anchor());
-      done();
+      const withdrawals = [];
+      for (const { receipt } of own) withdrawals.push(await withdraw(receipt, text, key, ".", anchor()));
+      const taken = own.map(({ signed }) => signed.index);
+      askAgain(remarksOn(withdrawals, taken));
     } catch (error) {
       message.replaceChildren(problem(error));
       submit.disabled = false;
     }
   });
-  return details(`Withdraw your ${count(own.length, "statement")}`, form);
+  return details(`Withdraw your ${isAdmin ? "organisation's " : ""}${count(own.length, "statement")}`, form);
 }

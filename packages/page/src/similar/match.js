@@ -1,12 +1,14 @@
 // One signed photo that the reader's picture resembles. A resemblance is never a verdict, and so never green.
 
+import { authorOf, lastWord } from "../../../js/src/account.js";
 import { mayBeStolen } from "../../../js/src/identity.js";
+import { stands } from "../../../js/src/outcome.js";
 import { photoIn } from "../../../js/src/photo.js";
-import { correctionOf, showCorrection } from "../captions.js";
-import { code, element, hint, isolated, localTime, paragraph, saveLink, sentences, technical } from "../dom.js";
-import { card, facts, notice, outsideTerm, revocation, stranger, withdrawal } from "../explain.js";
+import { AccountView, datedWords } from "../account.js";
+import { code, element, hint, isolated, paragraph, saveLink, sentences, technical } from "../dom.js";
+import { card, facts, notice, outsideTerm, revocation, storyOf, stranger } from "../explain.js";
 import { baseName, onDrop } from "../files.js";
-import { headlineFor, signed } from "../headline.js";
+import { headlineIn, signed } from "../headline.js";
 import { say } from "../language.js";
 import { blindSpot, objectionNote, reservationNote } from "../notes.js";
 import { signerOf } from "../signer.js";
@@ -37,7 +39,7 @@ function fateOf({ withdrawal, attestor_key: standing, no_later_than: time }) {
 }
 
 /**
- * Joins each signer's statements about one photo, and puts the earliest photo first. A statement that doesn't stand
+ * Joins each author's statements about one photo, and puts the earliest photo first. A statement that doesn't stand
  * keeps a match of its own, unless one that stands has its hash and all its files.
  * @param {Candidate[]} candidates
  */
@@ -49,7 +51,13 @@ export function matchesOf(candidates) {
     const leading = fateOf(claim.verdict) ? (replacementOf(candidate) ?? claim) : claim;
     const fate = fateOf(leading.verdict);
     const digests = photo.files.map(({ sha256 }) => sha256);
-    const name = [claim.verdict.fingerprint, photo.pdq, fate?.tone, fate ? digests : digests[0]].join();
+    const name = [
+      authorOf(claim.verdict),
+      claim.verdict.pinned,
+      photo.pdq,
+      fate?.tone,
+      fate ? digests : digests[0],
+    ].join();
 
     const match = matches.get(name) ?? { ...candidate, leading, files: [] };
     const files = (leading.signed && photoIn(leading.signed.attestation))?.files ?? [];
@@ -64,30 +72,36 @@ export function matchesOf(candidates) {
   return [...matches.values()];
 }
 
-/** Returns a standing statement by the same key that has the hash and all the files. @param {Candidate} candidate */
+/** Returns a standing statement by the same author that has the hash and all the files. @param {Candidate} candidate */
 function replacementOf({ claim, photo, ruling }) {
   return ruling.claims.find(({ signed, verdict }) => {
     const other = signed && photoIn(signed.attestation);
-    if (verdict.fingerprint !== claim.verdict.fingerprint || fateOf(verdict) || other?.pdq !== photo.pdq) return false;
+    const isAlike = authorOf(verdict) === authorOf(claim.verdict) && verdict.pinned === claim.verdict.pinned;
+    if (!isAlike || fateOf(verdict) || other?.pdq !== photo.pdq) return false;
     return photo.files.every(({ sha256 }) => other.files.some((file) => file.sha256 === sha256));
   });
 }
 
 /** @param {Match} match @param {Context} context */
 export function showMatch(match, context) {
-  const { ruling, leading, confirmed, files, index } = match;
+  const { ruling, confirmed, files, index } = match;
+  const account = new AccountView(ruling);
+  const judged = ruling.statements.filter(({ isJudged }) => isJudged);
+  const earliest = account.statementIn(match.leading);
+  const leading = earliest ? lastWord(earliest, judged).claim : match.leading;
   const verdict = /** @type {Valid} */ (signed(leading.verdict));
   const signer = signerOf(verdict);
   const fate = fateOf(verdict);
   const findings = [
-    ...ruling.claims.filter((one) => ruling.alone.get(one) === "disputed"),
+    ...judged.filter((one) => one.isTheirs && one.isFinding && stands(one)).map(({ claim }) => claim),
     ...(match.objections ?? []),
   ];
-  const isVoided = ruling.doubt === "voided-finding";
-  const voided = isVoided ? ruling.claims.filter(({ verdict }) => verdict.pinned && verdict.finding) : [];
-  const decisive = ruling.claims.find((claim) => claim.signed?.id === leading.signed?.id);
-  const correction = correctionOf({ ...ruling, decisive });
-  const time = match.claim.verdict.no_later_than;
+  const alone = storyOf(
+    verdict,
+    verdict.withdrawal?.reason ?? undefined,
+    verdict.pinned ? "match.words" : "words.stranger",
+  );
+  const story = { ...alone, ...account.leading(leading) };
 
   const receiptName = `${baseName(files[0].name ?? `entry-${index}`)}.jurat`;
   const isItself = files.some(({ sha256 }) => sha256 === context.sha256);
@@ -106,12 +120,13 @@ export function showMatch(match, context) {
   };
   const shown = card(
     headline,
-    hint(time ? say("time.recorded", { time: localTime(time) }) : say("time.none")),
-    withdrawal(verdict, verdict.withdrawal?.reason ?? undefined),
+    story.date,
+    story.fate,
     revocation(verdict, signer),
     outsideTerm(signer),
-    correction?.replaced.length ? showCorrection(correction) : showWords(correction?.current.verdict ?? verdict),
-    ...[...(isQuotedWhole(findings) ? [] : findings), ...voided].map(showFinding),
+    story.words,
+    ...(isQuotedWhole(findings) ? [] : findings).map(showFinding),
+    story.rest,
     !verdict.pinned && stranger(verdict, signer),
     confirmed ? showPair(context.preview, confirmed.preview, confirmed.comparison) : askForFile(match, context),
     technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the signed photo's receipt")),
@@ -120,10 +135,6 @@ export function showMatch(match, context) {
   Object.assign(shown.dataset, { entry: String(index), compared: String(Boolean(confirmed)) });
   return shown;
 }
-
-/** @param {Valid} verdict */
-const showWords = (verdict) =>
-  showStatement(statementOf(verdict), say(verdict.pinned ? "match.words" : "words.stranger"));
 
 /** Whether the headline has room for all that the findings say. @param {Claim[]} findings */
 function isQuotedWhole([first, second]) {
@@ -135,17 +146,15 @@ function isQuotedWhole([first, second]) {
 function showFinding(claim) {
   const verdict = signed(claim.verdict);
   const title = verdict && say("verdict.disputed", { name: signerOf(verdict).name });
-  const shown = title && showStatement(statementOf(verdict), title);
-  shown?.classList.add("finding");
-  return shown;
+  return title && datedWords(verdict, title, "finding");
 }
 
 /** Says what the log has left unproven about the signed photo. @param {Match} match @param {Valid} verdict */
 function doubtNote(match, verdict) {
-  const { outcome, doubt, decisive } = match.ruling;
+  const { outcome, decisive } = match.ruling;
   const unseen = blindSpot(match);
   if (unseen) return reservationNote(paragraph(say(unseen)));
-  if (outcome === "unchecked") return reservationNote(paragraph(headlineFor(verdict, outcome, doubt).advice));
+  if (outcome === "unchecked") return reservationNote(paragraph(headlineIn(match.ruling, verdict).advice));
   // A statement that has to be read, such as a fact check, may be no finding.
   const isStated = outcome === "trusted" && decisive && !decisive.verdict.plain && signed(decisive.verdict);
   if (!isStated || isStated.fingerprint === verdict.fingerprint) return null;

@@ -22,13 +22,14 @@ import { describeTrust } from "./trusted.js";
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Chosen } from "./selection.js" */
+/** @typedef {{ forFile: (result: Result) => Child, forAll: (results: Result[]) => Child }} Tools */
 
 const ANCHOR_NAME = /(policy|council\.json)$/i;
 
 export class Checker {
   /**
    * @param {HTMLElement} place
-   * @param {(results: Result[], askAgain: () => void) => Child} [offer] Makes a form to show below the log's answer.
+   * @param {(askAgain: (remarks: string[]) => void) => Promise<Tools>} [offer] Makes the forms to show with the log's answer.
    */
   constructor(place, offer) {
     this.place = place;
@@ -75,8 +76,10 @@ export class Checker {
     });
   }
 
-  ask() {
-    this.show(async (signal) => this.check(await this.selection, signal, true));
+  /** @param {string[]} remarks They stand above the answer. */
+  ask(remarks = []) {
+    const notices = remarks.map((text) => notice(text));
+    this.show(async (signal) => [...notices, ...(await this.check(await this.selection, signal, true))]);
   }
 
   /** @param {Chosen[]} chosen @param {AbortSignal} signal @param {boolean} asksLog @returns {Promise<Child[]>} */
@@ -92,7 +95,9 @@ export class Checker {
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
     this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.reason));
     const retry = failed && reservationNote(this.cause, this.askButton(say("button.askAgain")));
-    return [report(results, skipped, retry), this.offer?.(results, () => this.ask())];
+    const tools = await this.offer?.((remarks) => this.ask(remarks));
+    for (const result of results) result.offerTools = () => tools?.forFile(result);
+    return [report(results, skipped, retry), tools?.forAll(results)];
   }
 
   /** @param {Result[]} results */

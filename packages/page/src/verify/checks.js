@@ -47,7 +47,12 @@ export async function checkAll(chosen, task, { signal, sources }) {
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
-  const pack = { standIns, withdrawals: await withdrawalsIn(receipts), findings: await findingsIn(receipts) };
+  const pack = {
+    standIns,
+    withdrawals: await withdrawalsIn(receipts),
+    findings: await genuineAmong(receipts.filter(({ isFinding }) => isFinding)),
+    photos: await genuineAmong(resized(receipts)),
+  };
   const isPrivate = await privacyOf(sources ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
   const pictures = new Map(
@@ -64,8 +69,9 @@ export async function checkAll(chosen, task, { signal, sources }) {
     const result = await (sources ? sources.ask(question) : question(null));
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
-  const claims = orphans.length > 0 ? results.flatMap(({ ruling }) => ruling?.claims ?? []) : [];
-  const sizes = new Set(claims.flatMap(({ signed }) => (signed ? digestsOfPhoto(signed.attestation) : [])));
+  const known =
+    orphans.length > 0 ? results.flatMap(({ ruling }) => (ruling ? [...ruling.statements, ...ruling.far] : [])) : [];
+  const sizes = new Set(known.flatMap(({ claim }) => digestsOfPhoto(claim.signed.attestation)));
   for (const { source } of orphans) {
     // A pack has the findings about all sizes of a photo, but only the files that were packed.
     if (source.receipt?.isFinding && source.receipt.digests.some((digest) => sizes.has(digest))) continue;
@@ -87,17 +93,24 @@ async function withdrawalsIn(receipts) {
   return withdrawals;
 }
 
-/** Returns the genuine findings whose receipts the reader has. They may be about another size of a photo. @param {Receipt[]} receipts */
-async function findingsIn(receipts) {
-  const findings = [];
-  for (const receipt of receipts) {
-    if (!receipt.isFinding) continue;
-    const { bytes, digests } = receipt;
+/** Returns the photo statements whose original has several sets of sizes. Only these can add a link. @param {Receipt[]} receipts */
+function resized(receipts) {
+  const photos = receipts.filter(({ isPhoto }) => isPhoto);
+  const last = new Map(photos.map(({ digests }) => [digests[0], digests.join()]));
+  const differing = photos.filter(({ digests }) => last.get(digests[0]) !== digests.join());
+  const originals = new Set(differing.map(({ digests }) => digests[0]));
+  return photos.filter(({ digests }) => originals.has(digests[0]));
+}
+
+/** Checks receipts without their files, which may be other sizes of a photo. @param {Receipt[]} receipts */
+async function genuineAmong(receipts) {
+  const genuine = [];
+  for (const { bytes, digests } of receipts) {
     const subject = { sha256: digests[0] ?? "" };
     const claim = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, pins(false)));
-    if (claim.signed) findings.push({ ...claim, signed: claim.signed });
+    if (claim.signed) genuine.push({ ...claim, signed: claim.signed });
   }
-  return findings;
+  return genuine;
 }
 
 /**

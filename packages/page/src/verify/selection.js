@@ -2,6 +2,7 @@
 
 import { fromBase64 } from "../../../js/src/bytes.js";
 import { natureOf } from "../../../js/src/nature.js";
+import { photoIn } from "../../../js/src/photo.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
@@ -29,6 +30,7 @@ import { pictureOf } from "../picture.js";
  * @property {string[]} digests
  * @property {(string | null)[]} [names]
  * @property {boolean} [isFinding]
+ * @property {boolean} [isPhoto]
  * @property {StandIn} [standIn] Set if a pack has this in place of an erased or withheld entry.
  */
 
@@ -74,10 +76,12 @@ function describe(bytes) {
     const standIn = readStandIn(extra);
     if (standIn) return { bytes, type: null, digests: [], standIn };
 
-    const { subjects, predicateType, predicate } = parseAttestation(extra).statement;
+    const attestation = parseAttestation(extra);
+    const { subjects, predicateType, predicate } = attestation.statement;
     const names = subjects.map(({ name }) => name);
     const digests = subjects.flatMap(({ sha256 }) => sha256 ?? []);
-    return { bytes, names, type: predicateType, digests, isFinding: natureOf(predicateType, predicate).finding };
+    const isFinding = natureOf(predicateType, predicate).finding;
+    return { bytes, names, type: predicateType, digests, isFinding, isPhoto: photoIn(attestation) !== null };
   } catch {
     // The verdict says what is wrong with it.
     return { bytes, type: null, digests: [] };
@@ -91,7 +95,7 @@ export async function linkedReceipts(chosen) {
     const text = new TextDecoder().decode(await beginning(file, BAG_INFO_BYTES).catch(() => undefined));
     // An archive may have folded long lines (RFC 8493, section 2.2.2).
     const unfolded = text.split(/[\r\n]+/).map((line) => (/^[ \t]/.test(line) ? line.trim() : `\n${line.trim()}`));
-    for (const [, base64] of unfolded.join("").matchAll(/^Jurat-Linked:.*:([\w+/=]+)$/gm)) {
+    for (const [, base64] of unfolded.join("").matchAll(/^Jurat-(?:Linked|Related):.*:([\w+/=]+)$/gm)) {
       receipts.push(describe(fromBase64(base64) ?? new Uint8Array()));
     }
   }

@@ -1,0 +1,191 @@
+// What became of a file, as the package's account has it: current and earlier words, withdrawals and sizes.
+
+import { fingerprint } from "jurat";
+import { stands } from "../../js/src/outcome.js";
+import { details, element, hint, isolated, localTime, longList } from "./dom.js";
+import { baseName } from "./files.js";
+import { listOf, say } from "./language.js";
+import { federationName, signerOf } from "./signer.js";
+import { folded, showStatement, statementOf } from "./statement.js";
+
+/** @import { Author, Logged, Retraction, Said, Size, Valid } from "jurat" */
+/** @import { Known } from "../../js/src/account.js" */
+/** @import { Claim } from "../../js/src/claim.js" */
+/** @import { Ruling } from "../../js/src/inquiry.js" */
+/** @import { Child } from "./dom.js" */
+/**
+ * @typedef {object} Story The parts of a card that tell of its statement.
+ * @property {Child} date
+ * @property {Child} fate Its withdrawal.
+ * @property {Child} words
+ * @property {Child} [rest] What else became of the file.
+ */
+
+/** Older ones appear only with their own receipts, further down. */
+const SHOWN_EARLIER = 3;
+const SHOWN_DIGITS = 12;
+
+/** @param {Child[]} children */
+const block = (...children) => element("div", {}, ...children);
+
+/** @param {Valid} verdict @param {HTMLElement} title @param {string} style */
+function styledWords(verdict, title, style) {
+  const shown = showStatement(statementOf(verdict), title);
+  shown?.classList.add(style);
+  return shown;
+}
+
+/** Words on another statement's card need their own date. @param {Valid} verdict @param {HTMLElement} title @param {string} style */
+export function datedWords(verdict, title, style) {
+  const shown = styledWords(verdict, title, style);
+  const time = verdict.no_later_than;
+  if (time) shown?.append(hint(say("time.recorded", { time: localTime(time) })));
+  return shown;
+}
+
+/** Colleagues share their organisation's name, so their keys' names tell them apart. @param {Valid} verdict */
+function nameOf(verdict) {
+  if (!verdict.pinned) return say("key.unknown");
+  const { name, keyName } = signerOf(verdict);
+  return keyName ? say("key.ofOrganisation", { name, key: keyName }) : name;
+}
+
+export class AccountView {
+  /** @param {Ruling} ruling */
+  constructor({ account, statements }) {
+    this.authors = account?.authors ?? [];
+    this.doubtful = account?.doubtful_findings ?? [];
+    this.byIndex = new Map(statements.map((one) => [one.index, one]));
+    this.byId = new Map(statements.map((one) => [one.claim.signed.id, one]));
+  }
+
+  /** @param {Logged} logged */
+  verdictOf = ({ index }) => /** @type {Valid} */ (this.byIndex.get(index)?.claim.verdict);
+
+  /** @param {Claim} claim */
+  statementIn = ({ signed }) => this.byId.get(signed?.id ?? "");
+
+  /** @param {Known} statement */
+  authorOf({ author, isJudged, isFinding }) {
+    if (!isJudged || isFinding) return undefined;
+    return this.authors.find(({ first_logged, withdrawals }) => {
+      const any = first_logged ?? withdrawals[0]?.statements[0];
+      return any && this.byIndex.get(any.index)?.author === author;
+    });
+  }
+
+  /** Marks a further receipt's words, if they were replaced. @param {Claim} claim @returns {Partial<Story>} */
+  further(claim) {
+    const index = this.statementIn(claim)?.index;
+    const said = this.authors.flatMap(({ replaced }) => replaced).find((one) => one.index === index);
+    return said ? { words: this.replaced(said) } : {};
+  }
+
+  /** Returns the parts of the leading card that one receipt can't give. @param {Claim} claim @returns {Partial<Story>} */
+  leading(claim) {
+    const statement = this.statementIn(claim);
+    const author = statement && this.authorOf(statement);
+    const story = statement && author ? this.story(statement, author) : {};
+    const others = this.authors.filter((other) => other !== author).map((other) => this.otherAuthor(other));
+    const doubts = this.doubtful.filter(({ index }) => index !== statement?.index).map(this.doubtfulFinding);
+    return { ...story, rest: element("div", { className: "account" }, ...doubts, story.rest, ...others) };
+  }
+
+  /**
+   * A card's date is that of its own statement, so it is left out wherever other words would follow it.
+   * @param {Known} statement
+   * @param {Author} author
+   * @returns {Partial<Story>}
+   */
+  story(statement, author) {
+    const { current, replaced, withdrawals } = author;
+    const taken = withdrawals.flatMap(({ statements }) => statements);
+    if (statement.withdrawn !== "no") {
+      const fate = block(...withdrawals.map((one) => this.retraction(one, statement)));
+      return { date: null, fate, words: null, rest: block(firstLogged(author), showSizes(author.sizes)) };
+    }
+
+    const rest = this.history(author, current ?? statement);
+    if (!current || !stands(statement)) return { rest };
+    if (current.index !== statement.index) {
+      const own = statement.isPlain && { date: null, words: null };
+      return { ...own, rest: block(this.signedWords(current), rest) };
+    }
+
+    const { index, caption, no_later_than: time } = current;
+    const isCorrected = [...replaced, ...taken].some(
+      (one) => one.index < index && one.caption && one.caption !== caption,
+    );
+    if (!isCorrected || !time || !author.trusted) return { rest };
+    const title = say("words.corrected", { time: localTime(time) });
+    return { date: null, words: showStatement(statementOf(this.verdictOf(current)), title), rest };
+  }
+
+  /** @param {Author} author @param {{ index: number } | null} dated The statement whose date the reader has. */
+  history(author, dated) {
+    return block(
+      ...author.withdrawals.map((one) => this.retraction(one)),
+      ...author.replaced.slice(0, SHOWN_EARLIER).map(this.replaced),
+      author.first_logged?.index !== dated?.index && firstLogged(author),
+      showSizes(author.sizes),
+    );
+  }
+
+  /** One author never corrects another, so each has a say. @param {Author} author */
+  otherAuthor(author) {
+    const { current, withdrawals } = author;
+    if (!current && withdrawals.length === 0) return null;
+    return element("div", { className: "author" }, current && this.signedWords(current), this.history(author, current));
+  }
+
+  /** @param {Said} said */
+  signedWords(said) {
+    const verdict = this.verdictOf(said);
+    const name = nameOf(verdict);
+    const time = said.no_later_than && localTime(said.no_later_than);
+    return showStatement(statementOf(verdict), say(time ? "words.dated" : "verdict.signed", { name, time }));
+  }
+
+  /** @param {Said} said */
+  replaced = (said) => styledWords(this.verdictOf(said), say("words.replaced"), "replaced");
+
+  /** @param {Said} said */
+  doubtfulFinding = (said) => {
+    const verdict = this.verdictOf(said);
+    return datedWords(verdict, say("words.doubtful", { name: nameOf(verdict) }), "doubtful");
+  };
+
+  /** @param {Retraction} retraction @param {Known} [leading] The card's own statement, if that is withdrawn. */
+  retraction({ reason, by, statements }, leading) {
+    const verdicts = statements.map(this.verdictOf);
+    const keys = by.map(fingerprint);
+    const signers = keys.flatMap((key) => verdicts.find((verdict) => verdict.fingerprint === key) ?? []);
+    // Any key but a statement's own is that of an admin.
+    const federation = signers.length < keys.length && verdicts[0].attestor_key?.federation;
+    const name = listOf([...(federation ? [federationName(federation)] : []), ...signers.map(nameOf)]);
+    const isOwn = keys.every((key) => key === leading?.claim.verdict.fingerprint);
+    const title = isOwn ? "withdrawal.bySigner" : "withdrawal.byOrganisation";
+
+    return element(
+      "figure",
+      { className: "retraction" },
+      element("figcaption", {}, say(leading ? title : "withdrawal.other", { name })),
+      reason ? folded(reason) : say("withdrawal.noReason"),
+      ...verdicts.slice(0, SHOWN_EARLIER).map((verdict) => styledWords(verdict, say("words.takenBack"), "taken")),
+    );
+  }
+}
+
+/** @param {Author} author */
+const firstLogged = ({ first_logged: first }) =>
+  first?.no_later_than && hint(say("time.first", { time: localTime(first.no_later_than) }));
+
+/** @param {Size[]} sizes */
+function showSizes(sizes) {
+  /** @param {Size} size */
+  function show({ sha256, name, url, stands }) {
+    const file = name ?? (url ? baseName(url) : `${sha256.slice(0, SHOWN_DIGITS)}\u2026`);
+    return stands ? isolated(file) : say("sizes.unlinked", { file });
+  }
+  return sizes.length > 1 && details(say("sizes.title", { count: sizes.length }), longList(sizes, show, 20));
+}

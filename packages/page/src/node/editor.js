@@ -1,0 +1,44 @@
+// What an editor can do with the files that she looked up.
+
+import { fingerprint } from "jurat";
+import { provenFederation } from "../../../js/src/account.js";
+import { element, hint } from "../dom.js";
+import { offerCorrection } from "./correction.js";
+import { standingOf } from "./enrolment.js";
+import { isKeyLocked, ownKey } from "./key.js";
+import { offerWithdrawal } from "./withdrawal.js";
+
+/** @import { Key, Standing, Verdict } from "jurat" */
+/** @import { Tools } from "../verify/checker.js" */
+/**
+ * @typedef {object} Editor
+ * @property {Key} key
+ * @property {Standing} [standing]
+ * @property {(verdict: Verdict) => boolean} isOwn
+ * @property {(verdict: Verdict) => boolean} isOurs Whether she or a colleague signed.
+ * @property {(remarks: string[]) => void} askAgain
+ */
+
+/** @param {Editor["askAgain"]} askAgain @returns {Promise<Tools>} */
+export async function editorsTools(askAgain) {
+  const key = ownKey();
+  if (!key) return { forFile: ({ ruling }) => isKeyLocked() && ruling?.decisive && unlockHint(), forAll: () => null };
+
+  const standing = await standingOf(key);
+  /** @param {Verdict} verdict */
+  const isOwn = (verdict) => verdict.fingerprint === fingerprint(key.vkey);
+  /** @param {Verdict} verdict */
+  const isOurs = (verdict) =>
+    isOwn(verdict) || (provenFederation(verdict) === standing?.federation?.id && !verdict.attestor_key?.enrolled_later);
+
+  const editor = { key, standing, isOwn, isOurs, askAgain };
+  return {
+    forFile: (result) => offerCorrection(result, editor),
+    forAll: (results) => offerWithdrawal(results, editor),
+  };
+}
+
+function unlockHint() {
+  const link = element("a", { href: "#attest" }, "unlock your key");
+  return hint("To correct or withdraw your organisation's statement, ", link, " and check the file again.");
+}

@@ -1,0 +1,177 @@
+// A desk's week without a terminal: editors work on a node's page, and a reader has the served size.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { expectVerdict, goTo, launch, open, picture } from "./browser.js";
+import { Council } from "./council.js";
+import { draw, png } from "./drawing.js";
+
+const PHONE = { viewport: { width: 375, height: 667 } };
+
+const council = new Council();
+let browser;
+let reader;
+let editor;
+let monday;
+
+before(async () => {
+  await council.startSolo();
+  for (const key of ["day", "night", "admin", "guest"]) council.makeKey(key, key);
+  council.submit("federation register fed:post --name Post --admin admin.pub --key admin.key");
+  council.submit(
+    "federation add-attestors day.pub night.pub --as fed:post --key admin.key --key day.key --key night.key",
+  );
+  council.submit("proposal create --admit fed:post --description welcome --key council");
+  for (const [seed, name] of ["harbour", "ship"].entries()) {
+    for (const width of [480, 360, 300]) council.write(`${name}-${width}.png`, png(draw(seed + 1, width, width / 1.5)));
+    council.submit(`attest --photo ${name}-480.png --rendition ${name}-360.png --caption 'On Sunday' --key day.key`);
+  }
+  [{ no_later_than: monday }] = council.run("verify harbour-360.png --council council.json");
+
+  browser = await launch();
+  const pins = `--federation fed:post --attestor Agency=guest.pub --registry ${council.url}`;
+  ({ page: reader } = await open(browser, council.page(`${pins} --lookup ${council.url}`), PHONE));
+  ({ page: editor } = await open(browser, council.url));
+});
+after(async () => {
+  await browser?.close();
+  await council.remove();
+});
+
+const press = (page, name) => page.getByRole("button", { name }).click();
+const leading = (page) => page.locator(".verdict").first();
+
+async function read(file = "harbour-360.png") {
+  await reader.reload();
+  await reader.locator("#document").setInputFiles([file, `${file}.jurat`].map(council.path));
+  await press(reader, "Ask the log");
+}
+
+async function search() {
+  await reader.locator("#document").setInputFiles(council.path("harbour-300.png"));
+  await press(reader, "Search for similar photos");
+  await reader.locator(".resemblance .summary").waitFor();
+  return reader.locator(".match").innerText();
+}
+
+async function useKey(key) {
+  await editor.reload();
+  await goTo(editor, "Attest");
+  await editor.locator("#key-file").setInputFiles(council.path(`${key}.key`));
+  await editor.locator("#own-key code").first().waitFor();
+}
+
+async function checkAs(key) {
+  await useKey(key);
+  await goTo(editor, "Check");
+  await editor.locator("#file").setInputFiles(council.path("harbour-480.png"));
+}
+
+async function correct(caption) {
+  await editor.getByLabel("New caption").fill(caption);
+  await press(editor, "Publish the correction");
+}
+
+async function withdraw(reason) {
+  await editor.getByText("Withdraw your").click();
+  await editor.getByLabel("Reason").fill(reason);
+  await press(editor, "Withdraw for good");
+  await leading(editor).getByText(reason).waitFor();
+}
+
+test("an editor whose key isn't enrolled is told so before she signs", async () => {
+  await checkAs("guest");
+  await editor.getByText("Correct the caption").click();
+  await expectVerdict(editor, "good", /Your key is not enrolled/);
+  assert.equal(await editor.getByLabel("New caption").count(), 0);
+
+  await goTo(editor, "Attest");
+  await editor.locator("#attested").setInputFiles(council.path("harbour-480.png"));
+  await editor.locator("#preview").getByText("Your key is not enrolled").waitFor();
+  await picture(editor, "week-not-enrolled");
+});
+
+test("the night desk corrects the original, and readers of any size get the words with their own date", async () => {
+  while (Date.now() <= Date.parse(monday)) await pause(50);
+  await checkAs("night");
+  await editor.getByText("Correct the caption").click();
+  await press(editor, "Publish the correction");
+  await editor.getByText("Write the new caption first").waitFor();
+  await picture(editor, "week-form");
+  await correct("On Saturday");
+  await editor.getByText("takes these sizes from a colleague: harbour-480.png, harbour-360.png").waitFor();
+
+  await read();
+  const account = /Corrected.*On Saturday.*Replaced caption\s+On Sunday.*first on record.*Sizes of this photo: 2/s;
+  await expectVerdict(reader, "good", account, /night/);
+  const [corrected, first] = await leading(reader)
+    .locator("time")
+    .evaluateAll((all) => all.map((one) => one.dateTime));
+  assert.deepEqual([corrected > monday, first], [true, monday]);
+  await picture(reader, "week-corrected");
+  assert.match(await search(), account);
+});
+
+test("the day desk can't repeat its words, and learns what its withdrawal leaves standing", async () => {
+  await checkAs("day");
+  await editor.getByText("Correct the caption").click();
+  await correct("On Sunday");
+  await editor.getByText("the later caption stays").waitFor();
+  await withdraw("Wrong day");
+  assert.match(await editor.locator("#found").innerText(), /still vouches: entry \d+ by night/);
+  await picture(editor, "week-left");
+
+  await read();
+  await expectVerdict(reader, "good", /On Saturday.*taken back by Post \(day\)\s+Wrong day.*On Sunday/s);
+  await picture(reader, "week-beside");
+});
+
+test("an admin withdraws the rest, and a run over several files undoes nothing", async () => {
+  await checkAs("admin");
+  await withdraw("Staged");
+  assert.doesNotMatch(await editor.locator("#found").innerText(), /still vouches/);
+
+  await useKey("night");
+  council.write("notes.txt", "notes");
+  await editor.locator("#attested").setInputFiles(["harbour-360.png", "notes.txt"].map(council.path));
+  await press(editor, "Attest 2 files");
+  await editor.getByText(/harbour-360.png: .*"Staged", so it was skipped/).waitFor();
+  await expectVerdict(editor, "withdrawn", /1 of 2 files withdrawn/, /1 signed and unchanged/, /withdrawal: Staged/);
+  await picture(editor, "week-skipped");
+
+  await read();
+  const account = /Withdrawn by Post\s+Staged.*On Saturday.*Wrong day.*On Sunday/s;
+  await expectVerdict(reader, "withdrawn", account);
+  await picture(reader, "week-withdrawn");
+  assert.match(await search(), account);
+  await picture(reader, "week-search");
+});
+
+test("one author doesn't correct another", async () => {
+  council.submit("attest ship-360.png --caption 'A ferry' --key guest.key");
+  await read("ship-360.png");
+  const text = await expectVerdict(reader, "good", /On Sunday.*Words of Agency, on record by.*A ferry/s);
+  assert.doesNotMatch(text, /Corrected|Replaced/);
+  await picture(reader, "week-authors");
+});
+
+test("new sizes don't shed a finding, in the log's answer or in a pack", async () => {
+  council.submit("attest ship-360.png --finding 'A ship was added' --key guest.key");
+  council.submit("attest --photo ship-480.png --rendition ship-300.png --key day.key");
+  await read("ship-300.png");
+  await expectVerdict(reader, "disputed", /A ship was added/);
+
+  council.submit("withdraw ship-480.png.jurat --reason 'New sizes' --key day.key");
+  await read("ship-300.png");
+  await expectVerdict(reader, "unchecked", /a withdrawn statement called another size/, /A ship was added/);
+  await picture(reader, "week-doubtful");
+
+  council.submit("pack ship-300.png -o pack.zip --council council.json");
+  execFileSync("python3", ["-m", "zipfile", "-e", "pack.zip", "pack"], { cwd: council.folder });
+  await reader.getByLabel("Choose a folder").setInputFiles(council.path("pack"));
+  const row = reader.locator('[data-path$="/ship-300.png"]');
+  assert.match(await row.innerText(), /A finding about this file may still hold/);
+  await picture(reader, "week-pack");
+});
