@@ -78,7 +78,7 @@ export class Knowledge {
     return distinct(this.inOrder(statements).map(this.authorOf)).map((author) => {
       const own = this.inOrder(statements).filter((one) => this.authorOf(one) === author);
       const [current, ...earlier] = this.captions(own);
-      const first = own.find((one) => !this.mayBeStolen(one));
+      const first = own.find((one) => this.stands(one) || this.withdrawalsOf(one).length > 0);
       const ownLinks = links.filter(({ link }) => this.authorOf(link) === author);
       return {
         federation: this.federationOf(own[0]),

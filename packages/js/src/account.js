@@ -104,7 +104,8 @@ function authorIn(own, links) {
 function firstLogged(own) {
   /** @param {Known} statement */
   const timeOf = ({ claim }) => Date.parse(claim.verdict.no_later_than ?? "") || Number.MAX_VALUE;
-  const [first] = own.filter(({ isStolen }) => !isStolen).sort((one, other) => timeOf(one) - timeOf(other));
+  const shown = own.filter((one) => stands(one) || one.withdrawn !== "no");
+  const [first] = shown.sort((one, other) => timeOf(one) - timeOf(other));
   return first ? { index: first.index, no_later_than: first.claim.verdict.no_later_than } : null;
 }
 

@@ -68,10 +68,7 @@ export class AccountView {
   /** @param {Known} statement */
   authorOf({ author, isJudged, isFinding }) {
     if (!isJudged || isFinding) return undefined;
-    return this.authors.find(({ first_logged, withdrawals }) => {
-      const any = first_logged ?? withdrawals[0]?.statements[0];
-      return any && this.byIndex.get(any.index)?.author === author;
-    });
+    return this.authors.find(({ first_logged: first }) => first && this.byIndex.get(first.index)?.author === author);
   }
 
   /** Marks a further receipt's words, if they were replaced. @param {Claim} claim @returns {Partial<Story>} */

@@ -66,9 +66,9 @@ def _author_in(own: list[Known], links: Sequence[Link]) -> Author:
 
 
 def _first_logged(own: list[Known]) -> Logged | None:
-    genuine = (each.said for each in own if not each.is_stolen)
+    shown = (each.said for each in own if each.stands or each.withdrawn != "no")
     # Proven times are whole seconds in UTC, so their texts sort as they do.
-    first = min(genuine, key=lambda said: (said.no_later_than is None, said.no_later_than, said.index), default=None)
+    first = min(shown, key=lambda said: (said.no_later_than is None, said.no_later_than, said.index), default=None)
     return Logged(index=first.index, no_later_than=first.no_later_than) if first else None
 
 
