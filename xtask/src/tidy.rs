@@ -1,5 +1,6 @@
 //! House rules that no linter checks. Each is a function over the files of the checkout.
 
+mod commands;
 mod crates;
 mod figures;
 mod fuzzing;
@@ -45,6 +46,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     crates::protocol_crates_do_no_io,
     crates::crates_introduce_themselves,
     crates::all_tests_are_built,
+    commands::shared_code_imports_no_command,
     figures::tables_match_the_records,
     fuzzing::targets_are_complete,
     fuzzing::decoders_are_fuzzed,
