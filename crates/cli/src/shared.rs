@@ -19,4 +19,5 @@ pub(crate) mod owner;
 pub(crate) mod registry;
 pub(crate) mod remains;
 pub(crate) mod signers;
+mod toml_values;
 pub(crate) mod writers;

@@ -15,6 +15,7 @@ use jurat_log::{Origin, Policy, read_saved_text, restore_text};
 use jurat_member::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use serde::{Deserialize, Serialize};
 
+use crate::directory::layout;
 pub use error::ConfigError;
 pub(crate) use sections::duration;
 pub use sections::{
@@ -127,36 +128,7 @@ impl Config {
     ///
     /// If the file sets `outgoing.private_only`, this process refuses all public addresses from then on.
     pub fn read(dir: &Path) -> Result<Self, ConfigError> {
-        let path = dir.join("node.toml");
-        let (mut config, _) = later::read_both(&path)?;
-        let kind = |reason| Err(ConfigError::Kind { path: path.clone(), reason });
-        match (&config.follow, &config.peer) {
-            (None, None) => return kind("[peer] is missing: where the other members reach this one"),
-            (Some(_), Some(_)) => {
-                return kind("a node that follows a log has no [peer]: remove one of the two");
-            }
-            _ => {}
-        }
-        for path in [
-            &mut config.genesis,
-            &mut config.council,
-            &mut config.key,
-            &mut config.data,
-            &mut config.witness,
-            &mut config.mirrors,
-        ] {
-            *path = dir.join(&*path);
-        }
-        for path in config.outgoing.roots.iter_mut().chain(&mut config.http.checkpoint_policy) {
-            *path = dir.join(&*path);
-        }
-        if let Some(publish) = &mut config.publish {
-            if !publish.to.to_string_lossy().contains("://") {
-                publish.to = dir.join(&publish.to);
-            }
-            publish.keys = publish.keys.as_ref().map(|keys| dir.join(keys));
-        }
-        Ok(config)
+        read_settings(dir).map(|(config, _)| config)
     }
 
     /// Reads the genesis file.
@@ -310,6 +282,24 @@ impl Config {
             None => Ok(()),
         }
     }
+}
+
+/// Like [`Config::read`], with the settings that it has no fields for.
+pub fn read_settings(dir: &Path) -> Result<(Config, later::LaterSettings), ConfigError> {
+    let path = dir.join(layout::SETTINGS);
+    let (mut config, later) = later::read_both(&path)?;
+    let kind = |reason| Err(ConfigError::Kind { path, reason });
+    match (&config.follow, &config.peer) {
+        (None, None) => return kind("[peer] is missing: where the other members reach this one"),
+        (Some(_), Some(_)) => return kind("a node that follows a log has no [peer]: remove one of the two"),
+        _ => {}
+    }
+    for (setting, _) in layout::named_files() {
+        if let Some(path) = setting.get(&config).map(|path| dir.join(path)) {
+            setting.set(&mut config, path);
+        }
+    }
+    Ok((config, later))
 }
 
 /// Returns true if a process can't listen on both addresses. Port 0 never conflicts, since the system chooses a

@@ -50,6 +50,7 @@ use super::{
     version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
+use crate::directory::last_run::LastRun;
 use copy::{Copy, keep_copying};
 
 /// State shared by a follower's request handlers.
@@ -86,18 +87,19 @@ pub async fn run_follower(
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
-    run_follower_with(config, LaterSettings::default(), seed, stop, ready).await
+    run_follower_with(config, LaterSettings::default(), None, seed, stop, ready).await
 }
 
 /// Like [`run_follower`], with all settings. They may make the node a guest.
 pub async fn run_follower_with(
     config: Config,
     later: LaterSettings,
+    record: Option<LastRun>,
     seed: Seed,
     mut stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
-    crate::restored::Restored::check(&config)?;
+    crate::directory::restored::Restored::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
@@ -123,6 +125,7 @@ pub async fn run_follower_with(
     ));
 
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
+    let _record = record.and_then(|record| record.keep(listening.http));
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
@@ -174,7 +177,7 @@ pub async fn run_follower_with(
         council_screens: AtomicBool::default(),
     });
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
-    crate::last_stop::clear(&config);
+    crate::directory::last_stop::clear(&config);
     let news = mirrors.news();
     let guest = later.guest.then(|| {
         Guest::start((&config, &later), (&dir, &seed), following.clone(), outgoing, stopped.clone())
@@ -211,7 +214,7 @@ pub async fn run_follower_with(
         .into_iter()
         .try_for_each(|task| task.map_err(|error| error.to_string())?)
         .map_err(RunError::Stopped)
-        .inspect_err(|reason| crate::last_stop::record(&config, reason))
+        .inspect_err(|reason| crate::directory::last_stop::record(&config, reason))
 }
 
 /// Checks a follower's files without starting it. Returns the origin of the followed log.
@@ -225,7 +228,7 @@ pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, R
 }
 
 fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
-    crate::restored::Restored::check(config)?;
+    crate::directory::restored::Restored::check(config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     Place::of(config, &outgoing)?;

@@ -20,7 +20,7 @@ use jurat_store::LogReader;
 use jurat_trust::RulesVersion;
 use tokio::{sync::watch, time::sleep};
 
-use crate::{Config, RunError};
+use crate::{Config, RunError, directory::layout};
 
 /// Interval at which the file is read while an invitation waits.
 const POLL: Duration = Duration::from_millis(100);
@@ -30,10 +30,10 @@ const POLL: Duration = Duration::from_millis(100);
 pub struct CallOff(pub PathBuf);
 
 impl CallOff {
-    /// Returns the file of a node. It lies beside the one file that no flag can move.
+    /// Returns the file of a node.
     #[must_use]
     pub fn of(config: &Config) -> Self {
-        Self(config.council.with_file_name("called-off"))
+        Self(layout::CALLED_OFF.path(config))
     }
 
     /// Returns the content that voids all invitations up to a time.

@@ -6,14 +6,13 @@ mod addresses;
 mod batches;
 mod bulletins;
 mod config;
-mod council_files;
 mod council_proofs;
+mod directory;
 mod error;
 mod follower;
 mod guest;
 mod http;
 mod invitations;
-mod last_stop;
 mod losses;
 mod member;
 mod mirror;
@@ -26,8 +25,6 @@ mod photos;
 mod problems;
 mod publisher;
 mod redactions;
-mod restored;
-mod run_mark;
 mod salvage;
 mod search;
 mod sockets;
@@ -77,7 +74,8 @@ pub mod internal {
         health::{Health, LossJson, SentReport},
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
-    pub use crate::config::later::LaterSettings;
+    pub use crate::config::{later::LaterSettings, read_settings};
+    pub use crate::directory::{last_run::LastRun, layout};
 
     pub use jurat_api::internal::{
         HostJson, ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
@@ -86,10 +84,11 @@ pub mod internal {
     pub use jurat_engine::internal::DiskSpace;
 
     pub use crate::batches::{BatchFile, StoredBatch, read_batches, stored_batches};
-    pub use crate::council_files::policy_for_epoch;
+    pub use crate::directory::council_files::policy_for_epoch;
+    pub use crate::directory::last_stop::last_stop;
+    pub use crate::directory::restored::Restored;
     pub use crate::follower::run_follower_with;
     pub use crate::invitations::CallOff;
-    pub use crate::last_stop::last_stop;
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
@@ -97,7 +96,6 @@ pub mod internal {
         Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
     };
     pub use crate::redactions::Withheld;
-    pub use crate::restored::Restored;
     pub use crate::salvage::{LogCopy, Salvage};
     pub use crate::succession::{Succession, predecessor_of};
 }

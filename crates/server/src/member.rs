@@ -16,6 +16,7 @@ use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
+    directory::{last_run::LastRun, run_mark},
     http::{self, LogView, Shared},
     invitations::{CallOff, Invitations},
     mirror::Mirrors,
@@ -24,7 +25,6 @@ use crate::{
     photos::PhotoLists,
     problems::{MemberProblems, keep_logging},
     publisher::{Place, Publisher},
-    run_mark,
     sockets::{listen, local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
@@ -36,19 +36,20 @@ pub async fn run(
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
-    Box::pin(run_with(config, LaterSettings::default(), files, stop, ready)).await
+    Box::pin(run_with(config, LaterSettings::default(), None, files, stop, ready)).await
 }
 
-/// Like [`run`], with the settings that [`Config`] has no fields for.
+/// Like [`run`], with the settings that [`Config`] has no fields for, and a record for commands.
 pub async fn run_with(
     config: Config,
     later: LaterSettings,
+    record: Option<LastRun>,
     files: NodeFiles,
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     let clock = Clock::start();
-    crate::restored::Restored::check(&config)?;
+    crate::directory::restored::Restored::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
@@ -91,6 +92,7 @@ pub async fn run_with(
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
+    let _record = record.and_then(|record| record.keep(listening.http));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
@@ -155,8 +157,12 @@ pub async fn run_with(
 
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
-    tokio::spawn(crate::council_files::keep_current(config.council.clone(), history, stopped.clone()));
-    crate::last_stop::clear(&config);
+    tokio::spawn(crate::directory::council_files::keep_current(
+        config.council.clone(),
+        history,
+        stopped.clone(),
+    ));
+    crate::directory::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));
@@ -170,7 +176,10 @@ pub async fn run_with(
     ready(listening);
     let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;
     // With this history beside it, the old data doesn't start again.
-    outgrown.get().into_iter().for_each(|history| crate::council_files::keep(&config.council, history));
+    outgrown
+        .get()
+        .into_iter()
+        .for_each(|history| crate::directory::council_files::keep(&config.council, history));
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();
@@ -181,5 +190,5 @@ pub async fn run_with(
     info!("node stopped");
     outcome
         .map_err(|stopped| RunError::Stopped(stopped.to_string()))
-        .inspect_err(|reason| crate::last_stop::record(&config, reason))
+        .inspect_err(|reason| crate::directory::last_stop::record(&config, reason))
 }

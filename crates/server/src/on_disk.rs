@@ -13,8 +13,8 @@ use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vf
 use tracing::warn;
 
 use crate::{
-    Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place, run_mark,
-    salvage::Salvage,
+    Config, NodeFiles, RunError, add_council_proofs, bulletins, directory::run_mark, losses, old_data,
+    publisher::Place, salvage::Salvage,
 };
 
 /// Contents of a data directory when a node starts.
@@ -126,7 +126,7 @@ pub(crate) fn recover(
 /// Checks a node's files without starting it. It reads everything that [`run`](crate::run) would read, and
 /// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
-    crate::restored::Restored::check(config)?;
+    crate::directory::restored::Restored::check(config)?;
     // Opening the data rewrites some of the files that show a loss.
     tell_losses(config);
     rehearse(config, files)?;

@@ -16,7 +16,7 @@ use jurat_log::{
 use jurat_store::{DiskError, LogError, LogReader};
 use jurat_trust::ProposalId;
 
-use crate::Config;
+use crate::{Config, directory::layout};
 
 /// Age from which any further change of a file gives it another time, even on a file system with coarse times.
 const SETTLED: Duration = Duration::from_secs(3);
@@ -29,7 +29,7 @@ impl Withheld {
     /// Returns the place of a node's list. It is outside the data directory, which may be emptied and filled again.
     #[must_use]
     pub fn path(config: &Config) -> PathBuf {
-        config.witness.with_file_name("withheld")
+        layout::WITHHELD.path(config)
     }
 
     /// Reads a list. A missing file withholds nothing.

@@ -8,7 +8,7 @@ use jurat_api::internal::{Trouble, Urgency::Warning};
 use jurat_member::{CouncilHistory, Seat};
 use jurat_trust::{FederationId, KeyBytes};
 
-use crate::Config;
+use crate::{Config, directory::layout};
 
 /// The marks in a successor's directory.
 #[derive(Debug)]
@@ -20,12 +20,10 @@ pub struct Succession {
 }
 
 impl Succession {
-    /// Returns the places of a node's marks. They lie beside the one file that no flag can move.
+    /// Returns the places of a node's marks.
     #[must_use]
     pub fn of(config: &Config) -> Self {
-        let [predecessor, pending] =
-            ["predecessor", "not-carried-over"].map(|name| config.council.with_file_name(name));
-        Self { predecessor, pending }
+        Self { predecessor: layout::PREDECESSOR.path(config), pending: layout::NOT_CARRIED_OVER.path(config) }
     }
 
     /// Returns true if the node replaces one of its own organisation.

@@ -7,7 +7,9 @@ use std::{
     process::{Command, Stdio},
 };
 
-use jurat_tests::{Council, Node, Place, Ports, command, finish, until_stored, until_true};
+use jurat_tests::{
+    Council, Node, Place, Ports, assert_files_are_listed, command, finish, until_stored, until_true,
+};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{assert_refused, attest, copy, run, start, until_epoch};
@@ -50,6 +52,7 @@ fn a_restored_member_waits_for_its_operator_and_proves_the_old_dates() {
         names(&saved),
         ["from-backup", "genesis.json", "node.key", "node.toml", "policy", "withheld", "witness"]
     );
+    assert_files_are_listed(&saved);
     assert_eq!(saved.metadata().unwrap().mode() & 0o077, 0);
 
     council.kill(0);
@@ -213,6 +216,8 @@ fn a_backup_is_checked_before_it_is_named_and_afterwards() {
     copy(&dir.join("data"), &place("volume"));
     solo.run_with(0, |command| _ = command.env("JURAT_DATA", place("volume")));
     solo.until_answers(0);
+    // A node with a read-only directory has no record of its places.
+    fs::remove_file(dir.join("last-run")).unwrap();
     assert_no_backup("set JURAT_DATA");
     let mut backup = command();
     backup

@@ -5,11 +5,12 @@
 mod backup;
 mod long_journal;
 mod members;
+mod moved_files;
 mod solo;
 
 use std::{fs, path::Path};
 
-use jurat_tests::{Council, Finished, jurat_in, until};
+use jurat_tests::{Council, Finished, assert_files_are_listed, jurat_in, until};
 
 /// Runs a command in the council's directory.
 fn run(council: &Council, line: &str) -> Finished {
@@ -65,5 +66,6 @@ fn until_epoch(council: &Council, epoch: usize) {
                 status["epoch"] == epoch && status["role"] == "member" && status["alarms"][0].is_null();
             if votes { Ok(()) } else { Err(status.to_string()) }
         });
+        assert_files_are_listed(&council.members()[member].dir);
     }
 }

@@ -8,7 +8,6 @@ use std::{
 use clap::Args;
 use jurat_client::key_file::{self, KeyFileIoError};
 use jurat_crypto::SecretKey;
-use jurat_server::Config;
 use serde::Serialize;
 
 use crate::{
@@ -17,6 +16,7 @@ use crate::{
     shared::{
         files,
         keys::passphrase::{self, PassphraseArguments},
+        node_dir::NodeDir,
         output::Output,
     },
 };
@@ -53,8 +53,7 @@ struct Resealed {
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let place = &arguments.place;
-    let key =
-        if place.is_dir() { Config::read(place).map_err(Failure::unreachable)?.key } else { place.clone() };
+    let key = if place.is_dir() { NodeDir::in_force(place)?.config.key } else { place.clone() };
     let text = KeyText::read(&key)?;
     // A disk without permissions shows every file as open. Sealing is the remedy there, and unsealing is not safe.
     let exposure =

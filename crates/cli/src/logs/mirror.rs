@@ -20,7 +20,7 @@ use jurat_log::{
     internal::{all_log_urls, redacted_path},
 };
 use jurat_member::CouncilHistory;
-use jurat_server::{Config, LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
+use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use serde::Serialize;
 use tokio::sync::watch;
@@ -28,7 +28,7 @@ use tokio::sync::watch;
 use crate::{
     Failure, names,
     node::run,
-    shared::{history::TypedNetwork, output::Output, signers},
+    shared::{history::TypedNetwork, node_dir::NodeDir, output::Output, signers},
 };
 
 /// Keep verified copies of other logs, and serve them
@@ -132,8 +132,8 @@ impl OutgoingArguments {
     /// Creates the client for the sources. If the directory is a node's, its configuration is used.
     fn client(&self, dir: &Path, config: &MirrorConfig) -> Result<Outgoing, Failure> {
         let mut outgoing = OutgoingConfig::default();
-        if dir.join("node.toml").exists() {
-            outgoing = Config::read(dir).map_err(Failure::unreachable)?.outgoing;
+        if NodeDir::exists(dir) {
+            outgoing = NodeDir::in_force(dir)?.config.outgoing;
         }
         if self.roots.is_some() {
             outgoing.roots.clone_from(&self.roots);
@@ -231,8 +231,8 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 
 /// Returns the directory of a node's copies, or of those of a mirror without a node.
 pub(crate) fn root(dir: &Path) -> Result<PathBuf, Failure> {
-    if dir.join("node.toml").exists() {
-        return Ok(Config::read(dir).map_err(Failure::unreachable)?.mirrors);
+    if NodeDir::exists(dir) {
+        return Ok(NodeDir::confirmed(dir)?.config.mirrors);
     }
     Ok(dir.join("mirrors"))
 }
@@ -241,7 +241,7 @@ pub(crate) fn root(dir: &Path) -> Result<PathBuf, Failure> {
 /// mistyped path would succeed for ever.
 fn known_root(dir: &Path) -> Result<PathBuf, Failure> {
     let root = root(dir)?;
-    if dir.join("node.toml").exists() || root.try_exists().unwrap_or(true) {
+    if NodeDir::exists(dir) || root.try_exists().unwrap_or(true) {
         return Ok(root);
     }
     Err(Failure::Unreachable(format!(
@@ -258,8 +258,8 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     // The node's settings come first, since they may forbid the request for the council.
     let root = root(&arguments.dir)?;
     let (log, council) = chosen_log(&arguments.rules, &arguments.sources)?;
-    if arguments.dir.join("node.toml").exists() {
-        let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    if NodeDir::exists(&arguments.dir) {
+        let config = NodeDir::in_force(&arguments.dir)?.config;
         if config.own_log().map_err(Failure::unreachable)?.as_ref() == Some(log.origin()) {
             return Err(Failure::Usage(
                 "this is the log that the node itself keeps, so it needs no mirror".into(),
@@ -415,7 +415,7 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
 }
 
 fn serve(arguments: &ServeArguments) -> Result<(), Failure> {
-    if arguments.dir.join("node.toml").exists() {
+    if NodeDir::exists(&arguments.dir) {
         let message = "this is the directory of a node, which serves its copies itself: 'jurat run'";
         return Err(Failure::Usage(message.into()));
     }

@@ -16,7 +16,7 @@ use jurat_client::{
 use jurat_crypto::Vkey;
 use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source, Transport};
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
-use jurat_server::{Config, LogPeers as Peers, PeersError, unix_millis};
+use jurat_server::{LogPeers as Peers, PeersError, unix_millis};
 use jurat_store::{MAX_SOURCES, MirrorDir, MirroredLog};
 use serde::Serialize;
 use serde_json::Value;
@@ -24,7 +24,7 @@ use serde_json::Value;
 use crate::{
     Failure,
     logs::mirror::{mirror_dir, root},
-    shared::{client::Client, files, history::TypedNetwork, output::Output},
+    shared::{client::Client, files, history::TypedNetwork, node_dir::NodeDir, output::Output},
 };
 
 /// Manage the servers that a mirrored or followed log is read from
@@ -199,8 +199,8 @@ fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure>
     let dir = mirror_dir(&root(&arguments.dir)?);
     let mut logs = dir.logs().map_err(Failure::unreachable)?.into_iter().flatten().collect::<Vec<_>>();
     let mut named = arguments.log.clone();
-    if named.is_none() && arguments.dir.join("node.toml").exists() {
-        named = Config::read(&arguments.dir).map_err(Failure::unreachable)?.follow;
+    if named.is_none() && NodeDir::exists(&arguments.dir) {
+        named = NodeDir::in_force(&arguments.dir)?.config.follow;
     }
     if let Some(named) = &named {
         let origin = Origin::new(named.as_str()).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -344,8 +344,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// Returns the sizes of the log at its sources, as reported by the node if it is running.
 fn sizes(dir: &Path, log: &MirroredLog) -> Vec<(Address, u64)> {
     let told = || {
-        let config = Config::read(dir).ok()?;
-        let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE).ok()?;
+        let client = Client::new(&NodeDir::in_force(dir).ok()?.url(), PATIENCE).ok()?;
         let body = crate::runtime().ok()?.block_on(client.get("/logs")).ok()?.success().ok()?;
         serde_json::from_slice::<Value>(&body).ok()
     };

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{keys::passphrase::PassphraseArguments, output::Output},
+    shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 /// Cosign the checkpoints of other logs (C2SP tlog-witness)
@@ -104,7 +104,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Trust(arguments) => trust(arguments, output),
         Command::Forget(arguments) => {
-            let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
+            let dir = witness_dir(&NodeDir::confirmed(&arguments.dir)?.config);
             let origin =
                 Origin::new(&*arguments.origin).map_err(|error| Failure::Usage(error.to_string()))?;
             if dir.forget(&origin).map_err(Failure::unreachable)? {
@@ -116,7 +116,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Keys(arguments) => keys(arguments, output),
         Command::Ask(arguments) => ask::run(arguments, output),
         Command::List(arguments) => {
-            let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
+            let dir = witness_dir(&NodeDir::confirmed(&arguments.dir)?.config);
             for origin in dir.origins().map_err(Failure::unreachable)? {
                 show(&dir, &origin, output)?;
             }
@@ -126,7 +126,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 }
 
 fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::confirmed(&arguments.dir)?.config;
     let origin_of = |key: &LogKey| Origin::new(arguments.origin.as_deref().unwrap_or(key.name().as_str()));
     let origins: Result<Vec<Origin>, _> = arguments.keys.iter().map(origin_of).collect();
     let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
@@ -148,7 +148,7 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
 }
 
 fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::in_force(&arguments.dir)?.config;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
     let witness = match config.followed().map_err(Failure::unreachable)? {

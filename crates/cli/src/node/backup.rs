@@ -8,7 +8,6 @@ mod examination;
 mod interruption;
 mod key_text;
 pub(crate) mod losses;
-mod settings;
 mod solo_log;
 
 use std::{
@@ -21,13 +20,16 @@ use jurat_api::internal::counts;
 use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
-    internal::{Restored, Succession},
+    internal::{
+        Restored,
+        layout::{BACKUP_LOG, FROM_BACKUP, VARIABLES},
+    },
 };
 use jurat_store::{DataDir, StdFs};
 use serde::Serialize;
 
 use self::{
-    copying::{MAX_FILE_BYTES, copy, read_small},
+    copying::{MAX_FILE_BYTES, read_small},
     interruption::Interruption,
     solo_log::SoloLog,
 };
@@ -35,22 +37,18 @@ pub(crate) use self::{
     copying::{add_withheld, carry_over, sync_folders},
     examination::{Examined, KeyState, examine},
     key_text::KeyText,
-    settings::{Settings, variables},
 };
 use crate::{
     Failure, names,
     shared::{
         files,
         keys::passphrase::{self, PassphraseArguments},
+        node_dir::{NodeDir, Settings, variables},
         output::Output,
         remains::kept_history,
     },
 };
 
-/// The folder in a backup with the tiles of a solo log.
-pub(crate) const TILES: &str = "backup-log";
-/// The file in a backup with the settings that came from variables.
-const VARIABLES: &str = "node.env";
 /// The mark's line in a backup that has tiles.
 const HAS_TILES: &str = "It has the log's entries.";
 /// The folder in which the packaged service looks for its nodes.
@@ -62,7 +60,7 @@ const MADE_FROM: &str = "It was made from ";
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat backup council/node-1 node-1.backup\n\
     Copies the key, the settings, the council's history, the witness's records and the withheld list, and the\n\
-    entries and dates of a solo log. It obeys the JURAT_ variables of 'jurat run', and checks the copy before naming\n\
+    entries and dates of a solo log. It finds the files where the node has them, and checks the copy before naming\n\
     it. 'jurat doctor' checks it again later. To restore the node, copy the backup into its place and run\n\
     'jurat council rejoin'.")]
 pub(crate) struct Arguments {
@@ -100,9 +98,10 @@ struct Saved {
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, out, .. } = arguments;
     let settings = Settings::read(dir)?;
-    let config = crate::node::run::config_in_environment(dir)?;
-    Restored::check(&config).map_err(Failure::unreachable)?;
-    check_place(&config, out)?;
+    let node = NodeDir::confirmed(dir)?;
+    let config = &node.config;
+    Restored::check(config).map_err(Failure::unreachable)?;
+    check_place(config, out)?;
 
     let mut key = KeyText::read(&config.key)?;
     let mut passphrase = PassphraseArguments::of(arguments.passphrase_file.clone()).given_for(&config.key)?;
@@ -126,24 +125,24 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
         made_from(dir)
     );
-    let copied = copy_settings(settings, &config, staging.path())?;
+    let copied = copy_settings(settings, &node, staging.path())?;
     if config.follow.is_none() {
         let history = kept_history(&copied)?;
         if history.council().size() == 1 {
             let network = history.genesis().network();
-            let log = SoloLog { dir, config: &config, network, interruption: &interruption };
-            log.copy(&staging.path().join(TILES), output)?;
+            let log = SoloLog { node: &node, network, interruption: &interruption };
+            log.copy(&staging.path().join(BACKUP_LOG), output)?;
         }
     }
-    if staging.path().join(TILES).exists() {
+    if staging.path().join(BACKUP_LOG).exists() {
         mark = format!("{mark}{HAS_TILES}\n");
     }
-    files::write_whole(&staging.path().join(Restored::MARK), mark.as_bytes())?;
+    files::write_whole(&FROM_BACKUP.path(&copied), mark.as_bytes())?;
     // The key comes last, so that a killed command hardly ever leaves it behind.
     files::write_new_private(&copied.key, key.as_bytes())?;
 
     let examined = examine(staging.path(), passphrase.as_deref().map(Vec::as_slice), Some(&interruption))
-        .and_then(|examined| check_owner(&config, &examined).map(|()| examined));
+        .and_then(|examined| check_owner(config, &examined).map(|()| examined));
     interruption.check()?;
     let examined = examined.map_err(|failure| unusable(failure, staging.path()))?;
     sync_folders(staging.path())?;
@@ -227,23 +226,17 @@ fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
 }
 
 /// Copies all small files but the key. Returns the configuration of the copy.
-fn copy_settings(mut settings: Settings, config: &Config, to: &Path) -> Result<Config, Failure> {
-    settings.localise(config)?;
-    files::write_whole(&to.join("node.toml"), settings.0.as_bytes())?;
-    let copied = Config::read(to).map_err(Failure::unreachable)?;
+fn copy_settings(mut settings: Settings, node: &NodeDir, to: &Path) -> Result<Config, Failure> {
+    settings.localise(&node.config)?;
+    settings.write(to)?;
+    let copied = NodeDir::as_written(to)?;
+    carry_over(node, &copied, |file| file.backup)?;
 
-    copy(&config.genesis, &copied.genesis)?;
-    copy(&config.council, &copied.council)?;
-    let [marks, copied_marks] = [config, &copied].map(Succession::of);
-    copy(&marks.predecessor, &copied_marks.predecessor)?;
-    copy(&marks.pending, &copied_marks.pending)?;
-    carry_over(config, &copied)?;
-    add_withheld(config, &copied)?;
     let variables = variables();
     if !variables.is_empty() {
         files::write_whole(&to.join(VARIABLES), variables.as_bytes())?;
     }
-    Ok(copied)
+    Ok(copied.config)
 }
 
 fn describe(saved: &Saved) -> String {

@@ -8,15 +8,12 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use jurat_api::internal::{Trouble, Urgency};
-use jurat_server::{
-    Config,
-    internal::{LaterSettings, Restored},
-};
+use jurat_server::internal::Restored;
 use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{keys::passphrase::PassphraseArguments, output::Output},
+    shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 /// Check a node's configuration, clock, disk, ports, members and evidence, and say what to do
@@ -120,7 +117,7 @@ impl Finding {
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     // The variables and the ports in a backup's settings are those of the node from which it was made.
-    let written = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let written = NodeDir::as_written(&arguments.dir)?.config;
     let findings = match Restored::of(&written) {
         Some(mark) => {
             backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref())
@@ -147,15 +144,13 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
-    let mut config = crate::node::run::config_in_environment(&arguments.dir)?;
+    let NodeDir { mut config, later, .. } = NodeDir::in_force(&arguments.dir)?;
     config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let mut findings = checks::all(&config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
 
-    if let Ok(Err(error)) =
-        LaterSettings::read(&arguments.dir).map(|later| later.check_data(&arguments.dir, &config))
-    {
+    if let Err(error) = later.check_data(&arguments.dir, &config) {
         for finding in
             findings.iter_mut().filter(|finding| finding.check == "data" && finding.verdict == Verdict::Ok)
         {

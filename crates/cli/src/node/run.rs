@@ -1,16 +1,15 @@
 //! `jurat run`
 
 use std::{
-    ffi::OsStr,
     io::{self, IsTerminal, Read},
-    net::SocketAddr,
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
-use clap::{Args, FromArgMatches as _};
-use jurat_client::url::check_peer;
-use jurat_member::PeerAddress;
-use jurat_server::{Config, LogConfig, LogFormat, Loss, NodeFiles};
+use clap::Args;
+use jurat_server::{
+    Config, LogConfig, LogFormat, Loss, NodeFiles,
+    internal::{LastRun, Withheld},
+};
 use tokio::{
     runtime::{Builder, Runtime},
     sync::{oneshot, watch},
@@ -28,6 +27,7 @@ use crate::{
     shared::{
         keys::passphrase::PassphraseArguments,
         node_data::{denied_access, hidden_damage, other_owner},
+        node_dir::{NodeDir, Overrides},
         output::Output,
     },
 };
@@ -41,101 +41,8 @@ pub(crate) struct Arguments {
     /// Check configuration, key, genesis and data, and stop
     #[arg(long)]
     check: bool,
-    /// Where to listen for HTTP
-    #[arg(long, env = "JURAT_HTTP_LISTEN", value_name = "ADDRESS")]
-    http_listen: Option<SocketAddr>,
-    /// Maximum number of HTTP connections
-    #[arg(long, env = "JURAT_HTTP_MAX_CONNECTIONS", value_name = "N")]
-    http_max_connections: Option<usize>,
-    /// Seconds that a submission waits for its receipt
-    #[arg(long, env = "JURAT_HTTP_RECEIPT_TIMEOUT", value_name = "SECONDS")]
-    http_receipt_timeout: Option<u64>,
-    /// Seconds that a submission waits while the council has no quorum
-    #[arg(long, env = "JURAT_HTTP_NO_QUORUM_TIMEOUT", value_name = "SECONDS")]
-    http_no_quorum_timeout: Option<u64>,
-    /// The first entry that is published; tiles that end before it are not served
-    #[arg(long, env = "JURAT_HTTP_MINIMUM_INDEX", value_name = "INDEX")]
-    http_minimum_index: Option<u64>,
-    /// A policy that the served checkpoint must satisfy: witnesses that it lists with a URL are asked to
-    /// cosign
-    #[arg(long, env = "JURAT_HTTP_CHECKPOINT_POLICY", value_name = "FILE")]
-    http_checkpoint_policy: Option<PathBuf>,
-    /// Where to listen for links
-    #[arg(long, env = "JURAT_PEER_LISTEN", value_name = "ADDRESS")]
-    peer_listen: Option<SocketAddr>,
-    /// Where to reach a member, NAME=HOST:PORT; may be given several times
-    #[arg(long, env = "JURAT_PEER_ADDRESSES", value_delimiter = ',', value_name = "NAME=HOST:PORT")]
-    peer_address: Vec<String>,
-    /// Where the other members reach this node now, if that has changed: they are told
-    #[arg(long, env = "JURAT_PEER_ANNOUNCE", value_name = "HOST:PORT", value_parser = peer_address)]
-    peer_announce: Option<PeerAddress>,
-    /// The network's genesis
-    #[arg(long, env = "JURAT_GENESIS", value_name = "FILE")]
-    genesis: Option<PathBuf>,
-    /// The node's key file
-    #[arg(short = 'k', long, env = "JURAT_KEY", value_name = "FILE")]
-    key: Option<PathBuf>,
-    /// Where the node keeps its data
-    #[arg(long, env = "JURAT_DATA", value_name = "DIR")]
-    data: Option<PathBuf>,
-    /// Where its witness keeps what it cosigned for other logs
-    #[arg(long, env = "JURAT_WITNESS", value_name = "DIR")]
-    witness: Option<PathBuf>,
-    /// Where the node keeps copies of other logs
-    #[arg(long, env = "JURAT_MIRRORS", value_name = "DIR")]
-    mirrors: Option<PathBuf>,
-    /// Seconds after which the sources of mirrored logs are asked again
-    #[arg(long, env = "JURAT_MIRROR_INTERVAL", value_name = "SECONDS")]
-    mirror_interval: Option<u64>,
-    /// Seconds that a source of a mirrored log may take for an answer
-    #[arg(long, env = "JURAT_MIRROR_TIMEOUT", value_name = "SECONDS")]
-    mirror_timeout: Option<u64>,
-    /// Root certificates (PEM) that are trusted for https, besides those of the machine
-    #[arg(long, env = "JURAT_OUTGOING_ROOTS", value_name = "FILE")]
-    outgoing_roots: Option<PathBuf>,
-    /// Maximum number of bulletins per topic
-    #[arg(long, env = "JURAT_BULLETINS_PER_TOPIC", value_name = "N")]
-    bulletins_per_topic: Option<usize>,
-    /// Maximum number of bulletins
-    #[arg(long, env = "JURAT_BULLETINS_TOTAL", value_name = "N")]
-    bulletins_total: Option<usize>,
-    /// Maximum size of all bulletins, in MiB
-    #[arg(long, env = "JURAT_BULLETINS_TOTAL_MIB", value_name = "MIB")]
-    bulletins_total_mib: Option<usize>,
-    /// Maximum number of unread messages from people who are not members; 0 to take none
-    #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
-    mail_from_anybody: Option<usize>,
-    /// Cost of such a message without congestion: zero bits or attempts, as the network counts [default:
-    /// several seconds of one processor]
-    #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
-    mail_effort: Option<u32>,
-    /// Maximum size of a file in a message, post or answer, in MiB
-    #[arg(long, env = "JURAT_MAIL_FILE_MIB", value_name = "MIB")]
-    mail_file_mib: Option<std::num::NonZeroU32>,
-    /// Days after which a message that was read is erased; 0 to erase it at once
-    #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
-    mail_keep_read_days: Option<u32>,
-    /// Tell members when their messages were read
-    #[arg(long, env = "JURAT_MAIL_READ_RECEIPTS", value_name = "BOOL")]
-    mail_read_receipts: Option<bool>,
-    /// Where to listen for the owner's HTTP requests, which need a token: a loopback address
-    #[arg(long, env = "JURAT_OWNER_LISTEN", value_name = "ADDRESS")]
-    owner_listen: Option<SocketAddr>,
-    /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
-    #[arg(long, visible_alias = "proxy", env = "JURAT_OUTGOING_PROXY", hide_env_values = true, value_name = "ADDRESS", value_parser = crate::shared::network::NodeProxy)]
-    outgoing_proxy: Option<SocketAddr>,
-    /// Refuse all addresses but onion, Reticulum and loopback ones
-    #[arg(long, env = "JURAT_OUTGOING_PRIVATE_ONLY")]
-    outgoing_private_only: bool,
-    /// Check attestations with Jurat's own curve arithmetic, which is faster than curve25519-dalek [default: true]
-    #[arg(long, env = "JURAT_VECTOR_ARITHMETIC", value_name = "BOOL")]
-    vector_arithmetic: Option<bool>,
-    /// What to log: error, warn, info, debug, trace, or a filter
-    #[arg(long, env = "JURAT_LOG_LEVEL", value_name = "LEVEL")]
-    log_level: Option<String>,
-    /// How to log
-    #[arg(long, env = "JURAT_LOG_FORMAT", value_name = "FORMAT")]
-    log_format: Option<LogFormat>,
+    #[command(flatten)]
+    overrides: Overrides,
     /// Stop when standard input ends, as it does when the starting process dies
     #[arg(long, hide = true)]
     stop_with_stdin: bool,
@@ -143,101 +50,22 @@ pub(crate) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-fn peer_address(text: &str) -> Result<PeerAddress, String> {
-    check_peer(text)?;
-    PeerAddress::new(text).map_err(|error| error.to_string())
-}
-
-impl Arguments {
-    /// Returns the configuration in the file, with the changes by flags and the environment.
-    fn config(&self) -> Result<Config, Failure> {
-        let mut config = Config::read(&self.dir).map_err(Failure::unreachable)?;
-        set(&mut config.http.listen, self.http_listen.as_ref());
-        set(&mut config.http.max_connections, self.http_max_connections.as_ref());
-        set(&mut config.http.receipt_timeout, self.http_receipt_timeout.as_ref());
-        set(&mut config.http.no_quorum_timeout, self.http_no_quorum_timeout.as_ref());
-        set(&mut config.http.minimum_index, self.http_minimum_index.as_ref());
-        if self.http_checkpoint_policy.is_some() {
-            config.http.checkpoint_policy.clone_from(&self.http_checkpoint_policy);
-        }
-        if let Some(peer) = &mut config.peer {
-            set(&mut peer.listen, self.peer_listen.as_ref());
-            peer.announce = self.peer_announce.clone().or(peer.announce.take());
-        } else if self.peer_listen.is_some() || self.peer_announce.is_some() || !self.peer_address.is_empty()
-        {
-            return Err(Failure::Usage("this node follows a log, and has no links to members".into()));
-        }
-        set(&mut config.genesis, self.genesis.as_ref());
-        set(&mut config.key, self.key.as_ref());
-        set(&mut config.data, self.data.as_ref());
-        set(&mut config.witness, self.witness.as_ref());
-        set(&mut config.mirrors, self.mirrors.as_ref());
-        set(&mut config.mirror.interval, self.mirror_interval.as_ref());
-        set(&mut config.mirror.timeout, self.mirror_timeout.as_ref());
-        if self.outgoing_proxy.is_some() {
-            config.outgoing.proxy = self.outgoing_proxy;
-        }
-        if self.outgoing_roots.is_some() {
-            config.outgoing.roots.clone_from(&self.outgoing_roots);
-        }
-        set(&mut config.bulletins.per_topic, self.bulletins_per_topic.as_ref());
-        set(&mut config.bulletins.total, self.bulletins_total.as_ref());
-        set(&mut config.bulletins.total_mib, self.bulletins_total_mib.as_ref());
-        set(&mut config.mail.from_anybody, self.mail_from_anybody.as_ref());
-        config.mail.effort = self.mail_effort.or(config.mail.effort);
-        set(&mut config.mail.keep_read_days, self.mail_keep_read_days.as_ref());
-        set(&mut config.mail.read_receipts, self.mail_read_receipts.as_ref());
-        config.owner.listen = self.owner_listen.or(config.owner.listen);
-        set(&mut config.log.level, self.log_level.as_ref());
-        set(&mut config.log.format, self.log_format.as_ref());
-        for pair in &self.peer_address {
-            let Some((name, address)) = pair.split_once('=') else {
-                return Err(Failure::Usage(format!("--peer-address takes NAME=HOST:PORT, not {pair:?}")));
-            };
-            check_peer(address).map_err(|error| Failure::Usage(format!("--peer-address {name}: {error}")))?;
-            let peer = config.peer.iter_mut();
-            peer.for_each(|peer| drop(peer.addresses.insert(name.into(), address.into())));
-        }
-        Ok(config)
-    }
-}
-
-/// Returns the configuration with which `jurat run` would start in this environment.
-pub(crate) fn config_in_environment(dir: &Path) -> Result<Config, Failure> {
-    let command = crate::without_empty_variables(Arguments::augment_args(clap::Command::new("run")));
-    let arguments = command
-        .try_get_matches_from([OsStr::new("run"), OsStr::new("--"), dir.as_os_str()])
-        .and_then(|matches| Arguments::from_arg_matches(&matches))
-        .map_err(|error| {
-            let reason = error.to_string();
-            Failure::False(format!(
-                "a variable keeps the node from starting: {}",
-                reason.lines().next().unwrap_or_default()
-            ))
-        })?;
-    arguments.config()
-}
-
-fn set<T: Clone>(field: &mut T, value: Option<&T>) {
-    if let Some(value) = value {
-        field.clone_from(value);
-    }
-}
-
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if cfg!(windows) {
         return Err(Failure::Usage("nodes run on Linux and macOS, not on Windows".into()));
     }
-    let config = arguments.config()?;
-    if arguments.outgoing_private_only {
+    let written = NodeDir::as_written(&arguments.dir)?;
+    let NodeDir { config, later, .. } = written.clone().with(&arguments.overrides)?;
+    let record = LastRun::new(&arguments.dir, &written.config, &config).map_err(Failure::unreachable)?;
+    warn_of_unread_list(&written.config, &config);
+    if arguments.overrides.outgoing_private_only {
         jurat_client::internal::keep_private();
     }
-    let later = jurat_server::internal::LaterSettings::read(&arguments.dir).map_err(Failure::unreachable)?;
     later.check_data(&arguments.dir, &config).map_err(Failure::unreachable)?;
-    if let Some(mib) = arguments.mail_file_mib.or(later.file_mib) {
+    if let Some(mib) = arguments.overrides.mail_file_mib.or(later.file_mib) {
         jurat_server::internal::limit_files(mib);
     }
-    if arguments.vector_arithmetic == Some(false) {
+    if arguments.overrides.vector_arithmetic == Some(false) {
         jurat_crypto::internal::turn_off_vector_arithmetic();
     }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
@@ -253,7 +81,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         let with_stdin = arguments.stop_with_stdin;
         return until_stopped(&crate::runtime()?, with_stdin, |stopped| {
-            jurat_server::internal::run_follower_with(config, later, seed, stopped, |_| {})
+            jurat_server::internal::run_follower_with(config, later, Some(record), seed, stopped, |_| {})
         });
     }
     let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
@@ -276,12 +104,25 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             .complain(&format!("a start without this log's data would not be noticed: {error}"));
     }
     until_stopped(&member_runtime()?, arguments.stop_with_stdin, |stopped| {
-        jurat_server::internal::run_with(config.clone(), later, files, stopped, |_| {})
+        jurat_server::internal::run_with(config.clone(), later, Some(record), files, stopped, |_| {})
     })
     .map_err(|failure| match denied_access(&config) {
         Some(denied) => failure.map(|message| format!("{message}; {denied}")),
         None => failure,
     })
+}
+
+/// Warns of entries that were withheld before a flag or a variable moved the list.
+fn warn_of_unread_list(written: &Config, used: &Config) {
+    let paths = [written, used].map(Withheld::path);
+    if let [Ok(unread), Ok(read)] = paths.each_ref().map(|path| Withheld::read(path))
+        && let Some(index) = unread.0.keys().find(|index| !read.0.contains_key(index))
+    {
+        let [unread, read] = paths.map(|path| names::shown(&path));
+        Output::new(false).complain(&format!(
+            "warning: {unread} withholds entry {index}, but this node reads {read}: move the lines there"
+        ));
+    }
 }
 
 /// Checks a member's files. Returns the data directory, if there is one.

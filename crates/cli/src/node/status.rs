@@ -8,14 +8,13 @@ use std::{
 use clap::Args;
 use jurat_api::internal::{NodeStatus, Trouble, Urgency, counts};
 use jurat_server::{
-    Config, FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status,
-    internal::problems_of_status,
+    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status, internal::problems_of_status,
 };
 
 use crate::{
     Failure,
     names::printable,
-    shared::{client::Client, output::Output},
+    shared::{client::Client, node_dir::NodeDir, output::Output},
 };
 
 /// Show the state of a node and its council
@@ -60,7 +59,7 @@ fn url_of(place: &Path) -> Result<String, Failure> {
     if !place.is_dir() {
         return Ok(place.to_string_lossy().into_owned());
     }
-    Ok(crate::shared::node_dir::local_url(&Config::read(place).map_err(Failure::unreachable)?))
+    Ok(NodeDir::in_force(place)?.url())
 }
 
 /// Fetches a node's status.

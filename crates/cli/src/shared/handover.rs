@@ -15,7 +15,7 @@ use std::{
 };
 
 use clap::ArgMatches;
-use jurat_server::{Config, internal::Withheld};
+use jurat_server::internal::layout::{FILES, Place};
 use rustix::{
     fs::{Dir, Mode, OFlags, openat},
     process::geteuid,
@@ -23,7 +23,7 @@ use rustix::{
 
 use crate::{
     names,
-    shared::{files::directory_of, output::Output},
+    shared::{files::directory_of, node_dir::NodeDir, output::Output},
 };
 
 /// Name of the directory in which the package's service keeps its nodes.
@@ -56,31 +56,36 @@ impl Handover {
 
     fn apply(&self) {
         let Ok(dir) = self.0.canonicalize() else { return };
-        let Ok(config) = Config::read(&dir) else { return };
+        let Ok(written) = NodeDir::as_written(&dir) else { return };
+        // A new node's files are where `node.toml` says, whatever the variables.
+        let moved = NodeDir::in_force(&dir).ok().filter(|node| node.config != written.config);
+        moved.iter().chain([&written]).for_each(Self::give_files);
+    }
+
+    fn give_files(NodeDir { path: dir, config, .. }: &NodeDir) {
         let state = dir.parent().filter(|parent| parent.ends_with(STATE_DIRECTORY));
-        let places = [&*config.data, &*dir].into_iter().chain(state);
+        let places = [&*config.data, dir].into_iter().chain(state);
         let Some(user) = places.filter_map(|place| place.metadata().ok()).find(|found| found.uid() != 0)
         else {
             return;
         };
 
-        let withheld = Withheld::path(&config);
-        let (lock, policy) = (withheld.with_extension("lock"), config.council.with_file_name("policy"));
-        let written = [config.data, config.witness, config.mirrors, config.council, policy, withheld, lock];
-        let written = written.into_iter().chain(config.publish.as_ref().map(|publish| publish.to.clone()));
-        // A link may lead to a volume, which is the user's already.
-        let is_own = |target: &PathBuf| target.metadata().is_ok_and(|found| found.uid() == user.uid());
-        let written = written.map(|path| path.canonicalize().ok().filter(is_own).unwrap_or(path));
-        // An operator may keep the settings from the service on purpose, and let it only read them.
-        let settings = [dir.join("node.toml"), config.genesis, config.key]
-            .into_iter()
-            .chain(config.http.checkpoint_policy)
-            .chain(config.outgoing.roots)
-            .chain(config.publish.and_then(|publish| publish.keys))
-            .filter(|path| path.metadata().is_ok_and(|file| !is_shared_with(&file, &user)));
+        let mut paths = Vec::from_iter(state.map(|_| (dir.clone(), 0)));
+        for file in FILES.iter().filter(|file| file.place != Place::InData) {
+            for path in file.paths(dir, config) {
+                let Ok(found) = path.metadata() else { continue };
+                // An operator may keep the settings from the service on purpose, and let it only read them.
+                if file.is_only_read && is_shared_with(&found, &user) {
+                    continue;
+                }
+                // A link may lead to a volume, which is the user's already.
+                let may_follow = !file.is_only_read && found.uid() == user.uid();
+                let path = if may_follow { path.canonicalize().unwrap_or(path) } else { path };
+                paths.push((path, MAX_DEPTH));
+            }
+        }
 
-        let paths = state.map(|_| (dir.clone(), 0)).into_iter();
-        for (path, depth) in paths.chain(written.chain(settings).map(|path| (path, MAX_DEPTH))) {
+        for (path, depth) in paths {
             if let (Ok(parent), Some(name)) = (File::open(directory_of(&path)), path.file_name())
                 && let Err(error) = give(&parent, name, &user, depth)
             {

@@ -7,13 +7,12 @@ use std::{ffi::OsStr, path::Path, time::Duration};
 
 use jurat_client::internal::without_passwords;
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
-use jurat_server::Config;
 use jurat_verify::internal::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{
     Failure, names,
-    shared::{client::Client, files, node_dir::local_url},
+    shared::{client::Client, files, node_dir::NodeDir},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,8 +31,10 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
     if !path.is_dir() {
         return of_file(path);
     }
+    let node = NodeDir::at(path);
+    let of_node = node.iter().flat_map(|node| [node.config.council.clone(), node.config.genesis.clone()]);
     let mut places =
-        ["council.json", "genesis.json", "api/v1/council"].map(|name| path.join(name)).into_iter();
+        of_node.chain(["council.json", "genesis.json", "api/v1/council"].map(|name| path.join(name)));
     let place = places.find(|place| place.try_exists().unwrap_or(true)).ok_or_else(|| {
         let shown = names::shown(path);
         Failure::Unreachable(format!(
@@ -41,7 +42,7 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
         ))
     })?;
     let known = of_file(&place)?;
-    let told = Config::read(path).ok().map(|config| read_history(local_url(&config)));
+    let told = node.map(|node| read_history(node.url()));
     match told {
         Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),
         _ => Ok(known),

@@ -13,7 +13,6 @@ use std::{
 use clap::Args;
 use jurat_client::internal::{Servers, is_url, without_passwords};
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
-use jurat_server::Config;
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
@@ -25,6 +24,7 @@ use crate::{
     shared::{
         files,
         history::read_history,
+        node_dir::NodeDir,
         operation_arguments::now,
         output::Output,
         signers::{self, SignerArguments},
@@ -173,9 +173,9 @@ pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
     }
 
     let mut dir = PathBuf::from(log);
-    let is_of_node = dir.join("node.toml").exists();
+    let is_of_node = NodeDir::exists(&dir);
     if is_of_node {
-        dir = Config::read(&dir).map_err(Failure::unreachable)?.data.join("log");
+        dir = NodeDir::locate(&dir, |config| config.data.join("log"))?;
     }
     if matches!(dir.try_exists(), Ok(false)) {
         let dir = without_passwords(&names::shown(&dir));

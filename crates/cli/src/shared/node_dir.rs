@@ -1,41 +1,168 @@
-//! The facts that a node's directory implies: its URL and its federation.
+//! The one way in which commands open a node's directory, and the facts that follow from it.
+
+mod overrides;
+mod settings;
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
-    path::Path,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
 use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_member::CouncilHistory;
-use jurat_server::Config;
+use jurat_server::{
+    Config, Status,
+    internal::{LastRun, LaterSettings, Restored, layout},
+};
+use jurat_store::{ScratchFs, Vfs as _};
 
-use crate::shared::{client::Client, history::read_history, registry::OpenRegistry};
+pub(crate) use self::{
+    overrides::{Overrides, variables},
+    settings::Settings,
+};
+use crate::{
+    Failure, names,
+    shared::{client::Client, history::read_history, registry::OpenRegistry},
+};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit for the status of a node, which may be stopped.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The directory of a member or a follower.
-pub(crate) struct NodeDir(Config);
+/// The directory of a member or a follower, or a backup.
+#[derive(Clone)]
+pub(crate) struct NodeDir {
+    pub(crate) path: PathBuf,
+    pub(crate) config: Config,
+    pub(crate) later: LaterSettings,
+}
 
 impl NodeDir {
+    /// Returns true if a directory is a node's or a backup.
+    pub(crate) fn exists(path: &Path) -> bool {
+        path.join(layout::SETTINGS).exists()
+    }
+
+    /// Reads `node.toml` alone.
+    #[expect(clippy::disallowed_methods, reason = "all other ways to open a directory build on this one")]
+    pub(crate) fn as_written(path: &Path) -> Result<Self, Failure> {
+        let (config, later) = jurat_server::internal::read_settings(path).map_err(Failure::unreachable)?;
+        Ok(Self { path: path.into(), config, later })
+    }
+
+    /// Opens a node to which this shell's variables may not belong, such as a source or a successor.
+    pub(crate) fn as_last_run(path: &Path) -> Result<Self, Failure> {
+        let node = Self::as_written(path)?;
+        let record = node.last_run()?;
+        Ok(node.at_places_of(record.as_ref()))
+    }
+
+    /// Opens the node that a command works on. A backup has gathered its files, so it is read as written.
+    pub(crate) fn in_force(path: &Path) -> Result<Self, Failure> {
+        let node = Self::as_written(path)?;
+        if node.is_backup() {
+            return Ok(node);
+        }
+        // Variables say where the next start will look, but can't move the files of a running node.
+        match node.last_run()? {
+            Some(record) if record.is_running() => Ok(node.with_variables()?.at_places_of(Some(&record))),
+            record => node.at_places_of(record.as_ref()).with_variables(),
+        }
+    }
+
+    /// Like [`in_force`](Self::in_force), but fails if the node answers although nobody uses this data. It has then been
+    /// unable to record its places, and work on these files would have no effect.
+    pub(crate) fn confirmed(path: &Path) -> Result<Self, Failure> {
+        let node = Self::in_force(path)?;
+        if node.is_backup() || node.last_run()?.is_some_and(|record| record.is_running()) {
+            return Ok(node);
+        }
+        let is_unlocked =
+            || matches!(ScratchFs::default().try_lock(&node.config.data.join("lock")), Ok(Some(_)));
+        if node.status().is_some() && is_unlocked() {
+            return Err(Failure::Unreachable(format!(
+                "the node runs, but not with the data in {}: name its own directory, or set JURAT_DATA and the other \
+                 variables to the places that 'jurat run' was given",
+                names::shown(&node.config.data)
+            )));
+        }
+        Ok(node)
+    }
+
+    /// Opens a path that may or may not be a node's directory, [as it last ran](Self::as_last_run).
     pub(crate) fn at(path: &Path) -> Option<Self> {
-        path.is_dir().then(|| Config::read(path).ok()).flatten().map(Self)
+        if path.is_dir() { Self::as_last_run(path).ok() } else { None }
+    }
+
+    /// Finds a file of a node that may be somebody else's. This shell's variables count only if it is missing otherwise.
+    pub(crate) fn locate(path: &Path, file: fn(Config) -> PathBuf) -> Result<PathBuf, Failure> {
+        let recorded = file(Self::as_last_run(path)?.config);
+        Ok(if recorded.exists() { recorded } else { file(Self::in_force(path)?.config) })
+    }
+
+    pub(crate) fn with(mut self, overrides: &Overrides) -> Result<Self, Failure> {
+        overrides.apply(&mut self.config)?;
+        Ok(self)
+    }
+
+    pub(crate) fn with_variables(self) -> Result<Self, Failure> {
+        self.with(&Overrides::of_environment()?)
+    }
+
+    fn at_places_of(mut self, record: Option<&LastRun>) -> Self {
+        if let Some(record) = record {
+            record.apply(&self.path, &mut self.config);
+        }
+        self
+    }
+
+    fn is_backup(&self) -> bool {
+        Restored::of(&self.config).is_some()
+    }
+
+    fn last_run(&self) -> Result<Option<LastRun>, Failure> {
+        // A backup that was copied over the lost node's directory has that node's record beside it.
+        if self.is_backup() {
+            return Ok(None);
+        }
+        LastRun::read(&self.path).map_err(|error| {
+            let path = names::shown(&self.path.join(layout::LAST_RUN));
+            Failure::Unreachable(format!("can't read {path}: {error}; restart the node, or remove that file"))
+        })
+    }
+
+    /// Returns the path of one of the node's files, or `None` if its setting is absent.
+    pub(crate) fn path_of(&self, file: &layout::NodeFile) -> Option<PathBuf> {
+        file.path(&self.path, &self.config)
+    }
+
+    /// Returns the node's status, unless it doesn't answer or another node has its port.
+    pub(crate) fn status(&self) -> Option<Status> {
+        let client = Client::new(&self.url(), PROBE_TIMEOUT).ok()?.alone();
+        let answer = crate::runtime().ok()?.block_on(client.get("/status")).ok()?;
+        let status: Status = serde_json::from_slice(&answer.success().ok()?).ok()?;
+        let has_our_log = match &self.config.follow {
+            Some(origin) => status.origin == *origin,
+            None => status.network == Some(self.config.read_genesis().ok()?.network().to_string()),
+        };
+        (has_our_log && status.name == self.config.name.as_str()).then_some(status)
     }
 
     pub(crate) fn url(&self) -> String {
-        local_url(&self.0)
+        local_url(&self.config)
     }
 
     /// Returns the history in a member's files.
     pub(crate) fn history(&self) -> Option<CouncilHistory> {
-        read_history(&self.0.council).or_else(|_| read_history(&self.0.genesis)).ok()
+        read_history(&self.config.council).or_else(|_| read_history(&self.config.genesis)).ok()
     }
 
     /// Returns the federation that holds the node's link key. The genesis names that of a founder, and `node` is asked
     /// for any other. A false answer gains nothing, since the key can sign for no other federation.
     pub(crate) fn federation(&self, node: Option<&str>) -> Option<String> {
         let key = self.link_key()?;
-        let founders = self.0.read_genesis().ok().and_then(|genesis| genesis.registry().ok());
+        let founders = self.config.read_genesis().ok().and_then(|genesis| genesis.registry().ok());
         let holder =
             founders.and_then(|registry| registry.key_report(&(&key).into()).federation).or_else(|| {
                 OpenRegistry::Node(Client::new(node?, TIMEOUT).ok()?).key(&key).ok()?.answer.federation
@@ -45,11 +172,11 @@ impl NodeDir {
 
     /// Returns the public link key. That of a sealed seed is looked up by name, so that no passphrase is needed.
     fn link_key(&self) -> Option<VerifyingKey> {
-        if let Ok(seed) = self.0.read_seed(None) {
+        if let Ok(seed) = self.config.read_seed(None) {
             return Some(seed.signing_key(KeyUse::Link).verifying_key());
         }
         let history = self.history()?;
-        let seats = history.seats().filter(|seat| seat.member.name == self.0.name);
+        let seats = history.seats().filter(|seat| seat.member.name == self.config.name);
         seats.last().map(|seat| *seat.member.link.key())
     }
 }

@@ -10,13 +10,16 @@ use std::{
 };
 
 use jurat_server::{
-    Config, OwnerAnswer, OwnerRequest,
+    OwnerAnswer, OwnerRequest,
     internal::{Outlook, ReaderAnswer, ReaderRequest},
     owner_socket,
 };
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{node_dir::NodeDir, output::Output},
+};
 pub(crate) use health::{health, last_contact, warnings, with_warnings};
 
 /// Maximum time of silence. A busy node sends blanks until it has the answer.
@@ -42,12 +45,8 @@ pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAn
 }
 
 /// Like [`ask_reader`], for a node whose settings differ from those in its directory.
-pub(crate) fn ask_reader_with(
-    dir: &Path,
-    config: &Config,
-    request: &ReaderRequest,
-) -> Result<ReaderAnswer, Failure> {
-    let (stream, unreachable) = request_with(dir, config, request)?;
+pub(crate) fn ask_reader_with(node: &NodeDir, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
+    let (stream, unreachable) = request_with(node, request)?;
     reader_answer_on(stream, &unreachable)
 }
 
@@ -187,16 +186,16 @@ fn request_of<R: Serialize>(
     dir: &Path,
     request: &R,
 ) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
-    request_with(dir, &Config::read(dir).map_err(Failure::unreachable)?, request)
+    request_with(&NodeDir::in_force(dir)?, request)
 }
 
 fn request_with<R: Serialize>(
-    dir: &Path,
-    config: &Config,
+    node: &NodeDir,
     request: &R,
 ) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
+    let NodeDir { path: dir, config, later } = node;
     // A follower has no socket for its owner, unless it is a guest.
-    if !jurat_server::internal::LaterSettings::read(dir).map_err(Failure::unreachable)?.guest {
+    if !later.guest {
         config.links().map_err(Failure::unreachable)?;
     }
     let socket = owner_socket(&config.data);

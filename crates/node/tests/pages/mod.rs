@@ -5,6 +5,7 @@
 
 mod commands;
 mod crates;
+mod node_files;
 
 use std::{
     fs,
@@ -20,6 +21,11 @@ fn the_reference_has_every_command_and_flag() {
 #[test]
 fn the_list_of_crates_is_that_of_the_manifests() {
     keep_current("docs/architecture.md", crates::renew);
+}
+
+#[test]
+fn the_reference_has_every_file_of_a_node() {
+    keep_current("docs/reference.md", node_files::renew);
 }
 
 fn in_repository(path: &str) -> PathBuf {

@@ -59,7 +59,7 @@ impl LaterSettings {
     ///
     /// Unused data that was created in `dir` counts too, since a first start may name another place.
     pub fn check_data(&self, dir: &Path, config: &Config) -> Result<(), RunError> {
-        crate::restored::Restored::check(config)?;
+        crate::directory::restored::Restored::check(config)?;
         let is_new = |data: &Path| is_unused(data) && data.join("format").exists();
         if !self.needs_data || !is_unused(&config.data) || is_new(&config.data) || is_new(&dir.join("data")) {
             return Ok(());
@@ -69,11 +69,6 @@ impl LaterSettings {
              Mount the volume, or see docs/recovery.md, \"A solo log\"",
             config.data.display()
         )))
-    }
-
-    /// Reads them from `node.toml` in a node's directory.
-    pub fn read(dir: &Path) -> Result<Self, ConfigError> {
-        read_both(&dir.join("node.toml")).map(|(_, later)| later)
     }
 }
 

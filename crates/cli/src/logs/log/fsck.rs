@@ -10,7 +10,7 @@ use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
-use jurat_server::{Config, Loss, internal::is_unused};
+use jurat_server::{Loss, internal::is_unused};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 
@@ -19,6 +19,7 @@ use crate::{
     Failure, names,
     shared::{
         node_data::{IF_IT_HAS_RUN, denied_access, other_owner},
+        node_dir::NodeDir,
         output::Output,
     },
 };
@@ -72,7 +73,7 @@ struct Finding {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::in_force(&arguments.dir)?.config;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     let open = |vfs: Arc<dyn Vfs>| {
         DataDir::open_existing(vfs, &config.data, genesis.network())

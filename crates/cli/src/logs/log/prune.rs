@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::{
     Failure, names,
-    shared::{log_source::LogArguments, output::Output},
+    shared::{log_source::LogArguments, node_dir::NodeDir, output::Output},
 };
 
 /// Remove the beginning of a log from a directory of tiles (C2SP tlog-tiles, "Pruning")
@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // Only the real path shows the parent of `.`, and only the typed one that of a linked `data/log`.
     let real = dir.canonicalize().unwrap_or_default();
     let is_data = |up: &Path| up.join("index.redb").exists();
-    if dir.join("node.toml").exists() || [dir.parent(), real.parent()].into_iter().flatten().any(is_data) {
+    if NodeDir::exists(dir) || [dir.parent(), real.parent()].into_iter().flatten().any(is_data) {
         let message =
             "a node needs its whole log: to publish less of it, set http.minimum_index in its node.toml";
         return Err(Failure::Usage(message.into()));

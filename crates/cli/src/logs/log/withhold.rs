@@ -10,7 +10,7 @@ use jurat_log::{
     LeafIndex,
     internal::{Erasure, MAX_REASON_BYTES, is_reason},
 };
-use jurat_server::{Config, internal::Withheld};
+use jurat_server::internal::{Withheld, layout};
 use serde::Serialize;
 
 use crate::{
@@ -18,6 +18,7 @@ use crate::{
     shared::{
         files,
         log_source::{LogArguments, redactions::warn_of_tile_readers},
+        node_dir::NodeDir,
         output::Output,
     },
 };
@@ -61,7 +62,7 @@ fn reason(text: &str) -> Result<String, String> {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, index, reason, undo } = arguments;
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::confirmed(dir)?.config;
     let path = Withheld::path(&config);
     // A restored node must withhold an entry before it has copied it, or it would serve it for a moment.
     if !undo && !config.data.join("log").exists() {
@@ -71,7 +72,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     // Two commands at once must not lose one of their changes.
-    let lock = File::create(path.with_extension("lock")).and_then(|file| file.lock().map(|()| file));
+    let lock = File::create(layout::WITHHELD_LOCK.path(&config)).and_then(|file| file.lock().map(|()| file));
     let _lock =
         lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
     let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;

@@ -8,10 +8,7 @@ use std::{
 use data_encoding::BASE64;
 use jurat_exchange::internal::{Attachment, FileState};
 use jurat_member::MAX_MESSAGE_BYTES;
-use jurat_server::{
-    Config,
-    internal::{FileContent, HeldFile, files_dir},
-};
+use jurat_server::internal::{FileContent, HeldFile, files_dir};
 use zeroize::Zeroizing;
 
 use crate::{
@@ -20,7 +17,7 @@ use crate::{
         saved_files::{is_text_with_zeros, save_in},
         text::{is_file, short_id, shown_content, shown_text},
     },
-    shared::output::Output,
+    shared::{node_dir::NodeDir, output::Output},
 };
 
 /// Received content.
@@ -53,7 +50,7 @@ impl Received {
             }
             FileState::Lost => Ok(Self::Lost),
             FileState::Whole => {
-                let data = Config::read(dir).map_err(Failure::unreachable)?.data;
+                let data = NodeDir::in_force(dir)?.config.data;
                 Self::sealed(files_dir(&data).join(attachment.id.to_string()), attachment)
             }
         }

@@ -5,36 +5,46 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_server::{Config, internal::Withheld};
+use jurat_server::{
+    Config,
+    internal::{
+        Withheld,
+        layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
+    },
+};
 use zeroize::Zeroizing;
 
-use crate::{Failure, names, shared::files};
+use crate::{
+    Failure, names,
+    shared::{files, node_dir::NodeDir},
+};
 
-/// The files of a mirror that its sources can't supply.
-const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "forks"];
 /// Maximum size of a copied file, in bytes.
 pub(super) const MAX_FILE_BYTES: usize = 64 << 20;
 
-/// Copies the witness's records, the policies and the mirrors' settings to the places that another configuration names.
-/// It replaces no file.
-pub(crate) fn carry_over(from: &Config, to: &Config) -> Result<(), Failure> {
-    let optional = |config: &Config| {
-        let bucket_keys = config.publish.as_ref().and_then(|publish| publish.keys.clone());
-        [config.http.checkpoint_policy.clone(), config.outgoing.roots.clone(), bucket_keys]
-    };
-    for (source, target) in optional(from).into_iter().zip(optional(to)) {
-        if let (Some(source), Some(target)) = (source, target) {
-            copy(&source, &target)?;
+/// Copies a node's files as one column of their table says. Returns the number of withheld entries that were new.
+pub(crate) fn carry_over(
+    from: &NodeDir,
+    to: &NodeDir,
+    column: fn(&NodeFile) -> Transfer,
+) -> Result<usize, Failure> {
+    let mut withheld = 0;
+    for file in FILES {
+        let (Some(source), Some(target)) = (from.path_of(file), to.path_of(file)) else { continue };
+        match column(file) {
+            Transfer::No | Transfer::Adapted => {}
+            Transfer::Whole => copy(&source, &target)?,
+            Transfer::Merged => withheld += add_withheld(&from.config, &to.config)?,
+            Transfer::MirrorSettings => {
+                for log in names_in(&source)? {
+                    for name in MIRROR_SETTINGS {
+                        copy(&source.join(&log).join(name), &target.join(&log).join(name))?;
+                    }
+                }
+            }
         }
     }
-    copy(&from.council.with_file_name("policy"), &to.council.with_file_name("policy"))?;
-    copy(&from.witness, &to.witness)?;
-    for log in names_in(&from.mirrors)? {
-        for name in MIRROR_SETTINGS {
-            copy(&from.mirrors.join(&log).join(name), &to.mirrors.join(&log).join(name))?;
-        }
-    }
-    Ok(())
+    Ok(withheld)
 }
 
 /// Adds one node's withheld entries to another's. Returns the number of those that were new.
@@ -56,7 +66,7 @@ pub(super) fn read_withheld(config: &Config) -> Result<Withheld, Failure> {
 }
 
 /// Copies a file or a folder, if it exists. The node replaces each of its files at once, so every copy is whole.
-pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
+fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     if from.is_dir() {
         return names_in(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name)));
     }

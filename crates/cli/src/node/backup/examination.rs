@@ -7,15 +7,16 @@ use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, Restored},
+    internal::{BatchFile, Restored, layout::BACKUP_LOG},
 };
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
-use super::{HAS_TILES, Interruption, KeyText, TILES, copying::read_withheld, has_line};
+use super::{HAS_TILES, Interruption, KeyText, copying::read_withheld, has_line};
 use crate::{
     Failure,
     shared::{
         log_source::LogArguments,
+        node_dir::NodeDir,
         remains::{Remains, kept_history},
     },
 };
@@ -75,7 +76,7 @@ pub(crate) fn examine(
     passphrase: Option<&[u8]>,
     interruption: Option<&Interruption>,
 ) -> Result<Examined, Failure> {
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::as_written(dir)?.config;
     let text = KeyText::read(&config.key)?;
     let link = text.seed(passphrase)?.map(|seed| seed.signing_key(KeyUse::Link).verifying_key());
     let key = match link {
@@ -108,12 +109,14 @@ pub(crate) fn examine(
         examined.lacks_seat = seat.is_none_or(|seat| seat.left.is_some());
     }
     if history.council().size() == 1 {
-        if !dir.join(TILES).exists() && Restored::of(&config).is_some_and(|mark| has_line(&mark, HAS_TILES)) {
+        if !dir.join(BACKUP_LOG).exists()
+            && Restored::of(&config).is_some_and(|mark| has_line(&mark, HAS_TILES))
+        {
             return Err(Failure::Unreachable(format!(
-                "the folder {TILES} with the log's entries is missing"
+                "the folder {BACKUP_LOG} with the log's entries is missing"
             )));
         }
-        examined.log = Some(check_log(&dir.join(TILES), &history, interruption)?);
+        examined.log = Some(check_log(&dir.join(BACKUP_LOG), &history, interruption)?);
     }
     Ok(examined)
 }

@@ -5,10 +5,12 @@ use std::{fs, path::Path};
 use jurat_api::internal::counts;
 use jurat_server::{
     Config,
-    internal::{Restored, Withheld},
+    internal::{
+        Restored, Withheld,
+        layout::{LAST_RUN, VARIABLES},
+    },
 };
 
-use super::VARIABLES;
 use crate::{
     Failure, names,
     shared::{files, output::Output},
@@ -55,7 +57,12 @@ pub(crate) fn since_backup(backup: &Path, config: &Config, node: &Path) -> Vec<S
 }
 
 /// Lets the node start.
-pub(crate) fn accept(restored: &Restored) -> Result<(), Failure> {
+pub(crate) fn accept(restored: &Restored, dir: &Path) -> Result<(), Failure> {
+    // The lost node's record would lead commands away from the restored files.
+    let record = dir.join(LAST_RUN);
+    if record.exists() {
+        fs::remove_file(&record).map_err(|error| files::unwritable(&record, &error))?;
+    }
     fs::remove_file(&restored.mark).map_err(|error| files::unwritable(&restored.mark, &error))?;
     files::sync_directory_of(&restored.mark)
 }

@@ -1,28 +1,22 @@
 //! The copy of a solo log, which no other member has: its tiles, and the batches that they lack.
 
-use std::{fs::File, io::BufWriter, path::Path, sync::Arc, time::Duration};
+use std::{fs::File, io::BufWriter, path::Path, sync::Arc};
 
 use jurat_crypto::NetworkId;
-use jurat_server::{
-    Config, Status,
-    internal::{BatchFile, DiskSpace, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches},
+use jurat_server::internal::{
+    BatchFile, DiskSpace, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches,
 };
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
 
 use super::Interruption;
 use crate::{
     Failure, names,
-    node::status,
-    shared::{client::Client, files, log_source::LogArguments, node_dir::local_url, output::Output, owner},
+    shared::{files, log_source::LogArguments, node_dir::NodeDir, output::Output, owner},
 };
-
-/// Time limit for the status of a node, which may be stopped.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A solo log that is being backed up.
 pub(super) struct SoloLog<'a> {
-    pub(super) dir: &'a Path,
-    pub(super) config: &'a Config,
+    pub(super) node: &'a NodeDir,
     pub(super) network: NetworkId,
     pub(super) interruption: &'a Interruption,
 }
@@ -30,16 +24,14 @@ pub(super) struct SoloLog<'a> {
 impl SoloLog<'_> {
     /// Copies the log, with every entry for which the running node has given a receipt.
     pub(super) fn copy(&self, tiles: &Path, output: Output) -> Result<(), Failure> {
-        let data = &self.config.data;
+        let data = &self.node.config.data;
         if !data.join("format").exists() {
             let data = names::shown(data);
             return Err(Failure::Unreachable(format!(
                 "there is no log in {data}: node.toml or JURAT_DATA must name the node's data"
             )));
         }
-        if self.open_if_stopped()?.is_some() {
-            self.refuse_abandoned_data()?;
-        } else {
+        if self.open_if_stopped()?.is_none() {
             self.await_stored()?;
         }
         if !data.join("log/checkpoint").exists() {
@@ -68,45 +60,26 @@ impl SoloLog<'_> {
 
     /// Opens the data without changing it, unless a node is using it.
     fn open_if_stopped(&self) -> Result<Option<DataDir>, Failure> {
-        match DataDir::open_existing(Arc::new(ScratchFs::default()), &self.config.data, self.network) {
+        match DataDir::open_existing(Arc::new(ScratchFs::default()), &self.node.config.data, self.network) {
             Err(DataDirError::InUse { .. }) => Ok(None),
             opened => opened.map_err(Failure::unreachable),
         }
     }
 
-    /// Returns the node's status, unless it doesn't answer.
-    fn status(&self) -> Result<Option<Status>, Failure> {
-        let client = Client::new(&local_url(self.config), PROBE_TIMEOUT)?.alone();
-        let status = crate::runtime()?.block_on(status::fetch(&client)).ok();
-        Ok(status.filter(|status| status.network == Some(self.network.to_string())))
-    }
-
     /// Waits until the tiles have the entries that the node has certified so far. If they don't come, an older backup is
     /// better than none.
     fn await_stored(&self) -> Result<(), Failure> {
-        let certified = self.status()?.map_or(0, |status| status.certified_size);
-        LogArguments::latest_of(self.config.data.join("log"))
+        let certified = self.node.status().map_or(0, |status| status.certified_size);
+        LogArguments::latest_of(self.node.config.data.join("log"))
             .await_size(certified, || self.interruption.check())
-    }
-
-    /// Fails if the node answers although nobody uses this data. It then has other data, from a flag or a variable.
-    fn refuse_abandoned_data(&self) -> Result<(), Failure> {
-        if self.status()?.is_some() && self.open_if_stopped()?.is_some() {
-            return Err(Failure::Unreachable(format!(
-                "the node runs, but not with the data in {}: set JURAT_DATA to the place that 'jurat run' was given",
-                names::shown(&self.config.data)
-            )));
-        }
-        Ok(())
     }
 
     fn copy_batches(&self, to: &BatchFile, size: u64) -> Result<(), Failure> {
         let Some(data) = self.open_if_stopped()? else {
-            let ask =
-                |from| match owner::ask_reader_with(self.dir, self.config, &ReaderRequest::Batches(from))? {
-                    ReaderAnswer::Batches(batches) => Ok(batches),
-                    _ => Err(owner::other_answer()),
-                };
+            let ask = |from| match owner::ask_reader_with(self.node, &ReaderRequest::Batches(from))? {
+                ReaderAnswer::Batches(batches) => Ok(batches),
+                _ => Err(owner::other_answer()),
+            };
             return self.write_batches(to, size, ask);
         };
         LogStore::check_index(data.path()).map_err(Failure::unreachable)?;

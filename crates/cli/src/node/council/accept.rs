@@ -2,24 +2,29 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     path::{Path, PathBuf},
 };
 
 use clap::Args;
 use jurat_member::{Genesis, MAX_HISTORY_BYTES, Member};
-use jurat_server::Config;
+use jurat_server::{Config, internal::layout};
 use serde::Serialize;
 
 use super::{
     agreement::Agreement,
     former_data::DataMoves,
     member_file::{self, Expiry, MemberFile},
-    node_files::{genesis_json, with_addresses},
+    node_files::genesis_json,
 };
 use crate::{
     Failure, names,
-    shared::{files, history::TypedNetwork, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{
+        files,
+        history::TypedNetwork,
+        keys::passphrase::PassphraseArguments,
+        node_dir::{NodeDir, Settings},
+        output::Output,
+    },
 };
 
 /// Check the genesis of a council that you are founding, and complete your node's directory with it
@@ -63,7 +68,7 @@ struct Accepted {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::in_force(&arguments.dir)?.config;
     config.links().map_err(Failure::unreachable)?;
     let genesis = read_genesis(&arguments.genesis)?;
     if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
@@ -176,12 +181,11 @@ fn complete(
     let urls = genesis.members().iter().filter_map(url).map(|member| member.http.to_string());
     let policy =
         genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::False(error.to_string()))?;
-    let path = dir.join("node.toml");
-    let toml = fs::read_to_string(&path)
-        .map_err(|error| Failure::Unreachable(format!("can't read {}: {error}", names::shown(&path))))?;
+    let mut settings = Settings::read(dir)?;
+    settings.set_addresses(&others)?;
     files::write_whole(&config.genesis, genesis_json(genesis)?.as_bytes())?;
-    files::write_whole(&path, with_addresses(&toml, &others).as_bytes())?;
-    let path = dir.join("policy");
+    settings.write(dir)?;
+    let path = layout::POLICY.path(config);
     files::write_whole(&path, policy.to_string().as_bytes())?;
     Ok(path)
 }

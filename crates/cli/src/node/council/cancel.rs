@@ -7,13 +7,19 @@ use std::{
 
 use clap::Args;
 use jurat_log::UnixMillis;
-use jurat_server::{Config, internal::CallOff, unix_millis};
+use jurat_server::{internal::CallOff, unix_millis};
 use serde::Serialize;
 
 use crate::{
     Failure, names,
     node::status,
-    shared::{client::Client, files, node_dir::local_url, output::Output, remains::kept_history},
+    shared::{
+        client::Client,
+        files,
+        node_dir::{NodeDir, local_url},
+        output::Output,
+        remains::kept_history,
+    },
 };
 
 /// Time within which a running node must drop the invitation.
@@ -37,7 +43,7 @@ struct Cancelled {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::in_force(&arguments.dir)?.config;
     let history = kept_history(&config)?;
     if history.council().size() > 1 {
         return Err(too_late());

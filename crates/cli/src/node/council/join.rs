@@ -11,7 +11,7 @@ use jurat_api::internal::counts;
 use jurat_client::{internal::is_url, url::check_peer};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer, Seat};
-use jurat_server::{Config, internal::predecessor_of};
+use jurat_server::internal::predecessor_of;
 use serde::Serialize;
 
 use super::{
@@ -24,7 +24,7 @@ use crate::{
     Failure, names,
     registry::operation::client_of,
     shared::{
-        files, history::read_history, keys::passphrase::PassphraseArguments, node_dir::local_url,
+        files, history::read_history, keys::passphrase::PassphraseArguments, node_dir::NodeDir,
         output::Output,
     },
 };
@@ -105,7 +105,7 @@ pub(super) fn request(
     let name = MemberName::new(arguments.name.clone()).map_err(|error| usage(&error))?;
     let history = read_history(&arguments.council)?;
     let path = arguments.dir.join(format!("{name}.change"));
-    let again = arguments.dir.join("node.toml").exists();
+    let again = NodeDir::exists(&arguments.dir);
     let known_seed = again.then(|| own_seed(arguments, &name, &history, output)).transpose()?;
     if let Some((_, given)) = replaces
         && let Some(seed) = &known_seed
@@ -162,7 +162,7 @@ pub(super) fn request(
     invitation::check_request(&change, &history).map_err(|refusal| Failure::False(refusal.to_string()))?;
     if again {
         // The owner may have chosen other listeners, behind a router or a proxy.
-        let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+        let config = NodeDir::as_last_run(&arguments.dir)?.config;
         let listens = (config.http.listen, config.links().map_err(Failure::unreachable)?.listen);
         let file = names::shown(&arguments.dir.join("node.toml"));
         if listens != (http_listen, peer_listen) {
@@ -178,7 +178,7 @@ pub(super) fn request(
         let config = node_toml(&name, http_listen, peer_listen, &addresses);
         make(arguments, &name, &seed, &history, &config)?;
     }
-    files::write_whole(&arguments.dir.join("council.json"), history.to_json().as_bytes())?;
+    files::write_whole(&NodeDir::as_written(&arguments.dir)?.config.council, history.to_json().as_bytes())?;
     change_file::write_request(&path, &history, &change, output)?;
     change_file::warn_of_older_readers(&change, &history, output);
     let progress =
@@ -228,9 +228,9 @@ fn take_over(
     history: &CouncilHistory,
     output: Output,
 ) -> Result<Progress, Failure> {
-    let url = match Config::read(Path::new(&arguments.council)) {
-        Ok(member) => Some(local_url(&member)),
-        Err(_) => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
+    let url = match NodeDir::at(Path::new(&arguments.council)) {
+        Some(member) => Some(member.url()),
+        None => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
     };
     let node = client_of(url.as_deref())?;
     let NewcomerArguments { dir, passphrase, .. } = arguments;
@@ -256,8 +256,8 @@ fn addresses<'a>(
     history: &'a CouncilHistory,
 ) -> Result<BTreeMap<&'a str, String>, Failure> {
     let mut known: BTreeMap<String, String> = BTreeMap::new();
-    if Path::new(&arguments.council).join("node.toml").exists() {
-        let member = Config::read(Path::new(&arguments.council)).map_err(Failure::unreachable)?;
+    if NodeDir::exists(Path::new(&arguments.council)) {
+        let member = NodeDir::as_last_run(Path::new(&arguments.council))?.config;
         if let Some(links) = member.peer {
             known.extend(links.addresses);
             known.insert(member.name.to_string(), links.listen.to_string());
@@ -283,7 +283,7 @@ fn own_seed(
     output: Output,
 ) -> Result<Seed, Failure> {
     let dir = &arguments.dir;
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::as_last_run(dir)?.config;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     if config.name != *name || genesis != *history.genesis() {
         let dir = names::shown(dir);

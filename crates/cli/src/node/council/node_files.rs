@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
     sync::Arc,
@@ -11,20 +10,21 @@ use std::{
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_member::{Genesis, HttpUrl, MemberName};
-use jurat_server::{Config, internal::LaterSettings};
+use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
 use zeroize::Zeroizing;
 
 use crate::{
     Failure, names,
-    shared::{files, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{
+        keys::passphrase::PassphraseArguments,
+        node_dir::{NodeDir, Settings},
+        output::Output,
+    },
 };
 
 /// The address at which a node serves HTTP for a reverse proxy.
 const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
-
-/// The heading of the other members' addresses.
-const ADDRESSES: &str = "[peer.addresses]";
 
 pub(super) fn new_seed() -> Result<Seed, Failure> {
     let mut bytes = Zeroizing::new([0; 32]);
@@ -65,19 +65,17 @@ pub(super) fn reuse_seed(
 /// Creates the data directory of a new solo log, and makes the node refuse to start without it.
 pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Failure> {
     let [member] = genesis.members() else { return Ok(()) };
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let NodeDir { config, later, .. } = NodeDir::as_written(dir)?;
     DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
         .map_err(Failure::unreachable)?;
-    if LaterSettings::read(dir).map_err(Failure::unreachable)?.needs_data {
+    if later.needs_data {
         return Ok(());
     }
 
-    let path = dir.join("node.toml");
-    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
-    let setting =
-        "# A solo log that starts without its data would sign a second history.\nneeds_data = true\n\n";
-    let start = text.find("# The node's name").unwrap_or(0);
-    files::write_whole(&path, [&text[..start], setting, &text[start..]].concat().as_bytes())
+    let mut settings = Settings::read(dir)?;
+    settings.set("needs_data", true)?;
+    settings.explain("needs_data", "A solo log that starts without its data would sign a second history.");
+    settings.write(dir)
 }
 
 pub(super) fn genesis_json(genesis: &Genesis) -> Result<String, Failure> {
@@ -112,7 +110,8 @@ pub(super) fn node_toml(
     peer: SocketAddr,
     others: &BTreeMap<&str, String>,
 ) -> String {
-    let addresses = address_lines(others);
+    let addresses: String =
+        others.iter().map(|(name, address)| format!("\"{name}\" = \"{address}\"\n")).collect();
     format!(
         "# Configuration of a Jurat node. All keys but the name can also be set by a flag of\n\
          # 'jurat run' or by an environment variable; 'jurat run --help' lists them.\n\
@@ -141,7 +140,7 @@ pub(super) fn node_toml(
          listen = \"{peer}\"\n\
          \n\
          # Where this node reaches the other members: host:port.\n\
-         {ADDRESSES}\n\
+         [peer.addresses]\n\
          {addresses}\
          \n\
          [log]\n\
@@ -153,53 +152,10 @@ pub(super) fn node_toml(
 
 /// Changes the configuration of a prepared node so that it listens at its new addresses.
 pub(super) fn move_listeners(dir: &Path, http: SocketAddr, peer: SocketAddr) -> Result<(), Failure> {
-    let (config, path) = (Config::read(dir).map_err(Failure::unreachable)?, dir.join("node.toml"));
-    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
-    let line = |address: SocketAddr| format!("listen = \"{address}\"");
-    let moves = [(Some(config.http.listen), http), (config.peer.map(|peer| peer.listen), peer)];
-    // Search from the end: both may have had one address.
-    let (mut moved, mut end) = (text.clone(), text.len());
-    for (old, new) in moves.into_iter().rev() {
-        let at = old.and_then(|old| Some((moved[..end].rfind(&line(old))?, line(old).len())));
-        let Some((start, length)) = at else {
-            return Err(Failure::Usage(format!(
-                "can't change where the node listens: write {} into {}, and call this again",
-                line(new),
-                names::shown(&path)
-            )));
-        };
-        moved.replace_range(start..start + length, &line(new));
-        end = start;
-    }
-    if moved == text { Ok(()) } else { files::write_whole(&path, moved.as_bytes()) }
-}
-
-fn address_lines(others: &BTreeMap<&str, String>) -> String {
-    others.iter().map(|(name, address)| format!("\"{name}\" = \"{address}\"\n")).collect()
-}
-
-/// Replaces the addresses of the other members in a configuration. Everything else stays as its owner left it.
-pub(super) fn with_addresses(config: &str, others: &BTreeMap<&str, String>) -> String {
-    let mut completed = String::new();
-    let (mut in_table, mut is_there) = (false, false);
-    for line in config.lines() {
-        let bare = line.split('#').next().unwrap_or(line).replace([' ', '\t'], "");
-        if bare.starts_with('[') {
-            in_table = bare == ADDRESSES;
-        }
-        let is_address = in_table && bare.contains('=');
-        if !is_address {
-            completed += &format!("{line}\n");
-        }
-        if bare == ADDRESSES {
-            completed += &address_lines(others);
-            is_there = true;
-        }
-    }
-    if !is_there {
-        completed += &format!("\n{ADDRESSES}\n{}", address_lines(others));
-    }
-    completed
+    let mut settings = Settings::read(dir)?;
+    settings.set("http.listen", http.to_string())?;
+    settings.set("peer.listen", peer.to_string())?;
+    settings.write(dir)
 }
 
 #[cfg(test)]
@@ -231,14 +187,13 @@ mod tests {
         let name = MemberName::new("press").unwrap();
         let fresh = node_toml(&name, BEHIND_PROXY, BEHIND_PROXY, &BTreeMap::new());
         let edited = fresh.replace("\"info\"", "\"debug\"");
-        let completed = with_addresses(&edited, &others(1));
-        let whole = node_toml(&name, BEHIND_PROXY, BEHIND_PROXY, &others(1)).replace("\"info\"", "\"debug\"");
-        assert_eq!(completed, whole);
-        assert_eq!(with_addresses(&with_addresses(&edited, &others(2)), &others(1)), whole);
-        let bare = "name = \"press\"\n";
-        assert_eq!(
-            with_addresses(bare, &others(1)),
-            format!("{bare}\n{ADDRESSES}\n\"lab\" = \"lab.example:1\"\n")
-        );
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("node.toml"), edited).unwrap();
+        let mut settings = Settings::read(dir.path()).unwrap();
+        for port in [1, 2] {
+            settings.set_addresses(&others(port)).unwrap();
+            let whole = node_toml(&name, BEHIND_PROXY, BEHIND_PROXY, &others(port));
+            assert_eq!(settings.to_string(), whole.replace("\"info\"", "\"debug\""));
+        }
     }
 }

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     Failure, names,
-    shared::{files, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 const DAY: u64 = 24 * 60 * 60;
@@ -89,7 +89,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let until = unix_millis() / 1000 + arguments.days * DAY;
     let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
 
-    let again = arguments.dir.join("node.toml").exists();
+    let again = NodeDir::exists(&arguments.dir);
     let seed = if again { own_seed(arguments, &name, output)? } else { new_seed()? };
     let founder = Founder::of_seed(name.clone(), peer, http, origin.clone(), until, &seed);
     let member = founder.member().map_err(|error| usage(&error))?;
@@ -116,14 +116,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         http: described.http.to_string(),
         expires: rfc3339_seconds(until.value()),
     };
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::as_last_run(&arguments.dir)?.config;
     output.result(&prepared, || describe(&prepared, &config));
     Ok(())
 }
 
 /// Returns the seed of a directory that was prepared before.
 fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<Seed, Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::as_last_run(&arguments.dir)?.config;
     let dir = names::shown(&arguments.dir);
     if config.name != *name || config.follow.is_some() {
         return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));

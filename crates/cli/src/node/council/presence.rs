@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use jurat_log::internal::member_urls;
 use jurat_member::CouncilHistory;
-use jurat_server::{Config, Status};
+use jurat_server::{Config, Status, internal::layout};
 use tokio::{task::JoinSet, time::sleep};
 
 use crate::{
@@ -32,7 +32,7 @@ pub(super) fn seen_by(
     urls.insert(local_url(config));
     let seats = history.members_of(history.epoch());
     urls.extend(seats.filter_map(|seat| seat.http.as_ref().map(ToString::to_string)));
-    if let Ok(policy) = files::read_policy(&config.council.with_file_name("policy")) {
+    if let Ok(policy) = files::read_policy(&layout::POLICY.path(config)) {
         urls.extend(member_urls(&policy, history.genesis().origin()));
     }
 

@@ -10,20 +10,21 @@ use jurat_api::internal::counts;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
-    internal::{BatchFile, Restored, Salvage},
+    internal::{BatchFile, Restored, Salvage, layout},
 };
 use serde::Serialize;
 
 use super::{leave, presence};
 use crate::{
     Failure, names,
-    node::backup::{self, losses},
+    node::backup::losses,
     shared::{
         confirmation::confirm,
         files,
         history::read_history,
         keys::passphrase::PassphraseArguments,
         node_data::denied_access,
+        node_dir::NodeDir,
         output::Output,
         remains::{Remains, describe_rejoin, kept_history},
     },
@@ -83,7 +84,9 @@ struct Prepared {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let node = NodeDir::in_force(&arguments.dir)?;
+    warn_of_other_places(&node, output);
+    let config = node.config;
     if let Some(obstacle) = denied_access(&config) {
         return Err(Failure::Unreachable(obstacle));
     }
@@ -91,7 +94,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(restored) = &restored {
         losses::tell(restored, &arguments.dir, &config, output)?;
         if config.follow.is_some() {
-            return resume_follower(restored, &config, output);
+            return resume_follower(restored, &arguments.dir, &config, output);
         }
     }
 
@@ -103,9 +106,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if !arguments.evict {
         check_stopped(arguments, &config, &history, output)?;
     }
-    warn_of_other_data(&arguments.dir, &config, output);
     let mut remains = Remains::open(&arguments.reach, &history)?;
-    let tiles = Some(arguments.dir.join(backup::TILES)).filter(|tiles| restored.is_some() && tiles.exists());
+    let tiles =
+        Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
     let is_solo = history.council().size() == 1;
     if is_solo {
         output.complain(
@@ -139,7 +142,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let prepared =
         prepare(&config, &files, &history, lost, &mut remains, output).map_err(Failure::unreachable)?;
-    restored.as_ref().map_or(Ok(()), losses::accept)?;
+    restored.as_ref().map_or(Ok(()), |restored| losses::accept(restored, &arguments.dir))?;
     if let Some(tiles) = tiles {
         // The log has these entries again, and later erasures would not reach this copy.
         std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
@@ -168,21 +171,27 @@ fn check_stopped(
     )))
 }
 
-/// Warns if the node would start with other data than that which this command prepares.
-fn warn_of_other_data(dir: &Path, config: &Config, output: Output) {
-    if crate::node::run::config_in_environment(dir).is_ok_and(|running| running.data != config.data) {
-        output.complain(&format!(
-            "warning: this prepares {}, as node.toml says, and not JURAT_DATA: start the node without that variable",
-            names::shown(&config.data)
-        ));
+/// Warns if the node would start with other files than those which this command prepares, as a restored one may.
+fn warn_of_other_places(node: &NodeDir, output: Output) {
+    let Ok(started) = node.clone().with_variables() else { return };
+    for (setting, file) in layout::named_files() {
+        if let Some(prepared) = node.path_of(file)
+            && started.path_of(file).as_ref() != Some(&prepared)
+        {
+            output.complain(&format!(
+                "warning: this prepares {}, as node.toml says, and not JURAT_{}: start the node without that variable",
+                names::shown(&prepared),
+                setting.key().replace('.', "_").to_uppercase()
+            ));
+        }
     }
 }
 
 /// Lets a restored follower start. It has no vote, and copies the log by itself.
-fn resume_follower(restored: &Restored, config: &Config, output: Output) -> Result<(), Failure> {
+fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
-    losses::accept(restored)?;
+    losses::accept(restored, dir)?;
     output.result(&Prepared { name: config.name.to_string(), ..Prepared::default() }, || act.clone());
     Ok(())
 }

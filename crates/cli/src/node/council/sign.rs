@@ -5,13 +5,14 @@ use std::{ffi::OsString, path::PathBuf};
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::SecretKey;
-use jurat_server::Config;
 use serde::Serialize;
 
 use super::{change_file, invitation};
 use crate::{
     Failure, names,
-    shared::{history::read_history, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{
+        history::read_history, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output,
+    },
 };
 
 /// Sign a change of the council as one of its members
@@ -56,7 +57,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::Usage("name the member's directory".into()));
     };
     let paths = [std::slice::from_ref(&arguments.change), further].concat();
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let config = NodeDir::in_force(dir)?.config;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     let history = read_history(arguments.council.as_deref().unwrap_or(dir.as_os_str()))?;
     if *history.genesis() != genesis {

@@ -16,7 +16,9 @@ use jurat_server::{Config, internal::Succession};
 
 use crate::{
     Failure, names,
-    shared::{client::Client, files, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{
+        client::Client, files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output,
+    },
 };
 
 const PENDING: &str = "This node lacks the withheld list, the witness's records and the settings of the node that it \
@@ -73,7 +75,7 @@ pub(super) struct Progress {
 impl Successor<'_> {
     /// Takes over as much as the given keys and directory allow, if both nodes belong to one organisation.
     pub(super) fn take_over(&self) -> Result<Progress, Failure> {
-        let config = Config::read(self.dir).map_err(Failure::unreachable)?;
+        let config = NodeDir::as_last_run(self.dir)?.config;
         let marks = Succession::of(&config);
         if !marks.has_begun() {
             if config.name != self.former.member.name && !self.given.is_given() {
@@ -137,7 +139,7 @@ pub(super) fn continue_after(
     let MembershipChange::Replace { leave, join } = change.change() else { return };
     let Some(former) = history.seat(*leave) else { return };
     let successor_in = |dir| {
-        let config = Config::read(dir).ok()?;
+        let config = NodeDir::at(dir)?.config;
         (config.name == join.name && Succession::of(&config).has_begun()).then_some((dir, config))
     };
     let Some((dir, config)) = paths.iter().map(|path| files::directory_of(path)).find_map(successor_in)

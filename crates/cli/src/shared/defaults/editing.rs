@@ -1,27 +1,32 @@
 //! Changes to the user's file that keep its comments and its other settings.
 
-use std::{collections::BTreeMap, fmt, mem, path::Path};
+use std::{fmt, path::Path};
 
 use jurat_client::internal::without_passwords;
-use serde::Deserialize;
-use toml::{Spanned, Value};
+use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value};
 
 use super::{
     Defaults, pin,
     places::{self, Readers},
 };
-use crate::{Failure, names, shared::files};
+use crate::{
+    Failure, names,
+    shared::{
+        files,
+        toml_values::{self, text},
+    },
+};
 
-const LOG_HEADER: &str = "[[log]]";
+/// The key of the tables with the further logs.
+const LOGS: &str = "log";
+/// The space before an item of a list.
+const OWN_LINE: &str = "\n    ";
 
-/// The text of `config.toml`: its top with the default log, and then one section for each other log.
-pub(crate) struct ConfigText(Vec<Section>);
-
-/// Settings without tables, below a header.
-#[derive(Default)]
-struct Section {
-    header: String,
-    body: String,
+/// The text of `config.toml`: its top with the default log, and then one table for each other log.
+pub(crate) struct ConfigText {
+    /// The comments at the start, which stay there whichever key comes first.
+    heading: String,
+    document: DocumentMut,
 }
 
 /// A list of trusted signers.
@@ -29,14 +34,6 @@ struct Section {
 pub(crate) enum List {
     Keys,
     Federations,
-}
-
-/// The items of a section's lists, with their places in its text.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Items {
-    trusted_keys: Vec<Spanned<String>>,
-    trusted_federations: Vec<Spanned<String>>,
 }
 
 impl List {
@@ -51,24 +48,23 @@ impl List {
 impl ConfigText {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text = files::read_text(path, super::MAX_BYTES, "configuration")?;
-        Ok(Self::of(&String::from_utf8_lossy(&text)))
+        let text = String::from_utf8_lossy(&text);
+        // This explains a mistake without repeating a value, which may be a secret.
+        Defaults::parse(&text, path)?;
+        Self::of(&text)
     }
 
     pub(crate) fn new() -> Self {
-        Self::of("# Defaults of the jurat command. 'jurat use' shows them, and you can edit them here.\n")
+        let heading =
+            "# Defaults of the jurat command. 'jurat use' shows them, and you can edit them here.\n";
+        Self { heading: heading.into(), document: DocumentMut::new() }
     }
 
-    fn of(text: &str) -> Self {
-        let (mut sections, mut last) = (Vec::new(), Section::default());
-        for line in text.split_inclusive('\n') {
-            if line.trim_start().starts_with("[[") {
-                sections.push(mem::replace(&mut last, Section { header: line.into(), body: String::new() }));
-            } else {
-                last.body += line;
-            }
-        }
-        sections.push(last);
-        Self(sections)
+    fn of(text: &str) -> Result<Self, Failure> {
+        let is_comment = |line: &&str| line.trim().is_empty() || line.trim_start().starts_with('#');
+        let heading: String = text.split_inclusive('\n').take_while(is_comment).collect();
+        let document = text[heading.len()..].parse::<DocumentMut>();
+        Ok(Self { heading, document: document.map_err(|error| Failure::Usage(error.message().into()))? })
     }
 
     /// Returns the settings that this text has in the file at a path.
@@ -76,13 +72,13 @@ impl ConfigText {
         Defaults::parse(&self.to_string(), path)
     }
 
-    /// Like [`parse`](Self::parse), but refuses a text in which the logs' places are not those of its sections.
+    /// Like [`parse`](Self::parse), but refuses a text whose further logs are inline tables.
     pub(crate) fn parse_to_edit(&self, path: &Path) -> Result<Defaults, Failure> {
         let defaults = self.parse(path)?;
-        if defaults.pins.len() != self.0.len() {
+        if self.document.get(LOGS).is_some_and(Item::is_value) && defaults.pins.len() > 1 {
             let shown = names::shown(path);
             return Err(Failure::Usage(format!(
-                "{shown} can't be edited: write each further log below {LOG_HEADER}"
+                "{shown} can't be edited: write each further log below [[{LOGS}]]"
             )));
         }
         Ok(defaults)
@@ -90,81 +86,86 @@ impl ConfigText {
 
     /// Sets a key at the top of the file.
     pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<(), Failure> {
-        let (top, setting) = (&mut self.0[0], format!("{key} = {}", quoted(value)));
-        match top.find(key)? {
-            Some((name, old)) => top.body.replace_range(name.span().start..old.span().end, &setting),
-            None => top.append(&setting),
-        }
+        toml_values::set(self.log(0)?, key, value.into());
         Ok(())
     }
 
     /// Adds an item to a list of the default log that lacks it, on a line of its own.
     pub(crate) fn add(&mut self, list: List, item: &str) -> Result<(), Failure> {
-        let (top, line) = (&mut self.0[0], format!("\n    {},", quoted(item)));
-        match top.find(list.key())? {
-            Some((_, items)) => {
-                if items.get_ref().as_array().is_some_and(|items| !items.contains(&item.into())) {
-                    let start = items.span().start + 1;
-                    let end = if top.body[start..].starts_with('\n') { "" } else { "\n    " };
-                    top.body.insert_str(start, &(line + end));
-                }
-            }
-            None => top.append(&format!("{} = [{line}\n]", list.key())),
+        self.add_empty(list);
+        let items = self.list(0, list)?;
+        if items.iter().any(|known| known.as_str() == Some(item)) {
+            return Ok(());
         }
+        if items.is_empty() && !text(Some(items.trailing())).contains('\n') {
+            items.set_trailing_comma(true);
+            items.set_trailing("\n");
+        }
+        items.insert_formatted(0, Value::from(item).decorated(OWN_LINE, ""));
         Ok(())
     }
 
     /// Gives the default log a list that it lacks.
     pub(crate) fn add_empty(&mut self, list: List) {
-        self.0[0].append(&format!("{} = []", list.key()));
+        self.document.entry(list.key()).or_insert(Array::new().into());
     }
 
     /// Removes the item at a place in a log's list. The list stays, even if it is empty.
     pub(crate) fn remove(&mut self, log: usize, list: List, place: usize) -> Result<(), Failure> {
-        let body = &mut self.0[log].body;
-        let items: Items = toml::from_str(body).map_err(|error| malformed(&error))?;
-        let item = match list {
-            List::Keys => items.trusted_keys[place].span(),
-            List::Federations => items.trusted_federations[place].span(),
-        };
+        let items = self.list(log, list)?;
+        let removed = items.remove(place);
 
-        // Comments may stand between an item and its comma.
-        let mut rest = body[item.end..].trim_start();
-        while rest.starts_with('#') {
-            rest = rest.split_once('\n').unwrap_or_default().1.trim_start();
+        // A comment behind a comma counts as part of the next item, although it is about the one before.
+        let around = [removed.decor().prefix(), removed.decor().suffix()].map(text).concat();
+        if !around.contains('#') {
+            return Ok(());
         }
-        if rest.starts_with(',') {
-            let comma = body.len() - rest.len();
-            body.remove(comma);
+        let before =
+            |rest: &str| format!("{}\n{}", around.trim_end(), rest.strip_prefix('\n').unwrap_or(rest));
+        match items.get_mut(place).map(Value::decor_mut) {
+            Some(next) => next.set_prefix(before(text(next.prefix()))),
+            None => items.set_trailing(before(text(Some(items.trailing())))),
         }
-        let before = body[..item.start].trim_end_matches([' ', '\t']);
-        let is_alone = before.ends_with('\n') && body[item.end..].starts_with('\n');
-        let start = if is_alone { before.len() - 1 } else { item.start };
-        body.replace_range(start..item.end, "");
         Ok(())
     }
 
     /// Moves the default log below the others, and puts the one at a place in its stead, or else none.
     pub(crate) fn change_default(&mut self, log: Option<usize>) -> Result<(), Failure> {
-        let former = self.0[0].take_log()?;
+        let mut former = Table::new();
+        move_log(&mut self.document, &mut former);
         if let Some(log) = log {
-            let chosen = self.0.remove(log);
-            self.0[0].append(chosen.body.trim());
+            let mut chosen = self.log(log)?.clone();
+            self.remove_log(log)?;
+            keep_comments_of_header(&mut chosen);
+            move_log(&mut chosen, &mut self.document);
         }
-        if let Some(last) = self.0.last_mut() {
-            last.body = format!("{}\n\n", last.body.trim_end());
-        }
-        self.0.push(Section { header: format!("{LOG_HEADER}\n"), body: former });
+        self.further_logs()?.push(former);
         Ok(())
     }
 
     pub(crate) fn remove_log(&mut self, log: usize) -> Result<(), Failure> {
-        if log == 0 {
-            self.0[0].take_log()?;
-        } else {
-            self.0.remove(log);
+        match log.checked_sub(1) {
+            Some(further) => _ = self.further_logs()?.remove(further),
+            None => self.document.retain(|key, _| !pin::KEYS.contains(&key)),
         }
         Ok(())
+    }
+
+    /// Returns the table of the log at a place. The default log is the first.
+    fn log(&mut self, log: usize) -> Result<&mut Table, Failure> {
+        match log.checked_sub(1) {
+            Some(further) => self.further_logs()?.get_mut(further).ok_or_else(|| malformed(LOGS)),
+            None => Ok(&mut self.document),
+        }
+    }
+
+    fn further_logs(&mut self) -> Result<&mut ArrayOfTables, Failure> {
+        let logs = self.document.entry(LOGS).or_insert_with(toml_edit::array);
+        logs.as_array_of_tables_mut().ok_or_else(|| malformed(LOGS))
+    }
+
+    fn list(&mut self, log: usize, list: List) -> Result<&mut Array, Failure> {
+        self.log(log)?.get_mut(list.key()).and_then(Item::as_array_mut).ok_or_else(|| malformed(list.key()))
     }
 
     /// Replaces the file. Only its owner can read a new one, or one with a password in a URL.
@@ -185,46 +186,31 @@ impl ConfigText {
 
 impl fmt::Display for ConfigText {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|section| write!(f, "{}{}", section.header, section.body))
+        self.heading.lines().try_for_each(|line| writeln!(f, "{line}"))?;
+        self.document.fmt(f)
     }
 }
 
-impl Section {
-    fn find(&self, key: &str) -> Result<Option<Setting>, Failure> {
-        let all: BTreeMap<Spanned<String>, Spanned<Value>> =
-            toml::from_str(&self.body).map_err(|error| malformed(&error))?;
-        Ok(all.into_iter().find(|(name, _)| name.get_ref() == key))
-    }
-
-    /// Adds lines below the last ones that are not empty.
-    fn append(&mut self, lines: &str) {
-        let gap = if self.body.ends_with("\n\n") { "\n" } else { "" };
-        self.body = format!("{}\n{lines}\n{gap}", self.body.trim_end());
-    }
-
-    /// Cuts out the settings that belong to a log, each with the comment at its end.
-    fn take_log(&mut self) -> Result<String, Failure> {
-        let mut taken = String::new();
-        for key in pin::KEYS {
-            let Some((name, value)) = self.find(key)? else { continue };
-            let after = value.span().end;
-            let end = self.body[after..].find('\n').map_or(self.body.len(), |length| after + length + 1);
-            let setting: String = self.body.drain(name.span().start..end).collect();
-            taken += &format!("{}\n", setting.trim_end());
-        }
-        Ok(taken)
+/// Moves the settings that belong to a log, each with its comments.
+fn move_log(from: &mut Table, to: &mut Table) {
+    for (key, value) in pin::KEYS.iter().filter_map(|key| from.remove_entry(key)) {
+        to.insert_formatted(&key, value);
     }
 }
 
-fn malformed(error: &toml::de::Error) -> Failure {
-    Failure::Usage(error.message().into())
+/// Gives the comments above and behind a table's header to its first key.
+fn keep_comments_of_header(table: &mut Table) {
+    let comments = [table.decor().prefix(), table.decor().suffix()].map(text).concat();
+    if comments.contains('#')
+        && let Some((mut key, _)) = table.iter_mut().next()
+    {
+        let prefix = format!("{}\n{}", comments.trim(), text(key.leaf_decor().prefix()));
+        key.leaf_decor_mut().set_prefix(prefix);
+    }
 }
 
-/// A key and its value, with their places in the text.
-type Setting = (Spanned<String>, Spanned<Value>);
-
-fn quoted(text: &str) -> String {
-    Value::from(text).to_string()
+fn malformed(key: &str) -> Failure {
+    Failure::Usage(format!("{key} in the configuration can't be edited: correct it by hand"))
 }
 
 #[cfg(test)]
@@ -245,7 +231,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_text_is_stored_and_the_rest_stays(value in "(?s).{2,20}") {
-            let mut text = ConfigText::of(TEXT);
+            let mut text = ConfigText::of(TEXT).unwrap();
             for _ in 0..2 {
                 text.set("node", &value).unwrap();
                 text.set("new", &value).unwrap();
@@ -264,22 +250,24 @@ mod tests {
     #[test]
     fn a_log_takes_its_settings_along_and_leaves_the_key() {
         let first = json!({"node": "a", "council": "b", "team": "d", "trusted_keys": ["c", "e"]});
-        let mut text = ConfigText::of(TEXT);
+        let mut text = ConfigText::of(TEXT).unwrap();
         text.change_default(None).unwrap();
         text.set("council", "second").unwrap();
         assert_eq!(json(&text), json!({"attestor_key": "k", "council": "second", "log": [first]}));
 
-        let mut text = ConfigText::of(&text.to_string());
+        let mut text =
+            ConfigText::of(&text.to_string().replace("[[log]]", "# above\n[[log]] # behind")).unwrap();
         text.change_default(Some(1)).unwrap();
         assert_eq!(json(&text)["log"], json!([{"council": "second"}]));
+        assert!(text.to_string().contains("# above\n # behind\ncouncil = 'b'"), "{text}");
         text.remove_log(1).unwrap();
-        assert_eq!(json(&text), json(&ConfigText::of(TEXT)));
+        assert_eq!(json(&text), json(&ConfigText::of(TEXT).unwrap()));
     }
 
     #[test]
     fn an_emptied_list_still_names_the_signers() {
         for order in [[0, 0], [1, 0]] {
-            let mut text = ConfigText::of(TEXT);
+            let mut text = ConfigText::of(TEXT).unwrap();
             text.change_default(None).unwrap();
             text.set("council", "second").unwrap();
             for place in order {
@@ -288,6 +276,8 @@ mod tests {
             assert_eq!(json(&text)["log"][0]["trusted_keys"], json!([]));
             assert!(text.parse(Path::new("config.toml")).unwrap().names_signers);
         }
-        assert!(!ConfigText::of("council = 'b'").parse(Path::new("config.toml")).unwrap().names_signers);
+        assert!(
+            !ConfigText::of("council = 'b'").unwrap().parse(Path::new("config.toml")).unwrap().names_signers
+        );
     }
 }

@@ -5,7 +5,6 @@ use std::{fmt::Display, path::Path};
 use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::{NetworkId, SigningKey};
-use jurat_server::Config;
 
 use crate::{
     Failure, names,
@@ -23,7 +22,7 @@ pub(crate) fn open(path: &Path, passphrase: &PassphraseArguments) -> Result<Sign
     if !path.is_dir() {
         return open_file(path, passphrase);
     }
-    let signer = open_file(&Config::read(path).map_err(Failure::unreachable)?.key, passphrase)?;
+    let signer = open_file(&NodeDir::locate(path, |config| config.key)?, passphrase)?;
     Ok(match network_of(path) {
         Some(network) => signer.only_for(network),
         None => signer,

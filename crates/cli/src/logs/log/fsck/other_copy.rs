@@ -7,7 +7,7 @@ use jurat_log::Fetch;
 use jurat_server::{Config, Getter, Source};
 use tokio::runtime::Runtime;
 
-use crate::Failure;
+use crate::{Failure, shared::node_dir::NodeDir};
 
 /// A server or directory with the log's tiles.
 pub(super) struct OtherCopy<'a> {
@@ -20,9 +20,9 @@ impl<'a> OtherCopy<'a> {
     pub(super) fn new(from: &str, config: &Config, runtime: &'a Runtime) -> Result<Self, Failure> {
         let mut place = Source::new(from).map_err(|error| Failure::Usage(error.to_string()))?;
         if let Source::Directory(dir) = &mut place
-            && dir.join("node.toml").exists()
+            && NodeDir::exists(dir)
         {
-            *dir = Config::read(dir).map_err(Failure::unreachable)?.data.join("log");
+            *dir = NodeDir::as_last_run(dir)?.config.data.join("log");
         }
         let timeout = config.mirror.timeout();
         let outgoing = Outgoing::new(&config.outgoing, timeout).map_err(Failure::unreachable)?;

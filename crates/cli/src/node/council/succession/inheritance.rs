@@ -6,43 +6,29 @@ use jurat_client::key_file;
 use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
 use jurat_member::{CouncilHistory, Member, Seat};
-use jurat_server::{Config, internal::Restored};
+use jurat_server::{
+    Config,
+    internal::{Restored, layout},
+};
 use jurat_store::{StdFs, WitnessDir};
 
 use super::Successor;
 use crate::{
     Failure, names,
-    node::{
-        backup::{Settings, add_withheld, carry_over, losses, sync_folders, variables},
-        council::node_files::with_addresses,
+    node::backup::{add_withheld, carry_over, losses, sync_folders},
+    shared::{
+        files,
+        node_dir::{NodeDir, Settings, variables},
     },
-    shared::files,
 };
 
-/// The settings that stay the successor's own. All others are inherited.
-const OWN: [&str; 11] = [
-    "name",
-    "key",
-    "genesis",
-    "council",
-    "data",
-    "needs_data",
-    "witness",
-    "mirrors",
-    "http.listen",
-    "peer.listen",
-    "peer.announce",
-];
+/// The settings that stay the successor's own, beside the places that every node has. All others are inherited.
+const OWN: [&str; 5] = ["name", "needs_data", "http.listen", "peer.listen", "peer.announce"];
 
-/// Reads the configuration in a directory, which must be that of this member.
-pub(super) fn read_former(from: &Path, former: &Seat, history: &CouncilHistory) -> Result<Config, Failure> {
-    let written = Config::read(from).map_err(Failure::unreachable)?;
-    // A node's files are where its variables say, but a backup has gathered them.
-    let config = if Restored::of(&written).is_some() {
-        written
-    } else {
-        crate::node::run::config_in_environment(from)?
-    };
+/// Opens a directory, which must be that of this member.
+pub(super) fn read_former(from: &Path, former: &Seat, history: &CouncilHistory) -> Result<NodeDir, Failure> {
+    let node = NodeDir::in_force(from)?;
+    let config = &node.config;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     if config.name != former.member.name || genesis != *history.genesis() {
         return Err(Failure::Usage(format!(
@@ -51,7 +37,7 @@ pub(super) fn read_former(from: &Path, former: &Seat, history: &CouncilHistory) 
             former.member.name
         )));
     }
-    Ok(config)
+    Ok(node)
 }
 
 impl Successor<'_> {
@@ -61,10 +47,10 @@ impl Successor<'_> {
             return Err(Failure::Usage("--from names the old node's directory, not the new one's".into()));
         }
         let former = read_former(from, self.former, self.history)?;
-        let has_run = Config::read(self.dir).is_ok_and(|own| own.data.exists());
-        let config = self.inherit_settings(from, &former, has_run)?;
-        carry_over(&former, &config)?;
-        let withheld = add_withheld(&former, &config)?;
+        let has_run = NodeDir::at(self.dir).is_some_and(|own| own.config.data.exists());
+        let node = self.inherit_settings(from, &former.config, has_run)?;
+        let withheld = carry_over(&former, &node, |file| file.successor)?;
+        let config = node.config;
         let witnessed = self.adopt_witness_records(&config)?;
         sync_folders(&config.witness)?;
 
@@ -72,7 +58,7 @@ impl Successor<'_> {
             "carried over from {}: {withheld} withheld entries, the records of {witnessed} witnessed logs, and node.toml",
             names::shown(from)
         ));
-        self.tell_of_gaps(from, &former, &config);
+        self.tell_of_gaps(from, &former.config, &config);
         if has_run {
             self.output.say("restart the new node, so that it uses these settings");
         }
@@ -86,7 +72,7 @@ impl Successor<'_> {
 
     /// Adds the entries that the old node has withheld since the first copy.
     pub(super) fn catch_up(&self, from: &Path, config: &Config) -> Result<(), Failure> {
-        let former = read_former(from, self.former, self.history)?;
+        let former = read_former(from, self.former, self.history)?.config;
         let added = add_withheld(&former, config)?;
         self.output
             .say(&format!("carried over from {}: {added} further withheld entries", names::shown(from)));
@@ -120,26 +106,30 @@ impl Successor<'_> {
         }
     }
 
-    fn inherit_settings(&self, from: &Path, former: &Config, has_run: bool) -> Result<Config, Failure> {
+    fn inherit_settings(&self, from: &Path, former: &Config, has_run: bool) -> Result<NodeDir, Failure> {
         let own = Settings::read(self.dir)?;
         let mut settings = Settings::read(from)?;
         settings.localise(former)?;
-        for key in OWN {
+        let places =
+            layout::named_files().map(|(setting, _)| setting).filter(|setting| setting.has_default());
+        for key in places.map(layout::Setting::key).chain(OWN) {
             settings.adopt(key, &own)?;
         }
-        let given = Config::read(self.dir).map_err(Failure::unreachable)?;
+        let given = NodeDir::as_last_run(self.dir)?.config;
         let addresses =
             [former, &given].into_iter().flat_map(|config| &config.peer).flat_map(|peer| &peer.addresses);
         let addresses: BTreeMap<_, _> =
             addresses.map(|(name, address)| (name.as_str(), address.clone())).collect();
 
-        let path = self.dir.join("node.toml");
+        let path = self.dir.join(layout::SETTINGS);
         if has_run {
             files::tell_aside(&path, &files::copy_aside(&path)?, self.output);
         }
-        files::write_whole(&path, with_addresses(&settings.0, &addresses).as_bytes())?;
-        Config::read(self.dir).or_else(|error| {
-            files::write_whole(&path, own.0.as_bytes())?;
+        settings.set_addresses(&addresses)?;
+        settings.write(self.dir)?;
+        NodeDir::as_last_run(self.dir).or_else(|failure| {
+            let error = failure.message();
+            own.write(self.dir)?;
             Err(Failure::Unreachable(format!(
                 "can't carry over the settings of {}: {error}",
                 names::shown(from)

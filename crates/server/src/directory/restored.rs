@@ -5,6 +5,7 @@
 
 use std::path::PathBuf;
 
+use super::layout::FROM_BACKUP;
 use crate::{Config, RunError, config::read_bounded};
 
 /// A node's directory that comes from a backup.
@@ -17,13 +18,10 @@ pub struct Restored {
 }
 
 impl Restored {
-    /// Name of the mark's file.
-    pub const MARK: &str = "from-backup";
-
-    /// Returns the mark of a node, if it has one. It lies beside the one file that no flag can move.
+    /// Returns the mark of a node, if it has one.
     #[must_use]
     pub fn of(config: &Config) -> Option<Self> {
-        let mark = Some(config.council.with_file_name(Self::MARK)).filter(|mark| mark.exists())?;
+        let mark = Some(FROM_BACKUP.path(config)).filter(|mark| mark.exists())?;
         let text = read_bounded(&mark).unwrap_or_default();
         let time = text.into_iter().take_while(u8::is_ascii_graphic).map(char::from).collect();
         Some(Self { mark, time })

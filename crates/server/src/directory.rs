@@ -1,0 +1,9 @@
+//! A node's directory: the table of its files, and the small ones that the node keeps beside its data.
+
+pub(crate) mod council_files;
+pub(crate) mod last_run;
+pub(crate) mod last_stop;
+pub mod layout;
+pub(crate) mod restored;
+pub(crate) mod run_mark;
+pub(crate) mod setting;

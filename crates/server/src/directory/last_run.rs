@@ -1,0 +1,123 @@
+//! The record of where a node has its files, and where it listens.
+//!
+//! A command in a shell sees neither the flags of `jurat run` nor a service's variables. So the node writes down their
+//! result, and locks the record for as long as it runs.
+
+use std::{
+    collections::BTreeMap,
+    fs::{File, TryLockError},
+    io::{self, ErrorKind, Write as _},
+    net::SocketAddr,
+    path::{self, Path, PathBuf},
+};
+
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use super::layout::{LAST_RUN, named_files};
+use crate::{Config, config::read_bounded};
+
+const HEADING: &str = "# Written by 'jurat run', so that other commands find this node's files.\n";
+
+/// The places that a node uses, or last used.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LastRun {
+    /// The directory's canonical path. A copy has another, and must not lead commands to the original's files.
+    dir: PathBuf,
+    http: Choice<SocketAddr>,
+    /// The paths by their keys in `node.toml`, absolute or relative to the directory.
+    paths: BTreeMap<String, Choice<PathBuf>>,
+    #[serde(skip)]
+    is_running: bool,
+}
+
+/// The value that a node used, and the one that `node.toml` gave at that time.
+#[derive(Debug, Serialize, Deserialize)]
+struct Choice<T> {
+    used: T,
+    written: Option<T>,
+}
+
+impl LastRun {
+    /// Describes a start in `dir`, at which flags and variables have turned the `written` settings into the `used` ones.
+    pub fn new(dir: &Path, written: &Config, used: &Config) -> io::Result<Self> {
+        let mut paths = BTreeMap::new();
+        for (setting, _) in named_files() {
+            let Some(path) = setting.get(used) else { continue };
+            let written = setting.get(written).map(|path| seen_from(dir, path));
+            paths.insert(setting.key().into(), Choice { used: seen_from(dir, path), written });
+        }
+        let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
+        Ok(Self { dir: dir.canonicalize()?, http, paths, is_running: false })
+    }
+
+    /// Reads the record in a directory, if a node has run in that very directory.
+    pub fn read(dir: &Path) -> io::Result<Option<Self>> {
+        let path = dir.join(LAST_RUN);
+        if !path.is_file() {
+            return Ok(None);
+        }
+        let mut record: Self = toml::from_slice(&read_bounded(&path)?)
+            .map_err(|error| io::Error::new(ErrorKind::InvalidData, error.message()))?;
+        record.is_running = matches!(File::open(path)?.try_lock_shared(), Err(TryLockError::WouldBlock));
+        Ok((record.dir == dir.canonicalize()?).then_some(record))
+    }
+
+    /// Returns true if the node that wrote the record is still running.
+    pub const fn is_running(&self) -> bool {
+        self.is_running
+    }
+
+    /// Puts the recorded places into the settings of `dir`. Once the node has stopped, a later edit of `node.toml` prevails.
+    pub fn apply(&self, dir: &Path, config: &mut Config) {
+        if self.is_running || self.http.written == Some(config.http.listen) {
+            config.http.listen = self.http.used;
+        }
+        for (setting, file) in named_files() {
+            let Some(Choice { used, written }) = self.paths.get(setting.key()) else { continue };
+            let written_then = written.as_ref().map(|path| self.dir.join(path));
+            let written_now = setting.get(config).map(|path| self.dir.join(seen_from(dir, path)));
+            let is_outdated = !self.is_running && written_now != written_then;
+
+            // A key may have come through a pipe, or as a credential that only the service can see.
+            let used = dir.join(used);
+            let is_out_of_reach = file.is_only_read && !used.is_file();
+            if !is_outdated && !is_out_of_reach {
+                setting.set(config, used);
+            }
+        }
+    }
+
+    /// Writes the record, and returns its lock. Call it once the node has accepted its data, so that a refused start
+    /// misleads no command.
+    pub(crate) fn keep(mut self, http: SocketAddr) -> Option<File> {
+        self.http.used = http;
+        let written = self.write();
+        // A read-only directory is no reason to stop, and no loss if `node.toml` has all the places.
+        let has_moved = self.paths.values().any(|path| path.written.as_ref() != Some(&path.used));
+        if has_moved && let Err(error) = &written {
+            warn!(%error, "can't record where this node has its files: give commands the same places in JURAT_ variables");
+        }
+        written.ok()
+    }
+
+    fn write(&self) -> io::Result<File> {
+        let text = toml::to_string(self).map_err(io::Error::other)?;
+        let mut staging = tempfile::NamedTempFile::with_prefix_in(".jurat-", &self.dir)?;
+        staging.write_all(format!("{HEADING}{text}").as_bytes())?;
+        // Everyone who may read the settings needs the record too.
+        #[cfg(unix)]
+        staging.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+        staging.as_file().sync_all()?;
+        staging.as_file().lock()?;
+        Ok(staging.persist(self.dir.join(LAST_RUN))?)
+    }
+}
+
+/// Makes a path independent of the working directory.
+fn seen_from(dir: &Path, path: &Path) -> PathBuf {
+    match path.strip_prefix(dir) {
+        Ok(inside) => inside.into(),
+        Err(_) => path::absolute(path).unwrap_or_else(|_| path.into()),
+    }
+}
