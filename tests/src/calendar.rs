@@ -9,7 +9,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use crate::process::finish;
+use crate::preload;
 
 /// The difference between the calendar of some processes and this machine's. Their other clocks are right.
 #[derive(Debug, Clone, Copy)]
@@ -32,19 +32,8 @@ impl Calendar {
     }
 }
 
-/// Compiles the library once, next to the running test.
+/// Compiles the library once.
 fn library() -> &'static PathBuf {
     static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
-    LIBRARY.get_or_init(|| {
-        let test = std::env::current_exe().expect("a test knows where it is");
-        let library = test.with_file_name("libcalendar.so");
-        let built = test.with_file_name(format!("libcalendar-{}.so", std::process::id()));
-        let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        rustc.args(["--edition=2024", "--crate-type=cdylib", "-Cpanic=abort", "-Copt-level=2", "-o"]);
-        rustc.arg(&built).arg(concat!(env!("CARGO_MANIFEST_DIR"), "/preload/calendar.rs"));
-        assert_eq!(finish(rustc).code, Some(0), "rustc can't build the calendar");
-        // Other suites may be loading the library, so it is replaced in one step.
-        std::fs::rename(built, &library).expect("a library");
-        library
-    })
+    LIBRARY.get_or_init(|| preload("calendar"))
 }

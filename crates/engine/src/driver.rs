@@ -28,6 +28,7 @@ use crate::{
     ledger::StoredLedger,
     link::Room,
     lobby::Reservation,
+    participation::Participation,
     rejoins::Rejoins,
     status::Detail,
     time_shares::TimeShares,
@@ -107,6 +108,7 @@ pub(crate) struct LoopState {
     shares: TimeShares,
     stages: Stages,
     rejoins: Rejoins,
+    participation: Participation,
     pace: FlushPace,
     brake: Brake,
     is_flushing: bool,
@@ -226,6 +228,7 @@ impl Driver {
 
     /// Passes on a link's event, unless its sender has used up its share of the driver's time.
     fn feed_event(&mut self, now: Now, event: Event) {
+        self.state.participation.observe(&event);
         if self.shared.entrance.ignores(&event) {
             return;
         }
@@ -321,6 +324,7 @@ impl Driver {
         detail.accepts_entries &= !self.shared.lobby.is_overloaded();
         detail.recovery.rejoins =
             self.state.rejoins.update(self.core.history(), &self.shared.reader, now.wall);
+        detail.recovery.not_cosigning = self.state.participation.update(&self.core, now.elapsed);
         let detail = Arc::new(detail);
         let before = self.detail.send_replace(detail.clone());
         if detail.status.view != before.status.view {

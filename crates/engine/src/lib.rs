@@ -23,6 +23,7 @@ mod journal_writer;
 mod ledger;
 mod link;
 mod lobby;
+mod participation;
 mod proven_entry;
 mod receipts;
 mod recovery;

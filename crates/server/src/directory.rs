@@ -1,5 +1,6 @@
 //! A node's directory: the table of its files, and the small ones that the node keeps beside its data.
 
+pub(crate) mod admin_keys;
 pub(crate) mod council_files;
 pub(crate) mod last_run;
 pub(crate) mod last_stop;

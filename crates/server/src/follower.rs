@@ -60,6 +60,7 @@ pub(crate) struct Following {
     started: Instant,
     data: PathBuf,
     patience: Arc<Patience>,
+    disk: problems::DiskWatch,
     /// An alarm about the withheld entry at which the copy has stopped.
     waits_for: watch::Sender<Option<String>>,
     pub(crate) log: LogView,
@@ -148,6 +149,7 @@ pub async fn run_follower_with(
     let following = Arc::new(Following {
         data: config.data.clone(),
         patience: dir.patience(),
+        disk: problems::DiskWatch::new(&dir),
         name: config.name.to_string(),
         origin,
         started: Instant::now(),
@@ -349,6 +351,7 @@ impl Following {
     pub(crate) fn whole_status(&self) -> NodeStatus {
         let (status, recovery) = (self.status(), RecoveryStatus::default());
         let mut found = problems_of_status(&status, &recovery);
+        found.extend(self.disk.problem());
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
         NodeStatus { status, recovery, problems: Some(found) }

@@ -148,10 +148,12 @@ pub async fn run_with(
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
         invitations: Invitations::new(call_off),
-        problems: MemberProblems::new(&config),
+        problems: MemberProblems::new(&config, &dir),
         http_stats: stats,
         requests,
     });
+    // The node notes its federation's admins before any operation can change them.
+    shared.read_registry();
     bulletins.show_alarms_of(&shared);
     let router = http::router(shared.clone());
 

@@ -1,6 +1,7 @@
 //! The one list of a node's problems. `/status`, `jurat status`, `jurat doctor`, the node's log and the metric
 //! `jurat_problems` all show it, so that none of them looks fine while another doesn't.
 
+mod hung_disk;
 mod of_member;
 mod of_registry;
 mod of_status;
@@ -12,7 +13,7 @@ use jurat_engine::{SourceShown, internal::DiskSpace};
 use tokio::{sync::watch, time::sleep};
 use tracing::{info, warn};
 
-pub(crate) use self::of_member::MemberProblems;
+pub(crate) use self::{hung_disk::DiskWatch, of_member::MemberProblems};
 pub use self::{
     of_registry::{Upkeep, problems_of_registry, registration_of},
     of_status::problems_of_status,

@@ -50,7 +50,16 @@ fn a_restored_member_waits_for_its_operator_and_proves_the_old_dates() {
     let saved = council.dir().join("saved");
     assert_eq!(
         names(&saved),
-        ["from-backup", "genesis.json", "node.key", "node.toml", "policy", "withheld", "witness"]
+        [
+            "admin-keys",
+            "from-backup",
+            "genesis.json",
+            "node.key",
+            "node.toml",
+            "policy",
+            "withheld",
+            "witness"
+        ]
     );
     assert_files_are_listed(&saved);
     assert_eq!(saved.metadata().unwrap().mode() & 0o077, 0);

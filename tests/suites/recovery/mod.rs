@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod backup;
+#[cfg(target_os = "linux")]
+mod hung_disk;
 mod long_journal;
 mod members;
 mod moved_files;

@@ -3,6 +3,7 @@
 use std::fs;
 
 use data_encoding::BASE64;
+use jurat_tests::until_true;
 use serde_json::json;
 
 use crate::registry_cli::Office;
@@ -75,4 +76,40 @@ fn admins_see_and_end_a_successor_and_all_of_it_survives_restarts() {
     assert_eq!(shown["payload"], BASE64.encode(payload.as_bytes()));
     let index = fs::read(office.council.members()[0].dir.join("data/index.redb")).unwrap();
     assert_eq!(memchr::memmem::find(&index, b"a long payload"), None);
+}
+
+#[test]
+fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
+    let office = Office::open();
+    office.make_keys(&["safe", "thief", "robber"]);
+    let hand_over = |number: usize, from: &str, to: &str| {
+        let by = format!("--as fed:node-{number} --key {to}.key");
+        office.ask(&format!("federation add-keys {to}.pub --threshold 1 {by} --key {from}"));
+        office.ask(&format!("federation retire-key {from} {by}"));
+    };
+    let warns = |member: usize, found: &str| {
+        let status = office.council.status(member).unwrap();
+        let mut problems = status["problems"].as_array().unwrap().iter();
+        problems.any(|problem| {
+            problem["level"] == "warning" && problem["found"].as_str().unwrap().contains(found)
+        })
+    };
+
+    hand_over(1, "../council/node-1", "safe");
+    office.json("backup ../council/node-2 second");
+    hand_over(2, "second", "thief");
+    office.json("backup ../council/node-3 third");
+    office.ask("federation rotate-key third robber.pub --as fed:node-3 --key third --key robber.key");
+    office.ask("federation dissolve --key ../council/node-4");
+
+    for (member, found) in
+        [(1, "no longer an admin"), (2, "no longer an admin"), (3, "fed:node-4 is dissolved")]
+    {
+        until_true(found, || warns(member, found));
+    }
+    assert!(!warns(0, "fed:node-1"));
+
+    let admin = office.ask("federation show fed:node-2")["admin_keys"][0].clone();
+    fs::write(office.council.members()[1].dir.join("admin-keys"), admin.as_str().unwrap()).unwrap();
+    until_true("the warning to end", || !warns(1, "no longer an admin"));
 }

@@ -64,6 +64,9 @@ pub struct RecoveryStatus {
     /// Connected members that can't vote until they have rejoined or caught up, if there are any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_vote: Vec<String>,
+    /// Connected members with a vote that have stopped cosigning, if there are any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_cosigning: Vec<String>,
     /// The stand-ins that this node has accepted in this epoch, if it has survived a disaster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stand_ins: Vec<String>,

@@ -147,7 +147,13 @@ fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
         status.quorum
     );
     for member in &status.members {
-        let vote = if recovery.without_vote.contains(&member.name) { "; NO VOTE" } else { "" };
+        let vote = if recovery.without_vote.contains(&member.name) {
+            "; NO VOTE"
+        } else if recovery.not_cosigning.contains(&member.name) {
+            "; NOT COSIGNING"
+        } else {
+            ""
+        };
         text += &format!("\n    {:<16} {}{vote}", member.name, describe_member(member));
     }
     if !recovery.invited.is_empty() {

@@ -31,6 +31,7 @@ pub const FROM_BACKUP: Sibling = Sibling::OfCouncil("from-backup");
 pub const WITHHELD_LOCK: Sibling = Sibling::OfWitness("withheld.lock");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
 pub(crate) const LAST_STOP: Sibling = Sibling::OfWitness("last-stop");
+pub(crate) const ADMIN_KEYS: Sibling = Sibling::OfCouncil("admin-keys");
 pub(crate) const CALLED_OFF: Sibling = Sibling::OfCouncil("called-off");
 pub(crate) const PREDECESSOR: Sibling = Sibling::OfCouncil("predecessor");
 pub(crate) const NOT_CARRIED_OVER: Sibling = Sibling::OfCouncil("not-carried-over");
@@ -49,6 +50,7 @@ pub const FILES: &[NodeFile] = &[
     file("*", Named(Setting::PublishTo), "the published copy"),
     file("witness", Named(Setting::Witness), "the witness's records").taken(Whole, Whole),
     file("mirrors", Named(Setting::Mirrors), "copies of other logs").taken(MirrorSettings, MirrorSettings),
+    ADMIN_KEYS.file("the admin keys that the operator knows").taken(Whole, No),
     WITHHELD.file("the list of withheld entries").taken(Merged, Merged),
     WITHHELD_LOCK.file("the lock of `log withhold`"),
 

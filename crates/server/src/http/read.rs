@@ -139,6 +139,9 @@ pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
     if shared.member.entrance.is_paused() {
         return Some(super::writers::DISK_ALARM.into());
     }
+    if let Some(hung) = shared.problems.disk.problem() {
+        return Some(hung.found);
+    }
     if let Some(reason) = detail.lacking_quorum() {
         return Some(reason);
     }

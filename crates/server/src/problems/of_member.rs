@@ -6,13 +6,16 @@ use std::{
 };
 
 use jurat_api::internal::{NodeStatus, Trouble, Urgency};
+use jurat_store::DataDir;
 use tokio::{task::spawn_blocking, time::timeout};
 
 use super::{
-    of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry, problems_of_status,
+    DiskWatch, of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry,
+    problems_of_status,
 };
 use crate::{
     Config,
+    directory::admin_keys::KnownAdmins,
     http::{Shared, read, upkeep},
     succession::Succession,
 };
@@ -22,6 +25,8 @@ const REGISTRY_WAIT: Duration = Duration::from_millis(500);
 
 /// The state that a member keeps for its list of problems.
 pub(crate) struct MemberProblems {
+    pub(crate) disk: DiskWatch,
+    admins: KnownAdmins,
     succession: Succession,
     /// The problems that the registry showed when it was last read.
     of_registry: Mutex<Vec<Trouble>>,
@@ -30,8 +35,14 @@ pub(crate) struct MemberProblems {
 }
 
 impl MemberProblems {
-    pub(crate) fn new(config: &Config) -> Self {
-        Self { succession: Succession::of(config), of_registry: Mutex::default(), turn: Arc::default() }
+    pub(crate) fn new(config: &Config, dir: &DataDir) -> Self {
+        Self {
+            disk: DiskWatch::new(dir),
+            admins: KnownAdmins::of(config),
+            succession: Succession::of(config),
+            of_registry: Mutex::default(),
+            turn: Arc::default(),
+        }
     }
 }
 
@@ -51,7 +62,7 @@ impl Shared {
         self.status()
     }
 
-    fn read_registry(&self) {
+    pub(crate) fn read_registry(&self) {
         // A member that is still copying the log would report the problems of an old registry.
         let detail = self.member.detail();
         let is_current = matches!(detail.status.role.as_str(), "member" | "solo")
@@ -63,7 +74,13 @@ impl Shared {
             let seen = self.member.registry.read();
             found = problems_of_registry(&upkeep(self, &seen.registry));
             if let Some(own) = history.seat_with_link(&self.link_key.verifying_key()) {
-                found.extend(of_federation(&seen.registry, &history, own, &self.problems.succession));
+                found.extend(of_federation(
+                    &seen.registry,
+                    &history,
+                    own,
+                    &self.problems.succession,
+                    &self.problems.admins,
+                ));
             }
         }
         *self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner) = found;
@@ -80,8 +97,10 @@ impl Shared {
         status.publishing = self.publishing.as_ref().map(|publishing| publishing.report().status);
 
         let mut problems = problems_of_status(&status, &detail.recovery);
-        // A missing quorum and a full disk are in the list already.
-        if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
+        if let Some(hung) = self.problems.disk.problem() {
+            problems.insert(0, hung);
+        } else if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
+            // A missing quorum and a full disk are in the list already.
             let advice = "clients may have to wait; if this lasts, read the node's log";
             problems
                 .extend(read::why_not_ready(self).map(|reason| Urgency::Warning.of("ready", reason, advice)));

@@ -10,10 +10,13 @@ use jurat_api::{
 };
 use jurat_engine::unix_millis;
 use jurat_member::{CouncilHistory, Seat};
-use jurat_trust::{KeyBytes, KeyStanding, MILLIS_PER_DAY, Registry, RulesVersion, Status};
+use jurat_trust::{FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Registry, RulesVersion, Status};
 use serde::Deserialize;
 
-use crate::succession::{Succession, predecessor_of};
+use crate::{
+    directory::admin_keys::KnownAdmins,
+    succession::{Succession, predecessor_of},
+};
 
 /// Number of digits by which commands name a proposal.
 const SHORT_ID: usize = 12;
@@ -74,6 +77,7 @@ pub(super) fn of_federation(
     history: &CouncilHistory,
     own: &Seat,
     succession: &Succession,
+    known: &KnownAdmins,
 ) -> Vec<Trouble> {
     let link = |seat: &Seat| KeyBytes::from(seat.member.link.key());
     let federation_of = |seat: &Seat| {
@@ -81,6 +85,9 @@ pub(super) fn of_federation(
         (federation.status != Status::Dissolved).then(|| FederationShown::from(federation))
     };
     let Some(federation) = federation_of(own) else {
+        if let Some(id) = registry.seat_holder(&link(own)) {
+            return vec![dissolved(id)];
+        }
         let is_ours = |former: &&Seat| former.member.name == own.member.name || succession.has_begun();
         let inherited = predecessor_of(history, own).filter(is_ours).and_then(federation_of);
         return vec![
@@ -90,6 +97,10 @@ pub(super) fn of_federation(
 
     let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
     let mut problems = Vec::new();
+    known.begin(&federation.admin_keys);
+    if !is_admin(&own) {
+        problems.extend(taken(registry, &federation, &link(own), known));
+    }
     for former in history.seats().filter(|seat| seat.left.is_some()) {
         let report = registry.key_report(&link(former));
         if report.federation.is_none_or(|holder| holder.id != federation.id) {
@@ -120,6 +131,44 @@ pub(super) fn of_federation(
         problems.push(no_spare(&federation));
     }
     problems
+}
+
+fn dissolved(federation: &FederationId) -> Trouble {
+    Warning.of(
+        "federation",
+        format!("this node's federation {federation} is dissolved, and vouches for none of its staff"),
+        "if you didn't do that, an admin key is stolen. A new federation needs new keys, also for the node: \
+         docs/operating.md, \"A new key for your own node\"",
+    )
+}
+
+/// Returns the problem of a node that has lost its place among the admins to keys that its operator doesn't know.
+fn taken(
+    registry: &Registry,
+    federation: &FederationShown,
+    link: &KeyBytes,
+    known: &KnownAdmins,
+) -> Option<Trouble> {
+    let own = registry.key_report(link);
+    // A federation that got its seat by a vote need never have had the node as an admin.
+    own.federation?;
+
+    let known = known.read();
+    let is_known = |key: &String| known.iter().flatten().any(|listed| listed == key);
+    let unknown: Vec<&str> =
+        federation.admin_keys.iter().filter(|key| !is_known(key)).map(String::as_str).collect();
+    if unknown.is_empty() {
+        return None;
+    }
+    let is_rotated_away = own.successor.is_some_and(|successor| !is_known(&successor.to_string()));
+    let is_taken = known.is_some() && (is_rotated_away || unknown.len() == federation.admin_keys.len());
+    let level = if is_taken { Warning } else { Note };
+    Some(level.of(
+        "federation",
+        format!("this node is no longer an admin of {}, and doesn't know these admin keys: {}", federation.id, unknown.join(", ")),
+        "if they are yours, add a line for each to the node's file admin-keys. If not, the federation was taken from you: \
+         docs/registry.md, \"Lost or stolen keys\"",
+    ))
 }
 
 fn no_federation(own: &Seat) -> Trouble {

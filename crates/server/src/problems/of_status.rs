@@ -29,6 +29,14 @@ pub fn problems_of_status(status: &Status, recovery: &RecoveryStatus) -> Vec<Tro
         problems.extend(council(status));
     }
 
+    for name in &recovery.not_cosigning {
+        let advice = "it counts for no quorum, so restart no other member; ask its operator to check its disk and clock";
+        problems.push(Warning.of(
+            "council",
+            format!("{name} is connected, but has stopped cosigning"),
+            advice,
+        ));
+    }
     if status.left_out {
         let advice = "it votes again after the next view change: docs/troubleshooting.md";
         problems.push(Warning.of(

@@ -4,11 +4,12 @@
 //! dropped its data.
 
 use std::{
+    collections::BTreeSet,
     io::ErrorKind,
     path::Path,
     sync::{
-        Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
     },
     thread,
     time::Duration,
@@ -27,6 +28,9 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Patience {
     is_on: AtomicBool,
     waiting: AtomicUsize,
+    next_write: AtomicU64,
+    /// The numbers of the writes and syncs that have not returned.
+    unfinished: Mutex<BTreeSet<u64>>,
 }
 
 impl Patience {
@@ -40,6 +44,23 @@ impl Patience {
         self.waiting.load(Relaxed) > 0
     }
 
+    /// Returns the number of the oldest write or sync that has not returned. If it stays the same, the disk hangs.
+    pub fn oldest_write(&self) -> Option<u64> {
+        self.unfinished().first().copied()
+    }
+
+    fn unfinished(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+        self.unfinished.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn watch<T>(&self, write: impl FnOnce() -> T) -> T {
+        let number = self.next_write.fetch_add(1, Relaxed);
+        self.unfinished().insert(number);
+        let result = write();
+        self.unfinished().remove(&number);
+        result
+    }
+
     fn waits_after(&self, error: &DiskError) -> bool {
         matches!(error.source.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
             && self.is_on.load(Relaxed)
@@ -47,7 +68,7 @@ impl Patience {
 
     #[expect(clippy::disallowed_methods, reason = "the system reports no event when a disk has room again")]
     fn retry<T>(&self, attempt: impl Fn() -> Result<T, DiskError>) -> Result<T, DiskError> {
-        match attempt() {
+        match self.watch(&attempt) {
             Err(error) if self.waits_after(&error) => warn!(%error, "a write waits for room on the disk"),
             result => return result,
         }
@@ -55,7 +76,7 @@ impl Patience {
         self.waiting.fetch_add(1, Relaxed);
         loop {
             thread::sleep(RETRY_INTERVAL);
-            let result = attempt();
+            let result = self.watch(&attempt);
             if !result.as_ref().is_err_and(|error| self.waits_after(error)) {
                 self.waiting.fetch_sub(1, Relaxed);
                 return result;
@@ -130,15 +151,15 @@ impl Vfs for Patient<Arc<dyn Vfs>> {
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.inner.sync_dir(path)
+        self.patience.watch(|| self.inner.sync_dir(path))
     }
 
     fn sync_files(&self, files: &[Box<dyn VfsFile>]) -> Result<(), DiskError> {
-        self.inner.sync_files(files)
+        self.patience.watch(|| self.inner.sync_files(files))
     }
 
     fn sync_dirs(&self, dirs: &[&Path]) -> Result<(), DiskError> {
-        self.inner.sync_dirs(dirs)
+        self.patience.watch(|| self.inner.sync_dirs(dirs))
     }
 
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError> {
@@ -164,10 +185,10 @@ impl VfsFile for Patient<Box<dyn VfsFile>> {
     }
 
     fn sync(&self) -> Result<(), DiskError> {
-        self.inner.sync()
+        self.patience.watch(|| self.inner.sync())
     }
 
     fn begin_sync(&self) {
-        self.inner.begin_sync();
+        self.patience.watch(|| self.inner.begin_sync());
     }
 }

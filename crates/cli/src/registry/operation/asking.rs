@@ -17,9 +17,10 @@ use jurat_attest::{
 use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
+use jurat_server::internal::KnownAdmins;
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
-    SequenceDomain, SignedOperation,
+    Act, EnrolmentRequest, FederationId, KeyGroup, Operation, ProposalId, RegistryRules, RevocationTerms,
+    RulesVersion, SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
 
@@ -34,8 +35,10 @@ use crate::{
     shared::{
         client::{Client, LoggedReceipt, warn_of_other_log},
         defaults::Defaults,
+        files::directory_of,
         history::{fetch_history, read_history},
-        keys::{passphrase::PassphraseArguments, signer},
+        keys::{key_names::hex, passphrase::PassphraseArguments, signer},
+        node_dir::NodeDir,
         output::Output,
         registry::ask_node,
     },
@@ -319,7 +322,24 @@ pub(super) fn sign(
     keys: &[PathBuf],
     passphrase: &PassphraseArguments,
 ) -> Result<(), Failure> {
-    keys.iter().try_for_each(|path| file.sign(&signer::open(path, passphrase)?))
+    keys.iter().try_for_each(|path| {
+        file.sign(&signer::open(path, passphrase)?)?;
+        note_new_admins(path, &file.operation().act);
+        Ok(())
+    })
+}
+
+/// Tells a node that signs for new admin keys that they are its operator's, and no thief's.
+fn note_new_admins(signer: &Path, act: &Act) {
+    let added = match act {
+        Act::ChangeKeys { group: KeyGroup::Admin, add, .. } => add.iter().map(hex).collect(),
+        Act::RotateKey(rotation) => vec![hex(&rotation.new)],
+        _ => return,
+    };
+    if let Some(node) = NodeDir::at(signer).or_else(|| NodeDir::at(directory_of(signer))) {
+        // If this fails, the node asks about the keys once they matter.
+        let _ = KnownAdmins::of(&node.config).add(&added);
+    }
 }
 
 /// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
@@ -339,6 +359,7 @@ fn sign_by_default(
         let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
         if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
             file.sign(&signer)?;
+            note_new_admins(&path, &file.operation().act);
         }
     }
     if file.signed.signatures().is_empty() {
