@@ -3,7 +3,7 @@
 use std::fs;
 
 use data_encoding::BASE64;
-use jurat_tests::until_true;
+use jurat_tests::{Council, Place, until_true};
 use serde_json::json;
 
 use crate::registry_cli::Office;
@@ -112,4 +112,39 @@ fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
     let admin = office.ask("federation show fed:node-2")["admin_keys"][0].clone();
     fs::write(office.council.members()[1].dir.join("admin-keys"), admin.as_str().unwrap()).unwrap();
     until_true("the warning to end", || !warns(1, "no longer an admin"));
+}
+
+#[test]
+fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies() {
+    let solo = Council::found_at(vec![Place::default()]);
+    solo.run(0);
+    solo.until_connected();
+    let office = Office::of(solo);
+    office.register("lab");
+    office.make_keys(&["spare", "early", "honest", "thief", "forger", "heir", "gang"]);
+    let change = |line: &str| office.ask(&format!("federation {line} --as fed:lab"));
+    change("add-keys spare.pub --threshold 1 --key lab.key --key spare.key");
+    change("add-attestors early.pub --key lab.key --key early.key");
+
+    let since =
+        change("add-keys thief.pub --threshold 1 --key lab.key --key thief.key")["batch_time"].clone();
+    change("add-attestors honest.pub --key spare.key --key honest.key");
+    change("add-attestors forger.pub --key thief.key --key forger.key");
+    change("rotate-key forger.pub heir.pub --key forger.key --key heir.key");
+    change("add-team gang --member gang.pub --key lab.key --key gang.key");
+
+    let report = format!("revoke-key lab.pub --stolen-since {} --key spare.key", since.as_str().unwrap());
+    let added = change(&report)["added_keys"].as_array().unwrap().clone();
+    let roles: Vec<_> = added.iter().map(|key| &key["role"]).collect();
+    assert_eq!(roles, ["admin", "attestor", "attestor", "team"]);
+
+    let told = office.read(&format!("federation {report} --as fed:lab"));
+    for command in added.iter().map(|key| key["command"].as_str().unwrap()) {
+        assert!(told.contains(command), "{told}");
+        office.run(command.strip_prefix("jurat ").unwrap()).success();
+    }
+    assert_eq!(change(&report)["added_keys"], json!([]));
+    let attestors = office.ask("federation show fed:lab")["attestors"].clone();
+    let standings: Vec<_> = attestors.as_array().unwrap().iter().map(|key| &key["standing"]).collect();
+    assert_eq!(standings, ["in-use", "in-use", "revoked", "revoked"]);
 }

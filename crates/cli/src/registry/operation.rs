@@ -6,6 +6,7 @@ mod needs;
 mod show;
 mod sign;
 mod submit;
+mod theft;
 mod words;
 
 use std::path::Path;

@@ -153,7 +153,7 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 }
 
 /// Returns the first checkpoint that covers an entry, which is the one in its receipt.
-fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failure> {
+pub(crate) fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failure> {
     let receipt = log.source.receipt(&log.hash_of(&log.entry(index)?))?.ok_or_else(|| {
         Failure::unreachable(
             "only a node can be asked for the checkpoint of a size; of other logs give one with --checkpoint",

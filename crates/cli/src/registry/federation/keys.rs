@@ -108,6 +108,7 @@ struct EndArguments {
 #[command(
     after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors --as fed:lab \\\n    \
     --key ana.key --node http://127.0.0.1:8100\n\
+    Lists the keys that the stolen one has added since, and the commands that remove them.\n\
     The key may be retired or replaced already. Without --stolen-since, it is only retired, as by\n\
     'jurat federation retire-key'."
 )]

@@ -27,6 +27,7 @@ use serde::Serialize;
 use super::{
     file::OperationFile,
     needs::{Need, needs},
+    theft::{AddedKey, Theft},
 };
 use crate::{
     Failure,
@@ -141,6 +142,9 @@ struct Taken {
     /// Path of the receipt, or null.
     #[serde(serialize_with = "crate::names::serialize_optional")]
     receipt: Option<PathBuf>,
+    /// Only for a theft with a date, and if the log can be read: the keys that the stolen one has brought in since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    added_keys: Option<Vec<AddedKey>>,
 }
 
 impl AskArguments {
@@ -220,7 +224,8 @@ impl AskArguments {
             }
             (None, Some(client)) => {
                 let node = self.node.as_deref().unwrap_or_default();
-                submit(file, node, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
+                let admins = if file.has_federation() { &self.keys[..] } else { &[] };
+                submit(file, admins, node, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
             }
             (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
         }
@@ -441,9 +446,10 @@ fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
     file.with_fingerprints(refusal)
 }
 
-/// Submits an operation and waits for its receipt.
+/// Submits an operation and waits for its receipt. Advice on further steps names the key files in `admins`.
 pub(super) fn submit(
     file: &OperationFile,
+    admins: &[PathBuf],
     node: &str,
     client: &Client,
     receipt: Option<&Path>,
@@ -482,7 +488,7 @@ pub(super) fn submit(
     if is_repeated {
         output.complain("this operation was in the log already, so nothing has changed now");
     }
-    let taken = Taken {
+    let mut taken = Taken {
         identity: Identity::of(file),
         index: line.index,
         leaf_hash: line.leaf_hash,
@@ -490,22 +496,26 @@ pub(super) fn submit(
         batch_time: line.batch_time,
         cosigners: line.cosigners,
         receipt: receipt.map(Path::to_owned),
+        added_keys: None,
     };
-    output.result(&taken, || {
-        let mut text = format!(
-            "{}\n  entry {} of {}, cosigned by {}",
-            file.summary(),
-            taken.index,
-            taken.log_size,
-            taken.cosigners.join(", ")
-        );
-        if let Some(id) = &taken.identity.proposal {
-            text += &format!("\n  proposal {id}");
-        }
-        if let Some(receipt) = &taken.receipt {
-            text += &format!("\n  receipt  {}", names::shown(receipt));
-        }
-        text
-    });
+    let mut text = format!(
+        "{}\n  entry {} of {}, cosigned by {}",
+        file.summary(),
+        taken.index,
+        taken.log_size,
+        taken.cosigners.join(", ")
+    );
+    if let Some(id) = &taken.identity.proposal {
+        text += &format!("\n  proposal {id}");
+    }
+    if let Some(receipt) = &taken.receipt {
+        text += &format!("\n  receipt  {}", names::shown(receipt));
+    }
+    // People see the result at once, since the search for a theft's damage may be long.
+    output.say(&text);
+    taken.added_keys = Theft::of(act, node, admins).and_then(|theft| theft.show_damage(client, output));
+    if output.is_json() {
+        output.result(&taken, String::new);
+    }
     Ok(())
 }

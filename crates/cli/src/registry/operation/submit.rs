@@ -68,5 +68,5 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sign(&mut file, &arguments.signers, &arguments.passphrase)?;
 
     let receipt = arguments.receipt.clone().unwrap_or_else(|| files::receipt_path(first));
-    submit(&file, &arguments.node, &client, Some(&receipt), arguments.policy.as_deref(), output)
+    submit(&file, &[], &arguments.node, &client, Some(&receipt), arguments.policy.as_deref(), output)
 }
