@@ -7,6 +7,7 @@ mod archive;
 mod changed_council;
 mod council;
 mod examples;
+mod grown_log;
 mod items;
 mod limited_council;
 mod mail;

@@ -16,7 +16,8 @@ macro_rules! of_all_releases {
             include_str!(concat!("../../compat/8fca680/", $file)),
             include_str!(concat!("../../compat/4c134ca/", $file)),
             include_str!(concat!("../../compat/9a29121/", $file)),
-            include_str!(concat!("../../compat/eb3a74d/", $file))
+            include_str!(concat!("../../compat/eb3a74d/", $file)),
+            include_str!(concat!("../../compat/2453f7d/", $file))
         )
     };
 }
@@ -183,7 +184,7 @@ fn json_fields_stay() {
     let gone = gone(JSON, |line| {
         let (command, field) = line.split_once(": ").unwrap();
         let has = |section: &&&str| section.lines().next().unwrap().contains(&format!("`{command}`"));
-        sections.iter().find(has).is_some_and(|section| section.contains(&format!("`{field}`")))
+        sections.iter().filter(has).any(|section| section.contains(&format!("`{field}`")))
     });
     assert_eq!(gone, NOTHING);
 }
@@ -198,6 +199,7 @@ fn configurations_are_read() {
         include_str!("../../compat/4c134ca/member.toml"),
         include_str!("../../compat/9a29121/guest.toml"),
         include_str!("../../compat/eb3a74d/member.toml"),
+        include_str!("../../compat/2453f7d/member.toml"),
     ] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
