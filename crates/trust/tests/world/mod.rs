@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use std::{cell::RefCell, collections::BTreeMap};
+
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
 use jurat_trust::{
     Act, Action, ActionType, CheckedOperation, Description, Draft, Event, FederationId, KeySet,
@@ -15,8 +17,13 @@ pub(crate) fn network() -> NetworkId {
     NetworkId(Digest::of(b"a network"))
 }
 
+/// Returns the key with this label. Keys are kept, since deriving one costs as much as a signature.
 pub(crate) fn key(label: &str) -> SigningKey {
-    SigningKey::from_seed(Digest::of(label.as_bytes()).as_bytes())
+    thread_local!(static KEYS: RefCell<BTreeMap<Digest, SigningKey>> = RefCell::default());
+    let seed = Digest::of(label.as_bytes());
+    KEYS.with_borrow_mut(|keys| {
+        keys.entry(seed).or_insert_with(|| SigningKey::from_seed(seed.as_bytes())).clone()
+    })
 }
 
 pub(crate) fn public(label: &str) -> VerifyingKey {
