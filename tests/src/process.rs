@@ -32,6 +32,15 @@ fn build() -> PathBuf {
     cargo.current_dir(env!("CARGO_MANIFEST_DIR"));
     if profile.ends_with("release") {
         cargo.arg("--release");
+    } else {
+        // With the features of the tests, the program reuses their build.
+        cargo.args(["--package", "jurat-features"]);
+    }
+    // The build script of `ring` watches these variables, and would have all crates above it compiled again.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            cargo.env_remove(name);
+        }
     }
     assert!(cargo.status().expect("cargo runs").success(), "jurat can't be built");
     profile.join("jurat")
