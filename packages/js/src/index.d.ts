@@ -71,7 +71,7 @@ export interface Judgement {
   not_asked: Question[];
   /** Number of statements that are not by a pinned key, or not of the type that you asked for. */
   strangers: number;
-  /** What to show with the outcome; `null` if that is `invalid`. */
+  /** What to show with the outcome; `null` if that is `invalid`, or the anchor can't be used. */
   account: Account | null;
 }
 

@@ -369,6 +369,7 @@ class Inquiry {
     const holds = atHand.some(isGenuine);
     const flawed = atHand.filter((claim) => !isGenuine(claim) && !(holds && claim.isUnrelated));
     const refuting = flawed.find(({ verdict }) => verdict.checked);
+    const lacksAnchor = !holds && flawed.some(({ verdict }) => verdict.failed === "policy");
     if (flawed.length > 0) this.doubts.push("no-evidence");
 
     const erased = this.erased
@@ -393,7 +394,7 @@ class Inquiry {
       /** Each statement whose receipt was checked, the oldest first. */
       statements: known,
       far: this.farStatements(),
-      account: refuting ? null : accountOf(known, links, !this.notAsked().includes("findings")),
+      account: refuting || lacksAnchor ? null : accountOf(known, links, !this.notAsked().includes("findings")),
       /** The outcome that each genuine claim would give alone. @type {Map<Claim, api.Outcome>} */
       alone: new Map(
         claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),

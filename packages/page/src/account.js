@@ -3,6 +3,7 @@
 import { fingerprint } from "jurat";
 import { stands } from "../../js/src/outcome.js";
 import { details, element, hint, isolated, localTime, longList } from "./dom.js";
+import { soleOperator } from "./explain.js";
 import { baseName } from "./files.js";
 import { listOf, say } from "./language.js";
 import { federationName, signerOf } from "./signer.js";
@@ -85,7 +86,7 @@ export class AccountView {
     const story = statement && author ? this.story(statement, author) : {};
     const others = this.authors.filter((other) => other !== author).map((other) => this.otherAuthor(other));
     const doubts = this.doubtful.filter(({ index }) => index !== statement?.index).map(this.doubtfulFinding);
-    return { ...story, rest: element("div", { className: "account" }, ...doubts, story.rest, ...others) };
+    return { ...story, rest: block(...doubts, story.rest, ...others) };
   }
 
   /**
@@ -99,7 +100,12 @@ export class AccountView {
     const taken = withdrawals.flatMap(({ statements }) => statements);
     if (statement.withdrawn !== "no") {
       const fate = block(...withdrawals.map((one) => this.retraction(one, statement)));
-      return { date: null, fate, words: null, rest: block(firstLogged(author), showSizes(author.sizes)) };
+      return {
+        date: null,
+        fate,
+        words: null,
+        rest: block(this.firstLogged(author, statement), showSizes(author.sizes)),
+      };
     }
 
     const rest = this.history(author, current ?? statement);
@@ -123,8 +129,20 @@ export class AccountView {
     return block(
       ...author.withdrawals.map((one) => this.retraction(one)),
       ...author.replaced.slice(0, SHOWN_EARLIER).map(this.replaced),
-      author.first_logged?.index !== dated?.index && firstLogged(author),
+      author.first_logged?.index !== dated?.index && this.firstLogged(author),
       showSizes(author.sizes),
+    );
+  }
+
+  /** @param {Author} author @param {Known} [leading] The card already says who vouches for this statement's date. */
+  firstLogged({ first_logged: first }, leading) {
+    if (!first?.no_later_than) return null;
+    const date = hint(say("time.first", { time: localTime(first.no_later_than) }));
+    return element(
+      "div",
+      { className: "first" },
+      date,
+      first.index !== leading?.index && soleOperator(this.verdictOf(first)),
     );
   }
 
@@ -172,10 +190,6 @@ export class AccountView {
     );
   }
 }
-
-/** @param {Author} author */
-const firstLogged = ({ first_logged: first }) =>
-  first?.no_later_than && hint(say("time.first", { time: localTime(first.no_later_than) }));
 
 /** @param {Size[]} sizes */
 function showSizes(sizes) {

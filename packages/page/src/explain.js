@@ -110,7 +110,7 @@ function differences(manifest) {
 }
 
 /** Says who vouches for a receipt from before a solo log grew. @param {Valid} verdict */
-function soleOperator({ sole_operator: name, council_since: since }) {
+export function soleOperator({ sole_operator: name, council_since: since }) {
   if (!name) return undefined;
   const operator = named(name);
   if (!since) return notice(say("time.soleOperator", { operator }));

@@ -273,6 +273,7 @@ class Inquiry:
         holds = bool(self._held)
         flawed = [each for each in self.at_hand if not isinstance(each, Genuine) and not (holds and each.is_unrelated)]
         refuting = next((claim for claim in flawed if claim.verdict.checked), None)
+        lacks_anchor = not holds and any(claim.verdict.failed == "policy" for claim in flawed)
         if flawed:
             self._doubts.add("no-evidence")
 
@@ -292,7 +293,7 @@ class Inquiry:
             as_of=min((time or "" for time in self._times), default="") or None,
             not_asked=self._not_asked(),
             strangers=len(statements) - len(theirs),
-            account=None if refuting else account_of(known, links, "findings" not in self._not_asked()),
+            account=None if refuting or lacks_anchor else account_of(known, links, "findings" not in self._not_asked()),
         )
         ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *self._genuine(), *flawed) if claim)
         return Conclusion(judgement, decisive, list(ordered), known, self._far_statements())

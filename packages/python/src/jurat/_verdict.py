@@ -56,7 +56,7 @@ class Judgement:
     strangers: int = 0
     """Number of statements that are not by a pinned key, or not of the type that you asked for."""
     account: Account | None = None
-    """What to show with the outcome; `None` if that is `invalid`."""
+    """What to show with the outcome; `None` if that is `invalid`, or the anchor can't be used."""
 
 
 @dataclass(frozen=True)
