@@ -4,17 +4,22 @@
 use std::{
     io::{self, ErrorKind},
     net::{IpAddr, SocketAddr},
+    time::Duration,
 };
 
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
+    net::{TcpStream, lookup_host},
+    task::JoinSet,
+    time::timeout,
 };
 
 use crate::onion::check_reachable;
 
 /// Maximum length of a host name in SOCKS5.
 const MAX_NAME: usize = 255;
+/// Time after which the next address of a name is tried as well (RFC 8305, section 5).
+const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Establishes TCP connections, directly or through a proxy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,7 +53,7 @@ impl Dialer {
         check_reachable(host, self.is_proxied())?;
         let stream = match self.proxy {
             Some(proxy) => through(proxy, host, port).await?,
-            None => TcpStream::connect((host, port)).await?,
+            None => connect_to_any(lookup_host((host, port)).await?.collect()).await?,
         };
         stream.set_nodelay(true)?;
         Ok(stream)
@@ -59,6 +64,29 @@ impl Dialer {
         match self.proxy {
             Some(proxy) => greet(proxy).await.map(drop),
             None => Ok(()),
+        }
+    }
+}
+
+/// Returns the first connection that succeeds. A firewall may drop packets silently, so no address waits until the one
+/// before it has failed.
+async fn connect_to_any(addresses: Vec<SocketAddr>) -> io::Result<TcpStream> {
+    let mut untried = addresses.into_iter();
+    let mut attempts = JoinSet::new();
+    let mut failure = io::Error::new(ErrorKind::InvalidInput, "the name has no address");
+    loop {
+        let ended = match untried.next() {
+            Some(address) => {
+                attempts.spawn(TcpStream::connect(address));
+                let Ok(ended) = timeout(ATTEMPT_DELAY, attempts.join_next()).await else { continue };
+                ended
+            }
+            None => attempts.join_next().await,
+        };
+        match ended.transpose()? {
+            Some(Ok(stream)) => return Ok(stream),
+            Some(Err(error)) => failure = error,
+            None => return Err(failure),
         }
     }
 }
@@ -135,4 +163,32 @@ fn refusal(reply: u8) -> String {
         other => return format!("reply {other}"),
     };
     known.into()
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_silent_or_closed_address_gives_way_to_the_next() {
+        let [closed, silent] = [(); 2].map(|()| {
+            let socket = TcpSocket::new_v4().unwrap();
+            socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+            socket
+        });
+        // Linux drops further connections while a listener's queue is full.
+        let silent = silent.listen(0).unwrap();
+        let _queued = TcpStream::connect(silent.local_addr().unwrap()).await.unwrap();
+        let open = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let addresses = [silent.local_addr(), closed.local_addr(), open.local_addr()].map(Result::unwrap);
+
+        let stream = timeout(Duration::from_mins(1), connect_to_any(addresses.into())).await.unwrap();
+        assert_eq!(stream.unwrap().peer_addr().unwrap(), addresses[2]);
+        assert_eq!(
+            connect_to_any(vec![addresses[1]]).await.unwrap_err().kind(),
+            ErrorKind::ConnectionRefused
+        );
+    }
 }
