@@ -1,6 +1,7 @@
 //! The suites, as one program. `cargo xtask integration NAME` runs one module.
 
 mod bulletins;
+mod clients;
 mod clock;
 mod compat;
 mod council;

@@ -1,6 +1,7 @@
 //! The log to which statements go: its nodes, and the signatures that its receipts must have.
 
-pub(crate) mod checks;
+pub(crate) mod checked_log;
+mod checks;
 pub(crate) mod workers;
 
 use std::{
@@ -8,11 +9,13 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::{Client, LoggedReceipt};
+use jurat_client::{Client, ClientError, LoggedReceipt};
 use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Policy};
+use jurat_verify::{Location, Source, internal::Choice};
 
-use self::{checks::SignatureChecker, workers::Workers};
+pub(crate) use self::checked_log::CheckedLog;
+use self::workers::Workers;
 use crate::{Anchor, Failure, Signer};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
@@ -28,26 +31,12 @@ pub struct Council {
     pub(crate) workers: Arc<Workers>,
 }
 
-/// The state of a log just before a submission.
-pub(crate) struct CheckedLog {
-    /// The anchor with the council's latest epoch.
-    pub(crate) anchor: Option<Anchor>,
-    size: u64,
-}
-
-impl CheckedLog {
-    /// Returns true if an entry was logged before the submission. A log takes a statement only once, and answers a
-    /// repetition with the old receipt.
-    pub(crate) const fn had(&self, index: u64) -> bool {
-        index < self.size
-    }
-}
-
 impl Council {
     /// Names a council by its history or policy, and by the URLs of its nodes, separated by commas. Nothing is sent to a log
     /// that the anchor doesn't accept, and every receipt is checked against it.
     ///
-    /// If the nodes fail, those whose URLs are in the anchor are asked. A fresh receipt has no outside witnesses, so those
+    /// Statements go to the first node that has the largest checkpoint.
+    /// If the nodes fail or are stale, those whose URLs are in the anchor are asked. A fresh receipt has no outside witnesses, so those
     /// that were [required](Anchor::require_witnesses) on top of a history are not checked.
     pub fn new(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
         let mut client = Client::new(nodes, TIMEOUT)?;
@@ -77,26 +66,22 @@ impl Council {
 
     /// Asks a node for its council's history. Each step is verified, but the genesis is only the node's word.
     pub fn history(&self) -> Result<CouncilHistory, Failure> {
-        let client = self.client.clone();
+        self.history_at(&self.client)
+    }
+
+    fn history_at(&self, node: &Client) -> Result<CouncilHistory, Failure> {
+        let client = node.clone();
         self.workers.spawn(async move { checks::fetch_history(&client).await }).wait()
     }
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
     pub(crate) fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
-        if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
-            signer.check_network(self.history()?.genesis().network())?;
-        }
-
         let client = self.client.clone();
-        let mut anchor = self.anchor().clone();
-        let checking = self.workers.spawn(async move {
-            let size = match &mut anchor {
-                Some(anchor) => checks::check_log(&client, anchor).await?,
-                None => checks::size_of_log(&client).await?,
-            };
-            Ok(CheckedLog { anchor, size })
-        });
-        let log = checking.wait()?;
+        let anchor = self.anchor().clone();
+        let log = self.workers.spawn(async move { CheckedLog::open(&client, anchor).await }).wait()?;
+        if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
+            signer.check_network(self.history_at(log.node())?.genesis().network())?;
+        }
 
         // Another thread may have learnt of a later epoch meanwhile.
         let mut known = self.anchor();
@@ -112,16 +97,28 @@ impl Council {
         attestation: &Attestation,
         log: &CheckedLog,
     ) -> Result<LoggedReceipt, Failure> {
-        let client = self.client.clone();
-        let attestation = attestation.clone();
-        let logged = self.workers.spawn(async move { Ok(client.attest(&attestation).await?) }).wait()?;
-        SignatureChecker::new(log.anchor.as_ref()).check(&logged)?;
-        Ok(logged)
+        log.submit(|node| {
+            let node = node.clone();
+            let attestation = attestation.clone();
+            match self.workers.spawn(async move { Ok(node.attest(&attestation).await) }).wait()? {
+                Err(wrong @ (ClientError::Receipt(_) | ClientError::Nonsense(_))) => Ok(Err(wrong.into())),
+                answer => Ok(Ok(answer?)),
+            }
+        })
+    }
+
+    /// Chooses the nodes for a question about the log.
+    pub(crate) fn sources(&self, anchor: Option<&Anchor>) -> Result<Choice<Arc<dyn Source>>, Failure> {
+        Choice::among(source_at(&self.client)?, anchor)
     }
 
     fn anchor(&self) -> MutexGuard<'_, Option<Anchor>> {
         self.anchor.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn source_at(node: &Client) -> Result<Arc<dyn Source>, Failure> {
+    Ok(Arc::new(Location::new(node.nodes())?.among(node.servers())))
 }
 
 /// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.

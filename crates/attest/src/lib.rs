@@ -37,10 +37,7 @@ pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Vkey};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::{
-        council::{
-            checks::{SignatureChecker, check_log},
-            nodes_in,
-        },
+        council::{checked_log::CheckedLog, nodes_in},
         photo::{format_of, read_picture},
         place::named::{add_signatures, check_receipt_place, write_receipt},
         secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},

@@ -8,8 +8,8 @@ use std::{collections::BTreeSet, iter::once_with, path::PathBuf, sync::Arc};
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
 use jurat_verify::{
-    Location, Source,
-    internal::{EntryList, Lookup, Node, Status, statement::Nature},
+    Source,
+    internal::{EntryList, Lookup, Status, statement::Nature},
 };
 use serde::Deserialize;
 
@@ -74,10 +74,25 @@ pub(crate) fn caption_in(predicate: &str) -> Option<String> {
 
 impl LogView {
     pub(crate) fn open(council: &Council, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let source: Arc<dyn Source> = Arc::new(Location::new(council.client.nodes())?);
+        let choice = council.sources(anchor)?;
+        let mut view = choice.ask(
+            |node| Self::at(council, node.clone(), anchor, choice.target),
+            |view| view.lookup.lag().is_none(),
+        )?;
+        view.lookup.node.fall_back_on(&choice.others);
+        Ok(view)
+    }
+
+    /// Opens the log at one node, whose answers are incomplete below the `target` size.
+    pub(crate) fn at(
+        council: &Council,
+        source: Arc<dyn Source>,
+        anchor: Option<&Anchor>,
+        target: u64,
+    ) -> Result<Self, Failure> {
         let open = |anchor: Option<Anchor>| {
             Ok(Self {
-                lookup: Lookup::open(source.clone(), anchor.as_ref())?,
+                lookup: Lookup::open(source.clone(), anchor.as_ref())?.with_target(target),
                 source: source.clone(),
                 anchor,
             })
@@ -113,7 +128,12 @@ impl LogView {
     }
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
-        Node::new(self.source.clone()).entries_about(digest, preferred, &self.lookup.log.checkpoint)
+        let Lookup { node, log, .. } = &self.lookup;
+        let list = match node.only_entry(digest, &log.checkpoint) {
+            Some(index) => EntryList { indexes: vec![index], is_complete: true },
+            None => node.entries_about(digest, preferred, &log.checkpoint)?,
+        };
+        Ok(EntryList { is_complete: list.is_complete && self.lookup.lag().is_none(), ..list })
     }
 
     /// Returns anybody's statements about a digest, each at its first index, and the reason if some may be missing. Those

@@ -115,14 +115,27 @@ impl Attester {
     fn prepare(
         &self,
         reason: &str,
-        choose: impl FnOnce(&Chooser<'_>) -> Result<Choice, Failure>,
+        choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
         let log = self.council.check(Some(&self.signer))?;
-        let chosen = LogView::open(&self.council, log.anchor.as_ref()).and_then(|log| {
+        let anchor = log.anchor.as_ref();
+        let nodes = self.council.sources(anchor)?;
+        // Another node may prove a whole list, but would come to the same refusal.
+        let is_final = |chosen: &Result<Choice, Failure>| match chosen {
+            Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),
+            Err(failure) => !matches!(failure, Failure::Unreachable(_)),
+        };
+        let choose_in = |log| {
             let chooser = Chooser { log, own };
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
-        });
+        };
+        let chosen = nodes
+            .ask(
+                |node| LogView::at(&self.council, node.clone(), anchor, nodes.target).map(choose_in),
+                is_final,
+            )
+            .flatten();
         let Choice { statements, warnings, receipts } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 

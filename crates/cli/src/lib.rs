@@ -201,6 +201,7 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
 
     network::use_typed_proxy(&typed)?;
     let refresh = defaults.complete(&mut typed);
+    let asker = network::Asker::of(&typed);
     let added = typed.added;
     let words = network::join_nodes(typed.command, typed.words);
     let is_first_use = matches!(&*typed.path, "attest" | "verify") && defaults.council.is_none();
@@ -212,7 +213,7 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
         error
     })?;
     network::use_proxy(&matches)?;
-    network::use_known_nodes(&matches, &defaults);
+    network::use_known_nodes(&matches, &defaults, asker);
     confirmation::use_flag(&matches);
 
     let mut arguments = Arguments::from_arg_matches(&matches)?;

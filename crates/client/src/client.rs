@@ -13,7 +13,7 @@ use jurat_log::Attestation;
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    internal::{Line, Next, SendError, Servers, without_passwords},
+    internal::{Line, Next, Role, SendError, Servers, without_passwords},
     outgoing::{
         Outgoing, OutgoingConfig,
         impostor::{is_foreign_content, is_web_page},
@@ -59,12 +59,12 @@ struct Question<'a> {
     /// True if the time limit starts anew whenever the answer makes progress.
     is_patient: bool,
     /// Tells whether a successful answer leaves nothing to ask other nodes for.
-    is_complete: fn(&[u8]) -> bool,
+    is_complete: &'a (dyn Fn(&[u8]) -> bool + Sync),
 }
 
 impl<'a> Question<'a> {
     fn get(path: &'a str) -> Self {
-        Self { path, body: None, is_patient: false, is_complete: |_| true }
+        Self { path, body: None, is_patient: false, is_complete: &|_| true }
     }
 
     fn post(path: &'a str, content_type: &'a str, body: Vec<u8>) -> Self {
@@ -137,7 +137,7 @@ impl Client {
     #[doc(hidden)]
     pub fn add_spare(&mut self, node: &str) {
         if self.outgoing.may_stand_in(self.nodes.preferred(), node) {
-            let _ = self.nodes.add(node);
+            let _ = self.nodes.add(node, Role::Spare);
         }
     }
 
@@ -145,6 +145,18 @@ impl Client {
     #[doc(hidden)]
     pub fn nodes(&self) -> String {
         self.nodes.list()
+    }
+
+    #[doc(hidden)]
+    pub const fn servers(&self) -> &Servers {
+        &self.nodes
+    }
+
+    /// Returns a client of other nodes, with the same connections and proxy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn among(&self, nodes: Servers) -> Self {
+        Self { nodes, outgoing: self.outgoing.clone(), timeout: self.timeout }
     }
 
     /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
@@ -187,11 +199,11 @@ impl Client {
         path: &str,
         content_type: &str,
         body: Vec<u8>,
-        is_complete: fn(&[u8]) -> bool,
+        is_complete: impl Fn(&[u8]) -> bool + Sync,
     ) -> Result<Answer, ClientError> {
         self.ask_and_pay(Question {
             is_patient: true,
-            is_complete,
+            is_complete: &is_complete,
             ..Question::post(path, content_type, body)
         })
         .await
@@ -244,8 +256,10 @@ impl Client {
             let exchange = async {
                 let start = Instant::now();
                 let line = Line::to(&node);
-                let limit =
-                    line.extend(self.timeout, question.body.as_ref().map_or(0, |(_, body)| body.len()));
+                let limit = match &question.body {
+                    Some((_, body)) => line.extend(self.timeout, body.len()),
+                    None => line.extend(self.nodes.time_limit(&node, self.timeout), 0),
+                };
                 let mut answer =
                     timeout(limit, self.outgoing.send(request)).await.map_err(|_| late(limit))??;
                 answer.extensions_mut().insert(line);

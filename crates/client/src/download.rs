@@ -183,7 +183,9 @@ impl Getter {
         };
 
         let url = without_passwords(&url);
-        let answer = match timeout(self.timeout_of(&url), self.outgoing.send(request)).await {
+        let patience =
+            self.servers.as_ref().map_or(self.timeout, |servers| servers.time_limit(&prefix, self.timeout));
+        let answer = match timeout(Line::to(&url).extend(patience, 0), self.outgoing.send(request)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return (Err(failure(&error)), error.next),
             Err(_) => return (Err(self.silent(&url)), Next::Down),
@@ -191,7 +193,8 @@ impl Getter {
         match (Next::after(&answer), self.content(&url, answer, limit).await) {
             (Next::Done, Ok(Some(body))) if is_foreign_content(path, &body) => (Ok(Some(body)), Next::Down),
             // A server that lags behind lacks tiles that another one has.
-            (Next::Done, content @ (Err(_) | Ok(None))) => (content, Next::Elsewhere),
+            (Next::Done, Ok(None)) => (Ok(None), Next::Missing),
+            (Next::Done, Err(failure)) => (Err(failure), Next::Elsewhere),
             (next, content) => (content, next),
         }
     }

@@ -18,11 +18,12 @@ pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time
 pub mod internal {
     pub use crate::outgoing::{
         confined::{NotFetched, origin_of},
-        failover::{Next, Servers, retry_after},
+        failover::{Next, Role, Servers, retry_after},
         password::without_passwords,
         proxy::Proxy,
         redirect::SendError,
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
+        silence::Lapse,
         surroundings::{LONG_WAIT, Surroundings},
     };
     pub use jurat_api::url::escape;

@@ -9,7 +9,7 @@ pub(crate) mod password;
 pub(crate) mod proxy;
 pub(crate) mod redirect;
 pub(crate) mod reticulum;
-mod silence;
+pub(crate) mod silence;
 pub(crate) mod surroundings;
 mod tls;
 

@@ -45,6 +45,8 @@ mod lookup;
 #[doc(hidden)]
 mod manifest;
 #[doc(hidden)]
+mod nodes;
+#[doc(hidden)]
 mod omissions;
 #[doc(hidden)]
 mod photos;
@@ -92,6 +94,7 @@ pub mod internal {
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
         lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Node, by_attestor, describe_federation},
+        nodes::Choice,
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
         search::{Matches, What},
@@ -105,6 +108,8 @@ pub mod internal {
     };
 
     pub use crate::internal_files::*;
+    #[cfg(feature = "online")]
+    pub use crate::online::poll::{GRACE, choose};
     pub use crate::photos::{PhotoSource, Searched, SignedPhoto};
     pub use jurat_api::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 

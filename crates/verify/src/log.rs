@@ -1,10 +1,13 @@
 //! A log that a reader has asked.
 
+mod fallback;
+
 use std::{fmt, sync::Arc, time::SystemTime};
 
+use self::fallback::Fallback;
 use crate::{
     Anchor, Failure, Source, Verifier, Warning, advice::Advice, anchor::history_at, lookup::Lookup,
-    source::SharedSource, statement::unix_millis,
+    nodes::Choice, source::SharedSource, statement::unix_millis,
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -15,12 +18,14 @@ pub struct Log {
     pub(crate) lookup: Result<Lookup, Failure>,
     pub(crate) is_replay: bool,
     is_in_conflict: bool,
+    /// The nodes to ask about a file if the chosen one leaves a gap.
+    fallbacks: Option<Arc<[Fallback]>>,
 }
 
 impl Log {
     #[doc(hidden)]
     pub const fn new(lookup: Result<Lookup, Failure>, is_replay: bool) -> Self {
-        Self { lookup, is_replay, is_in_conflict: false }
+        Self { lookup, is_replay, is_in_conflict: false, fallbacks: None }
     }
 
     /// The reason why the log could not be opened, for a caller who wants to try another source.
@@ -47,6 +52,10 @@ impl<S: Source + ?Sized> Source for Arc<S> {
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         (**self).ask(path)
+    }
+
+    fn choose_nodes(&self, anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
+        (**self).choose_nodes(anchor)
     }
 }
 
@@ -84,11 +93,21 @@ impl Verifier {
         &mut self,
         source: SharedSource,
         is_replay: bool,
-        open: impl FnOnce(SharedSource, &Anchor) -> Result<Lookup, Failure>,
+        open: impl Fn(SharedSource, &Anchor) -> Result<Lookup, Failure>,
     ) -> Log {
-        match self.anchor.update(&*source) {
-            Ok(()) => Log::new(open(source, &self.anchor), is_replay),
-            Err(conflict) => Log { lookup: Err(conflict), is_replay, is_in_conflict: true },
+        let choice = match Choice::among(source, Some(&self.anchor)) {
+            Ok(choice) => choice,
+            Err(failure) => return Log::new(Err(failure), is_replay),
+        };
+        if let Err(conflict) = choice.update(&mut self.anchor) {
+            return Log { is_in_conflict: true, ..Log::new(Err(conflict), is_replay) };
         }
+
+        let mut log = Log::new(choice.open(|node| open(node, &self.anchor)), is_replay);
+        // A reader who replays the log tells no node about a file.
+        if !is_replay && log.lookup.is_ok() {
+            log.fallbacks = Some(Fallback::all_in(choice));
+        }
+        log
     }
 }

@@ -2,14 +2,17 @@
 
 mod answers;
 mod attestor_key;
+mod cache;
 mod keys;
 mod node;
 mod record_proof;
 mod records;
+mod snapshot;
 
 use std::{
-    cell::{OnceCell, RefCell},
-    collections::BTreeMap,
+    cell::{Cell, OnceCell, RefCell},
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -45,6 +48,7 @@ pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, by_attestor};
 pub(crate) use record_proof::{Prover, RecordProof};
 pub(crate) use records::Records;
+pub(crate) use snapshot::Snapshot;
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
 const STALE_AFTER: Duration = Duration::from_hours(1);
@@ -56,11 +60,15 @@ type Bundle = Result<Vec<Vec<u8>>, Failure>;
 pub struct Lookup {
     pub log: OpenedLog,
     pub claims: Claims,
-    node: Node,
+    pub node: Node,
     keys: Keys,
     search: RefCell<Search>,
     /// The time for which the members vouch, if their signatures were checked.
     pub(crate) as_of: Option<UnixMillis>,
+    /// The size that the log is known to have, from the checkpoints of all nodes.
+    target: u64,
+    /// Number of answers so far that the source has refused, withheld or failed to prove.
+    gaps: Cell<u64>,
     /// The bundle that was read last, with its index.
     bundle: RefCell<Option<(u64, Bundle)>>,
     /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
@@ -88,8 +96,11 @@ impl Lookup {
         // A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
         let is_outgrown = anchor.is_some_and(|anchor| anchor.sole_operator(&log.checkpoint).is_some());
         let as_of = if is_outgrown { None } else { endorsed.and_then(|(_, times)| Some(times?.as_of)) };
-        let node = Node::new(source);
-        Ok(Self {
+        Ok(Self::new(log, Node::new(source), as_of))
+    }
+
+    fn new(log: OpenedLog, node: Node, as_of: Option<UnixMillis>) -> Self {
+        Self {
             keys: Keys::new(log.checkpoint.clone(), as_of, Some(node.clone())),
             log,
             claims: Claims::Partial(Seen::default()),
@@ -99,12 +110,14 @@ impl Lookup {
             bundle: RefCell::default(),
             erasures: RefCell::default(),
             takeover: OnceCell::new(),
-        })
+            target: 0,
+            gaps: Cell::new(0),
+        }
     }
 
     /// Opens the latest checkpoint of a node, which is asked for proofs.
     pub fn open(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let mut lookup = Self::of_log(source, anchor)?;
+        let mut lookup = Self::of_log(Arc::new(cache::Cache::new(source)), anchor)?;
         if let Some(anchor) = anchor
             && !anchor.endorse(&lookup.log.note)?.0.extensions_agreed
         {
@@ -114,10 +127,40 @@ impl Lookup {
         lookup.node.announce(lookup.size());
         // Records prove something only if the members vouch for the checkpoint.
         if anchor.is_some() {
-            let prover = Prover::new(lookup.node.clone(), &lookup.log);
-            lookup.keys.prove_with(move |subject| prover.ask(subject));
+            lookup.prove_keys();
         }
         Ok(Self { claims: Claims::Node, ..lookup })
+    }
+
+    fn prove_keys(&mut self) {
+        let prover = Prover::new(self.node.clone(), &self.log);
+        self.keys.prove_with(move |subject| prover.ask(subject));
+    }
+
+    /// Makes every list incomplete unless the checkpoint has this size. Entries that are found still count.
+    #[must_use]
+    pub fn with_target(self, target: u64) -> Self {
+        Self { target, ..self }
+    }
+
+    /// Returns the reason why no answer is complete, if another node has shown a larger checkpoint.
+    pub fn lag(&self) -> Option<Failure> {
+        (self.size() < self.target).then(|| {
+            Failure::Unreachable(format!(
+                "the node shows {}, but the log has at least {}; try again, or ask another node",
+                counts::entries(self.size()),
+                self.target
+            ))
+        })
+    }
+
+    /// Number of answers so far that another node might give in full.
+    pub(crate) fn gaps(&self) -> u64 {
+        self.gaps.get()
+    }
+
+    fn note_gap(&self) {
+        self.gaps.update(|count| count + 1);
     }
 
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.
@@ -145,8 +188,8 @@ impl Lookup {
 
     /// Returns a warning if the checkpoint is so old that its source may be holding entries back.
     pub fn staleness(&self, now: UnixMillis) -> Option<String> {
-        let age = Duration::from_millis(now.0.saturating_sub(self.as_of?.0));
-        let as_of = self.as_of().filter(|_| age > STALE_AFTER)?;
+        let is_stale = is_stale(self.as_of?, now);
+        let as_of = self.as_of().filter(|_| is_stale)?;
         Some(format!(
             "the checkpoint is stale: nothing after {as_of} is known, and this computer's clock says {}; check the \
              clock, or try another node or a newer copy",
@@ -175,11 +218,14 @@ impl Lookup {
 
     /// Returns whether the log extends a receipt's checkpoint, or the reason why that can't be told.
     pub fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String> {
-        self.mismatch(receipt).map_or(Ok(()), Err)?;
+        self.mismatch(receipt).map_or(Ok(()), Err).inspect_err(|_| self.note_gap())?;
         match self.log.reader.confirm(receipt.size(), receipt.root()) {
             Ok(()) => Ok(true),
             Err(ReadError::Forked { .. }) => Ok(false),
-            Err(error) => Err(error.to_string()),
+            Err(error) => {
+                self.note_gap();
+                Err(error.to_string())
+            }
         }
     }
 
@@ -196,7 +242,11 @@ impl Lookup {
 
     /// Returns the stand-in at an index, if the entry is withheld or erased.
     pub fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure> {
-        Ok(self.log.redaction(&self.item(index)?))
+        let redaction = self.log.redaction(&self.item(index)?);
+        if redaction.as_ref().is_some_and(|redaction| redaction.decision().is_none()) {
+            self.note_gap();
+        }
+        Ok(redaction)
     }
 
     /// Returns the decision that erased a receipt's entry, if the source shows one and the checkpoint proves it.
@@ -221,7 +271,7 @@ impl Lookup {
             Some(bundle) if bundle.0 == wanted => bundle,
             last => last.insert((wanted, self.log.bundle(wanted))),
         };
-        let entries = entries.as_ref().map_err(Failure::clone)?;
+        let entries = entries.as_ref().inspect_err(|_| self.note_gap()).map_err(Failure::clone)?;
         let entry = usize::try_from(index % TILE_WIDTH as u64).ok().and_then(|place| entries.get(place));
         entry.cloned().ok_or_else(|| no_attestation(index))
     }
@@ -312,7 +362,7 @@ impl Answers for Lookup {
 
     fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>) {
         let gap = |reason: &str| Failure::Unreachable(format!("{reason}; {}", Advice::Replay));
-        match &self.claims {
+        let (indexes, gap) = match &self.claims {
             Claims::All(seen) => (seen.about(subject), None),
             Claims::Partial(seen) => (seen.about(subject), Some(gap("only parts of the log were read"))),
             Claims::Node => match self.node.entries_about(subject, preferred, &self.log.checkpoint) {
@@ -323,7 +373,19 @@ impl Answers for Lookup {
                 // A published log has no proofs, but its entries can still show bad news.
                 Err(failure) => (self.search.borrow_mut().skim(&self.log, subject), Some(failure)),
             },
+        };
+        (indexes, gap.or_else(|| self.lag()).inspect(|_| self.note_gap()))
+    }
+
+    fn only_entry(&self, subject: &Digest) -> Option<u64> {
+        if !matches!(self.claims, Claims::Node) || self.lag().is_some() {
+            return None;
         }
+        self.node.only_entry(subject, &self.log.checkpoint)
+    }
+
+    fn prefetch(&self, subjects: &[Digest], at_hand: &BTreeSet<u64>) {
+        Self::prefetch(self, subjects, at_hand);
     }
 
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
@@ -346,6 +408,11 @@ impl Answers for Lookup {
     fn council_since(&self, anchor: &Anchor) -> Option<UnixMillis> {
         *self.takeover.get_or_init(|| self.find_takeover(anchor))
     }
+}
+
+/// Returns true if a checkpoint is so old that its source may be holding entries back.
+pub(crate) fn is_stale(as_of: UnixMillis, now: UnixMillis) -> bool {
+    Duration::from_millis(now.0.saturating_sub(as_of.0)) > STALE_AFTER
 }
 
 fn no_attestation(index: u64) -> Failure {

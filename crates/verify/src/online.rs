@@ -1,5 +1,7 @@
 //! Logs on a server or in a directory, read as mirrors read them: with a deadline and a minimum speed.
 
+pub(crate) mod poll;
+
 use std::{
     ffi::OsStr,
     sync::{Arc, mpsc},
@@ -12,13 +14,19 @@ use jurat_client::{
     internal::Servers,
     outgoing::{Outgoing, OutgoingConfig},
 };
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::{
+    runtime::{Builder, Handle, Runtime},
+    sync::Semaphore,
+};
 
-use crate::{Failure, Source};
+use crate::{Anchor, Failure, Source, nodes::Choice, source::SharedSource, threads::OPEN_REQUESTS};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A log at a URL or in a directory. Clones share their connections.
+///
+/// If it has several URLs, all are asked for their checkpoints. Questions go to the first that has the largest one, and to
+/// the next if that node fails or can't prove its answer.
 ///
 /// Requests block the calling thread. Asynchronous programs should make them in a task that may block.
 #[derive(Debug, Clone)]
@@ -27,6 +35,8 @@ pub struct Location {
     getter: Getter,
     /// The client for questions, unless the log is in a directory.
     client: Option<Client>,
+    /// Limits the questions that are under way.
+    room: Arc<Semaphore>,
     workers: Arc<Workers>,
 }
 
@@ -55,8 +65,22 @@ impl Location {
             place,
             client: url.map(|url| Client::new(url, TIMEOUT)).transpose()?,
             getter: Getter::new(outgoing, TIMEOUT).among(servers),
+            room: Arc::new(Semaphore::new(OPEN_REQUESTS)),
             workers: Arc::new(Workers { handle: runtime.handle().clone(), runtime: Some(runtime) }),
         })
+    }
+
+    /// Returns the same log at other servers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn among(&self, servers: &Servers) -> Self {
+        Self {
+            place: download::Source::Http(servers.preferred().into()),
+            // A tile that comes from another server must not draw the questions there.
+            getter: self.getter.clone().among(Some(servers.detached())),
+            client: self.client.as_ref().map(|client| client.among(servers.clone())),
+            ..self.clone()
+        }
     }
 }
 
@@ -73,7 +97,19 @@ impl Source for Location {
         let client =
             self.client.clone().ok_or_else(|| Failure::unreachable("a directory answers no questions"))?;
         let path = format!("/{path}");
-        Ok(self.workers.run(async move { client.get(&path).await })??.success()?.into())
+        let room = self.room.clone();
+        let answer = self.workers.run(async move {
+            let _seat = room.acquire().await;
+            client.get(&path).await
+        });
+        Ok(answer??.success()?.into())
+    }
+
+    fn choose_nodes(&self, anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
+        let Some(client) = self.client.clone() else { return Ok(None) };
+        let anchor = anchor.cloned();
+        let choice = self.workers.run(async move { poll::choose(&client, anchor.as_ref()).await })??;
+        Ok(Some(choice.map(|node| Arc::new(self.among(node.servers())) as SharedSource)))
     }
 }
 

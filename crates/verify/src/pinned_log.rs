@@ -70,10 +70,18 @@ impl<'a> PinnedLog<'a> {
         log.lookup.as_ref().ok()?.keys()
     }
 
-    pub(crate) fn confirm(&self, verdict: Verdict) -> Result<Verdict, Failure> {
+    pub(crate) const fn is_asked(&self) -> bool {
+        self.open.is_some()
+    }
+
+    pub(crate) fn confirm(&self, verdicts: Vec<Verdict>) -> Result<Vec<Verdict>, Failure> {
+        // A log is opened only when a file needs it.
+        if verdicts.is_empty() {
+            return Ok(verdicts);
+        }
         Ok(match self.open()? {
-            (verifier, Some(log)) => verifier.confirm(verdict, log, SystemTime::now()),
-            (_, None) => verdict,
+            (verifier, Some(log)) => verifier.confirm_all(verdicts, log, SystemTime::now()),
+            (_, None) => verdicts,
         })
     }
 }

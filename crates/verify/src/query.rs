@@ -10,7 +10,8 @@ use jurat_crypto::{Digest, Vkey};
 
 pub use self::{listing::Listing, missing::Missing};
 use crate::{
-    Anchor, Failure, Source, lookup::Lookup, search::What, source::SharedSource, statement::unix_millis,
+    Anchor, Failure, Source, lookup::Lookup, nodes::Choice, search::What, source::SharedSource,
+    statement::unix_millis,
 };
 
 /// Number of results at which a search stops, unless it has another limit.
@@ -102,7 +103,7 @@ impl Query {
 
     /// Asks a node's index, and compares each result with the log's entry. This tells the node what you look for.
     pub fn at_node(&self, node: impl Source, mut report: impl FnMut(Found)) -> Result<Extent, Failure> {
-        at_node::search(self, Arc::new(node), &mut report)
+        at_node::search(self, &Choice::among(Arc::new(node), self.anchor.as_ref())?, &mut report)
     }
 
     /// Reads the files of a log, which needs no node.
@@ -110,9 +111,9 @@ impl Query {
         if self.has_range() {
             return Err(Failure::Usage("only a node knows when an entry was ordered".into()));
         }
-        let source: SharedSource = Arc::new(log);
-        let anchor = self.updated_anchor(&*source)?;
-        let mut lookup = Lookup::of_log(source, anchor.as_ref())?;
+        let choice = Choice::among(Arc::new(log), self.anchor.as_ref())?;
+        let anchor = self.updated_anchor(&choice)?;
+        let mut lookup = choice.open(|node| Lookup::of_log(node, anchor.as_ref()))?;
         warn_if_stale(&lookup, &mut report);
 
         let matches = self.what.search(&mut lookup, self.limit)?;
@@ -138,16 +139,19 @@ impl Query {
         self.since.is_some() || self.until.is_some()
     }
 
-    fn updated_anchor(&self, source: &dyn Source) -> Result<Option<Anchor>, Failure> {
+    fn updated_anchor(&self, choice: &Choice<SharedSource>) -> Result<Option<Anchor>, Failure> {
         let mut anchor = self.anchor.clone();
         if let Some(anchor) = &mut anchor {
-            anchor.update(source)?;
+            choice.update(anchor)?;
         }
         Ok(anchor)
     }
 }
 
 pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) {
+    if let Some(lag) = lookup.lag() {
+        report(Found::Warning(Warning::Incomplete(lag.to_string())));
+    }
     if let Some(words) = lookup.staleness(unix_millis(SystemTime::now())) {
         report(Found::Warning(Warning::Stale(words)));
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::Failure;
+use crate::{Anchor, Failure, nodes::Choice};
 
 /// Maximum size of a node's answer to a question, in bytes.
 const MAX_ANSWER_BYTES: usize = 256 << 20;
@@ -20,6 +20,12 @@ pub trait Source: Send + Sync + 'static {
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         self.get(path, MAX_ANSWER_BYTES)?
             .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
+    }
+
+    /// Compares the checkpoints of the nodes behind this source, if it has any.
+    #[doc(hidden)]
+    fn choose_nodes(&self, _anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
+        Ok(None)
     }
 }
 

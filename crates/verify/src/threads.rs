@@ -2,6 +2,11 @@
 
 use std::{num::NonZero, panic::resume_unwind, thread};
 
+/// Maximum number of questions that are under way at a node. The manual's reverse proxy allows a reader twice as many.
+pub(crate) const OPEN_REQUESTS: usize = 16;
+/// Number of files that are asked about together, before any of their answers is used.
+pub(crate) const FILES_AT_ONCE: usize = 8 * OPEN_REQUESTS;
+
 /// Returns the number of threads for work that mostly computes, and sometimes waits for the disk.
 pub fn busy_threads() -> usize {
     2 * thread::available_parallelism().map_or(1, NonZero::get)

@@ -110,7 +110,12 @@ impl Verifier {
     /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
     ///
     /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
+    #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        log.best_verdict(&self.anchor, |log| self.confirm_at_one_node(verdict.clone(), log, now))
+    }
+
+    fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let lookup = lookup.and_then(|lookup| self.check_source(lookup, &verdict.case).map(|()| lookup));
         let staleness = lookup.as_ref().ok().and_then(|lookup| match lookup.as_of {

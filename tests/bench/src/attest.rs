@@ -4,7 +4,7 @@
 //! signature checks on all cores, divided by four, because every member checks every entry.
 
 mod bare;
-mod distance;
+pub mod distance;
 pub mod paired;
 mod submission;
 

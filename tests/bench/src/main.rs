@@ -9,6 +9,7 @@ mod bulletin;
 mod clients;
 mod compare;
 mod council;
+mod folders;
 mod gossip;
 mod http;
 mod limits;
@@ -27,7 +28,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 10] = [
+const BENCHES: [Bench; 11] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -44,6 +45,7 @@ const BENCHES: [Bench; 10] = [
         "processor time, rates and latency beside the last release, or the build that JURAT_OTHER_BIN names",
         compare::run,
     ),
+    ("folders", "`verify -r --online` and `pack` at a distant node, beside their round trips", folders::run),
     (
         "gossip",
         "spreading in the simulator, finding out in what two sets differ beside negentropy, following a log beside raw SHA-256",

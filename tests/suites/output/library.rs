@@ -215,10 +215,14 @@ fn a_silent_node_gives_way_and_nothing_is_logged_twice() {
         "withdraw report.txt --reason wrong --key ana.key",
     ] {
         solo.run(&format!("{line} {nodes}")).success();
-        // However many clients the command has, only its first request goes there. The others are tests of the node.
+        // However many clients the command has, the silent node learns nothing about the file.
         let connections = frozen.incoming().map_while(Result::ok);
-        let requests = connections.filter_map(|stream| BufReader::new(stream).lines().next()?.ok());
-        assert_eq!(requests.filter(|request| !request.starts_with("GET /checkpoint ")).count(), 1, "{line}");
+        let requests: Vec<_> =
+            connections.filter_map(|stream| BufReader::new(stream).lines().next()?.ok()).collect();
+        let is_test = |request: &String| {
+            request.starts_with("GET /checkpoint") || request.starts_with("GET /api/v1/council ")
+        };
+        assert!(!requests.is_empty() && requests.iter().all(is_test), "{line}: {requests:?}");
     }
     assert_eq!(solo.status()["log_size"], 2);
 }

@@ -155,7 +155,7 @@ impl<'a> Pipeline<'a> {
             if self.failure.get().is_some() {
                 return;
             }
-            let client = self.council.client.clone();
+            let client = self.log.node().clone();
             let answer = self.council.workers.spawn(post(client, files.len(), body, patience));
             let _ = next.send(OpenRequest { files, answer });
         }
@@ -174,7 +174,7 @@ impl<'a> Pipeline<'a> {
     fn draft(&self, answers: Receiver<Answer>, next: &SyncSender<Drafts>) {
         for Answer { files, lines } in answers {
             let busy = self.pause.busy();
-            let drafts = receipts::draft_all(files, &lines_of(&lines), self.log.anchor.as_ref());
+            let drafts = receipts::draft_all(files, &lines_of(&lines), self.council, self.log);
             let _ = next.send(Drafts { drafts, busy });
         }
     }
@@ -245,7 +245,9 @@ async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -
     let path = "/api/v1/attestations?wait=receipt";
     let start = Instant::now();
     let answer = loop {
-        let answer = client.post_until(path, "application/x-ndjson", body.clone(), is_settled).await?;
+        let answer = client
+            .post_until(path, "application/x-ndjson", body.clone(), |answer| is_settled(answer, count))
+            .await?;
         // A problem's title is the code of its kind.
         let is_overloaded = answer.status == 503 && answer.problem().title == "overloaded";
         if !is_overloaded || start.elapsed() >= patience {
@@ -262,8 +264,11 @@ async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -
 }
 
 /// Returns false if the node could not get some entry logged, as happens when it is cut off from the other members.
-fn is_settled(answer: &[u8]) -> bool {
+fn is_settled(answer: &[u8], count: usize) -> bool {
     let lines = lines_of(str::from_utf8(answer).unwrap_or_default());
+    if lines.len() != count {
+        return false;
+    }
     // A text search rules out nearly all lines without parsing them.
     let candidates = lines.into_iter().filter(|line| line.contains("\"error\""));
     let mut refusals = candidates.filter_map(|line| serde_json::from_str::<Refused>(line).ok());

@@ -9,8 +9,8 @@ use tempfile::TempPath;
 
 use super::Prepared;
 use crate::{
-    Anchor, Failure, Warning,
-    council::checks::SignatureChecker,
+    Anchor, Council, Failure, Warning,
+    council::checked_log::{CheckedLog, SignatureChecker},
     files::{self, directory_of},
     place::Kept,
     threads::{busy_threads, in_parallel},
@@ -56,13 +56,14 @@ pub(super) struct Draft {
 pub(super) fn draft_all(
     chunk: Vec<Prepared>,
     lines: &[&str],
-    anchor: Option<&Anchor>,
+    council: &Council,
+    log: &CheckedLog,
 ) -> Vec<Result<Draft, Failure>> {
     in_parallel(busy_threads(), chunk.into_iter().zip(lines).collect(), |answers| {
-        let (mut checker, mut signatures) = (ReceiptChecker::new(None), SignatureChecker::new(anchor));
+        let (mut checker, mut signatures) = (ReceiptChecker::new(None), SignatureChecker::new(log));
         answers
             .into_iter()
-            .map(|(prepared, line)| draft(prepared, line, &mut checker, &mut signatures))
+            .map(|(prepared, line)| draft(prepared, line, &mut checker, &mut signatures, council, log))
             .collect()
     })
 }
@@ -89,18 +90,28 @@ fn draft(
     line: &str,
     checker: &mut ReceiptChecker<'_>,
     signatures: &mut SignatureChecker<'_>,
+    council: &Council,
+    log: &CheckedLog,
 ) -> Result<Draft, Failure> {
     let file = prepared.file.display();
-    let line = LoggedReceipt::of_line(line).map_err(|error| match serde_json::from_str(line) {
-        Ok(Refused { error }) => Failure::from(error).about(&file),
-        Err(_) => Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}")),
-    })?;
-    let checkpoint = checker
-        .check(&line, &prepared.attestation)
-        .map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
-    signatures.check(&line).map_err(|failure| failure.about(&file))?;
+    let answer = match LoggedReceipt::of_line(line) {
+        Ok(line) => Ok(line),
+        Err(error) => match serde_json::from_str(line) {
+            Ok(Refused { error }) => return Err(Failure::from(error).about(&file)),
+            Err(_) => Err(Failure::Unreachable(format!("the node's answer makes no sense: {error}"))),
+        },
+    };
+    let mut check = |line: LoggedReceipt| {
+        let origin = checker.check(&line, &prepared.attestation).map_err(Failure::False)?.origin().clone();
+        signatures.check(&line).map(|()| (line, origin))
+    };
+    let mut accepted = answer.and_then(&mut check);
+    if accepted.is_err() && log.has_other_nodes() {
+        accepted = council.submit(&prepared.attestation, log).and_then(check);
+    }
+    let (line, origin) = accepted.map_err(|failure| failure.about(&file))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
-    Ok(Draft { prepared, line, origin: checkpoint.origin().clone(), text })
+    Ok(Draft { prepared, line, origin, text })
 }
 
 /// Puts a receipt in its place.

@@ -1,10 +1,11 @@
-//! Checks against the anchor: of a log before anything is sent to it, and of the receipts that come back.
+//! Checks of a log against the anchor, before anything is sent to it.
 
 use std::fmt::Display;
 
-use jurat_client::{Client, LoggedReceipt};
+use jurat_client::Client;
 use jurat_council::{CouncilHistory, internal::policy_for_epoch};
-use jurat_log::{Checkpoint, EndorsementError, Note, Policy, Receipt, TreeSize};
+use jurat_log::{Checkpoint, EndorsementError, Note, Policy, TreeSize};
+use jurat_verify::internal::Choice;
 
 use crate::{Anchor, Failure};
 
@@ -17,15 +18,35 @@ const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be 
 
 /// Checks that the node's log satisfies the anchor, since its receipts would be worth nothing otherwise. A history learns
 /// the later epochs. Returns the size of the log.
-pub async fn check_log(client: &Client, anchor: &mut Anchor) -> Result<u64, Failure> {
-    if anchor.history().is_some()
-        && let Ok(offered) = fetch_history(client).await
-    {
+pub(super) async fn check_log(choice: &Choice<Client>, anchor: &mut Anchor) -> Result<u64, Failure> {
+    let client = &choice.first;
+    let mut histories = choice.histories.clone();
+    if anchor.history().is_some() && histories.is_empty() {
+        histories.extend(fetch_history(client).await);
+    }
+    for offered in histories {
         anchor
             .extend(offered)
             .map_err(|failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent")))?;
     }
 
+    // A target has passed the anchor already. Under a policy with outside witnesses, the log may be ahead of it.
+    let is_checked = choice.target > 0 && anchor.history().is_some();
+    let size = if is_checked { choice.target } else { checked_size(client, anchor).await? };
+    if solo_size(anchor).is_some_and(|solo| size < solo) {
+        return Err(Failure::Unreachable(format!(
+            "{client} shows the log only from before its council took over: ask another member; nothing was sent"
+        )));
+    }
+    Ok(size)
+}
+
+/// Returns the size of a solo log at the moment when it grew into a council, if it did.
+pub(super) fn solo_size(anchor: &Anchor) -> Option<u64> {
+    Some(anchor.history()?.growth()?.size.value())
+}
+
+async fn checked_size(client: &Client, anchor: &Anchor) -> Result<u64, Failure> {
     // Nodes of earlier versions have no checkpoint while their log is empty.
     let Some(certified) = fetch_checkpoint(client, CERTIFIED).await? else { return Ok(0) };
     if let Err(refusal) = check_checkpoint(client, anchor, &certified).await {
@@ -99,33 +120,4 @@ fn begins_next_epoch(policy: &Policy, history: &CouncilHistory, note: &Note, siz
 
 fn wrong_log(error: &dyn Display) -> Failure {
     Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
-}
-
-/// Checks the signatures of receipts, each by its own epoch: a repeated statement gets its old receipt.
-pub struct SignatureChecker<'a> {
-    anchor: Option<&'a Anchor>,
-    /// The last note that passed. The receipts of a batch share it.
-    passed: Option<String>,
-}
-
-impl<'a> SignatureChecker<'a> {
-    /// Creates a checker. Without an anchor, every receipt passes.
-    pub const fn new(anchor: Option<&'a Anchor>) -> Self {
-        Self { anchor, passed: None }
-    }
-
-    /// Fails unless the anchor accepts the receipt's checkpoint.
-    pub fn check(&mut self, line: &LoggedReceipt) -> Result<(), Failure> {
-        const WRONG: &str = "the node's receipt is wrong";
-        let Some(anchor) = self.anchor else { return Ok(()) };
-        let wrong = |error: &dyn Display| Failure::False(format!("{WRONG}: {error}"));
-
-        let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
-        if self.passed.as_deref() != Some(receipt.checkpoint()) {
-            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
-            anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
-            self.passed = Some(receipt.checkpoint().into());
-        }
-        Ok(())
-    }
 }

@@ -172,6 +172,7 @@ impl LogView {
 
     /// Reads the whole log, and returns the digests in the statements that anybody may have withdrawn.
     fn suspects(mut self) -> Result<HashSet<Digest>, Failure> {
+        self.lookup.lag().map_or(Ok(()), Err)?;
         let mut withdrawals = Seen::default();
         each_entry(&mut self.lookup.log, 0, |index, entry| {
             withdrawals.note(index, entry);

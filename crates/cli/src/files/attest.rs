@@ -13,7 +13,7 @@ use jurat_attest::{Anchor, Attester, Batch, Claim, Council, Event, Files, Photo,
 use crate::{
     Failure,
     shared::{
-        client::warn_of_other_log,
+        client::{council_at, warn_of_other_log},
         files,
         keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
         output::Output,
@@ -191,7 +191,7 @@ impl Arguments {
             (Some(anchor), Some(node)) => Council::new(anchor, node),
             (Some(anchor), None) => Council::listed_in(anchor)
                 .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'")),
-            (None, node) => Council::unpinned(node.unwrap_or_default()),
+            (None, node) => council_at(node.unwrap_or_default()),
         }
     }
 }

@@ -6,7 +6,6 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::internal::Servers;
 use jurat_server::internal::PageSettings;
 use jurat_verify::{
     Draft, Location, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip,
@@ -16,6 +15,7 @@ use serde::Serialize;
 use crate::{
     Failure, names,
     shared::{
+        client::choose_node,
         files,
         history::{TypedNetwork, read_pinned_history},
         output::Output,
@@ -77,8 +77,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::Usage("the name of a pack must end with .zip".into()));
     }
 
-    let history = read_pinned_history(node, arguments.network)?;
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    choose_node(node, anchor.as_ref())?;
+    let history = read_pinned_history(node, arguments.network)?;
     let anchor = anchor.unwrap_or_else(|| history.clone().into());
     if anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network()) {
         return Err(Failure::False("the node belongs to another network than --council".into()));
@@ -128,9 +129,6 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Collects the pack with progress bars, and adds the remedy to a refusal.
 fn collect(packer: &Packer, arguments: &Arguments, output: Output) -> Result<Draft, Failure> {
-    // A directory answers no questions.
-    Servers::parse(&arguments.node).map_err(Failure::Usage)?;
-
     let hashed = output.hashing();
     let collecting = OnceLock::new();
     let draft = packer.collect(&arguments.files, Location::new(&arguments.node)?, &|event| match event {

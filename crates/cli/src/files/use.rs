@@ -2,6 +2,7 @@
 
 mod forget;
 mod settings;
+mod sources;
 
 use std::{
     ffi::OsString,
@@ -11,15 +12,12 @@ use std::{
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_client::{
-    internal::is_url,
-    registry_json::{FederationShown, Query, Summary},
-};
+use jurat_client::registry_json::{FederationShown, Query, Summary};
 use jurat_crypto::{SignatureType, Vkey};
-use jurat_member::CouncilHistory;
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
 
+use self::sources::{Source, Sources};
 use crate::{
     Failure,
     files::{attest::Attestor, verify::public_key},
@@ -28,9 +26,8 @@ use crate::{
         client::Client,
         defaults::{ConfigText, Defaults, List, Pin, config_path, places},
         files,
-        history::{TypedNetwork, anchor, read_pinned_history},
+        history::{TypedNetwork, anchor},
         keys::{passphrase::PassphraseArguments, public_key::PublicKey},
-        node_dir::NodeDir,
         operation_arguments::federation_id,
         output::Output,
         registry::ask_node,
@@ -108,8 +105,7 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
     let own = arguments.key.as_deref().map(|key| own_key(key, &arguments.passphrase)).transpose()?;
     let trusted = arguments.attestor.iter().map(|key| public_key("--attestor", key).map(written_out));
     let trusted: Vec<String> = trusted.collect::<Result<_, _>>()?;
-    let sources = arguments.sources.iter().map(|source| Source::read(source, arguments.network, path));
-    let sources: Vec<Source> = sources.collect::<Result<_, _>>()?;
+    let Sources { sources, mut notes } = Sources::read(&arguments.sources, arguments.network, path)?;
 
     places::create_directory(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
     let _lock = files::lock_directory_of(path);
@@ -119,7 +115,6 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
         return Err(Failure::Usage("a federation belongs to one network: name a node's URL too".into()));
     }
 
-    let mut notes = Vec::new();
     notes.extend(pin(&sources, arguments.network.is_some(), &known, &mut text)?);
     for typed in &arguments.forget {
         notes.push(forget::run(typed, path, &mut text)?);
@@ -178,36 +173,6 @@ fn look_up(id: &FederationId, node: Option<&str>) -> Result<String, Failure> {
         "no seat on the council; anyone can choose such a name"
     };
     Ok(format!("{id} calls itself \"{}\", and has {seat}", known.name))
-}
-
-/// A place that the user named, with the facts that were learned there.
-struct Source {
-    history: CouncilHistory,
-    url: Option<String>,
-    federation: Option<String>,
-}
-
-impl Source {
-    fn read(typed: &OsString, network: Option<TypedNetwork>, config: &Path) -> Result<Self, Failure> {
-        let Some(dir) = NodeDir::at(Path::new(typed)) else {
-            let url = typed.to_str().filter(|text| is_url(text)).map(Into::into);
-            if url.is_none() && !Path::new(typed).exists() {
-                let known = Defaults::read_if_present(config)?;
-                let pinned =
-                    forget::find_log(typed, &known)?.and_then(|place| known.pins[place].council.as_ref());
-                let advice = "name a URL that begins with https:// or http://, a node's directory, council.json, or a pinned log";
-                let file = pinned.ok_or_else(|| Failure::Usage(advice.into()))?;
-                return Ok(Self { history: read_pinned_history(file, network)?, url, federation: None });
-            }
-            return Ok(Self { history: read_pinned_history(typed, network)?, url, federation: None });
-        };
-
-        // A follower has no history beside its configuration.
-        let url = dir.url();
-        let place = if dir.history().is_some() { typed.as_os_str() } else { url.as_ref() };
-        let history = read_pinned_history(place, network)?;
-        Ok(Self { history, federation: dir.federation(Some(&url)), url: Some(url) })
-    }
 }
 
 /// Stores the sources' history beside the configuration, and makes their log the default. Returns a note for the user.

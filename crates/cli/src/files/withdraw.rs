@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Council, Target, Warning};
+use jurat_attest::{Attester, Target, Warning};
 use jurat_log::Receipt;
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use crate::{
     files::attest::warn_of_file_name,
     names,
     shared::{
-        client::warn_of_other_log,
+        client::{council_at, warn_of_other_log},
         confirmation::confirm,
         files,
         keys::{passphrase::PassphraseArguments, signer},
@@ -89,7 +89,7 @@ impl StillStanding {
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     warn_of_file_name("--reason", &arguments.reason, output);
-    let council = Council::unpinned(&arguments.node)?;
+    let council = council_at(&arguments.node)?;
     let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council.clone());
     let withdrawal = attester.prepare_withdrawal(&arguments.receipt, &arguments.reason)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {

@@ -16,7 +16,7 @@ use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, Un
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
-    internal::{Lookup, Node},
+    internal::{Choice, Lookup, Node},
 };
 
 use crate::{
@@ -99,7 +99,11 @@ impl LogArguments {
 
     /// Opens the log. An anchor must accept its checkpoint.
     pub(crate) fn open(&self, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
-        let mut source = tiles(&self.log)?;
+        let choice = Choice::among(source(&self.log)?, anchor)?;
+        choice.ask(|node| self.open_in(Tiles::new(node.clone()), anchor), |_| true)
+    }
+
+    fn open_in(&self, mut source: Tiles, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
         let latest = source.latest()?;
         let note = match &self.checkpoint {
             Some(file) => read_checkpoint(file)?,
@@ -134,7 +138,8 @@ impl LogArguments {
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
     pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
-        tiles(&self.log)?.open_certified()
+        Choice::among(source(&self.log)?, None)?
+            .ask(|node| Tiles::new(node.clone()).open_certified(), |_| true)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The flags that all commands share for reaching other machines: `--proxy`, and `--node` more than once.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     ffi::OsString,
     io::{self, IsTerminal as _},
     net::SocketAddr,
@@ -15,7 +15,7 @@ use jurat_verify::internal::Signers;
 
 use crate::shared::{
     client::nodes_in,
-    defaults::{Defaults, Typed},
+    defaults::{Defaults, Pin, Typed},
     output::Output,
     signers,
 };
@@ -43,6 +43,34 @@ const WITHOUT_PROXY: &[&str] = &[
 const LIKE_A_NODE: &[&str] = &["mirror serve", "mirror sync"];
 /// Words of the commands that are about one particular node, for which no other can stand in.
 const ABOUT_ONE_NODE: &[&str] = &["dm", "fsck", "gate", "mirror", "peer", "status"];
+/// Words of the commands that publish something, besides the operations on the registry.
+const WRITERS: &[&str] = &["attest", "council", "import", "operation", "post", "withdraw"];
+
+/// The way in which a command got its nodes, which decides the others that it may ask.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asker {
+    /// The nodes come from the settings or the environment.
+    Remembering,
+    /// A reader has typed `--node`, so only a policy that was typed with it adds nodes.
+    NamingReader {
+        has_typed_policy: bool,
+    },
+    Other,
+}
+
+impl Asker {
+    pub(crate) fn of(typed: &Typed<'_>) -> Self {
+        let is_typed = |flag| !typed.values(flag).is_empty() && !typed.added.contains(&flag);
+        let writes = typed.takes("sign-only") || typed.path.split(' ').any(|word| WRITERS.contains(&word));
+        if typed.added.contains(&"node") {
+            Self::Remembering
+        } else if is_typed("node") && !writes {
+            Self::NamingReader { has_typed_policy: is_typed("policy") }
+        } else {
+            Self::Other
+        }
+    }
+}
 
 /// Adds `--proxy` to a command, or to those below it. `path` has its words.
 pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
@@ -106,7 +134,7 @@ impl clap::builder::TypedValueParser for NodeProxy {
 }
 
 /// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.
-pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults) {
+pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults, asker: Asker) {
     let mut words = Vec::new();
     while let Some((word, below)) = matches.subcommand() {
         words.push(word);
@@ -119,14 +147,31 @@ pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults) {
     let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
     let may_fail_over = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some())
         && !words.iter().any(|word| ABOUT_ONE_NODE.contains(word));
-    let nodes = if may_fail_over {
-        let policy = typed("policy").or(defaults.policy.as_deref());
-        known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
-    } else {
-        Vec::new()
+    let nodes = match asker {
+        _ if !may_fail_over => Vec::new(),
+        Asker::NamingReader { has_typed_policy: false } => Vec::new(),
+        Asker::NamingReader { has_typed_policy: true } => {
+            typed("policy").and_then(listed_nodes).unwrap_or_default()
+        }
+        Asker::Remembering | Asker::Other => {
+            let policy = typed("policy").or(defaults.policy.as_deref());
+            known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
+        }
     };
+    let mut spares = BTreeMap::new();
+    if may_fail_over && asker == Asker::Remembering {
+        let members_of = |pin: &Pin| known_nodes([None, pin.council.as_deref()]);
+        spares.extend(defaults.pins.iter().filter_map(|pin| Some((pin.node.clone()?, members_of(pin)))));
+    }
     let on_stand_in = |node: &str| tell_once(&format!("{node} answers in place of the node that you named"));
-    Surroundings { nodes, on_wait: tell_wait, on_stand_in }.use_for_process();
+    Surroundings { nodes, spares, on_wait: tell_wait, on_stand_in }.use_for_process();
+}
+
+/// Returns the URLs in a file if it is a policy, and not a history.
+fn listed_nodes(file: &Path) -> Option<Vec<String>> {
+    // A pipe can be read only once.
+    let is_policy = file.is_file() && signers::read_file(file).ok()?.history().is_none();
+    is_policy.then(|| known_nodes([Some(file), None]))
 }
 
 /// Returns the URLs in a policy and in a history. The command itself reports a file that can't be read.

@@ -11,14 +11,17 @@ use std::{
 };
 
 use hyper::{HeaderMap, Response, Uri, header};
-use tokio::time::{Instant, sleep};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
 
 use super::{
     Outgoing,
     password::without_passwords,
     proxy::Routes,
     reticulum::base_url,
-    silence::{Probe, Silent, until_silent},
+    silence::{Lapse, Lapses, Probe, until_silent},
     surroundings::{Surroundings, explaining_delay},
 };
 use crate::url::check_onion;
@@ -27,6 +30,8 @@ use crate::url::check_onion;
 const BUSY_ATTEMPTS: u32 = 9;
 /// Maximum number of attempts at a server whose connections or gateway fail.
 const BROKEN_ATTEMPTS: u32 = 4;
+/// Number of attempts at a chosen server that limits the rate of requests, before another one learns the request.
+const THROTTLED_ATTEMPTS: u32 = 4;
 /// Delay before the second attempt. It doubles with each further one, up to [`LONGEST_REST`].
 const FIRST_REST: Duration = Duration::from_millis(200);
 const LONGEST_REST: Duration = Duration::from_secs(2);
@@ -44,6 +49,8 @@ pub enum Next {
     Again,
     /// The server has answered, but another one may do better.
     Elsewhere,
+    /// The server lacks a file, which is no failure. Another of the user's own servers may have it.
+    Missing,
     /// The server can't be reached, or is not a node.
     Down,
 }
@@ -81,16 +88,34 @@ pub fn retry_after(headers: &HeaderMap) -> Duration {
     value.parse().ok().map(Duration::from_secs).or_else(until_date).unwrap_or_default().min(MAX_RETRY_AFTER)
 }
 
+/// The reason why a client knows a server, which decides when it is asked.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Role {
+    /// The user named or pinned it.
+    Own,
+    /// It is a member of the council, and is asked if the user's own servers fail or are stale.
+    Spare,
+    /// It is listed beside a server that the user named, and is asked only if no other server answers.
+    StandIn,
+}
+
 /// The URLs of one or more servers that can stand in for each other.
 #[derive(Clone)]
 pub struct Servers {
     urls: Vec<String>,
-    /// Number of URLs at the start that were named. The others are asked only if no server answers.
-    named: usize,
+    /// The role of each URL.
+    roles: Vec<Role>,
+    /// True if the servers were put in order by their checkpoints.
+    is_chosen: bool,
+    /// Number of servers at the start that have the same checkpoint, and the time in which each has to begin an answer.
+    equals: (usize, Duration),
     /// Index of the server that answered last, and is asked first. Clones share it.
     preferred: Arc<AtomicUsize>,
     /// The servers that are asked last.
-    silent: Silent,
+    lapses: Lapses,
+    /// Has a receiver for each request that a rate limit has refused. New requests wait for those, or they would use up
+    /// the allowance before each further attempt.
+    throttled: watch::Sender<()>,
 }
 
 impl Servers {
@@ -102,14 +127,24 @@ impl Servers {
         };
         let commas = list.match_indices(',').map(|(at, _)| at).filter(|at| starts_url(&list[at + 1..]));
 
-        let silent = Surroundings::silent_servers();
-        let mut servers = Self { urls: Vec::new(), named: 0, preferred: Arc::default(), silent };
+        let mut servers = Self {
+            urls: Vec::new(),
+            roles: Vec::new(),
+            is_chosen: false,
+            equals: (0, Duration::ZERO),
+            preferred: Arc::default(),
+            lapses: Surroundings::lapses(),
+            throttled: watch::Sender::new(()),
+        };
         let mut start = 0;
         for end in commas.chain([list.len()]) {
-            servers.add(&list[start..end]).map_err(|error| without_passwords(&error))?;
+            servers.add(&list[start..end], Role::Own).map_err(|error| without_passwords(&error))?;
             start = end + 1;
         }
         if let Some(surroundings) = Surroundings::of_process() {
+            if let Some(spares) = surroundings.spares.get(list) {
+                servers.add_hints(spares, Role::Spare);
+            }
             servers.add_stand_ins(&surroundings.nodes);
         }
         Ok(servers)
@@ -118,33 +153,35 @@ impl Servers {
     /// Adds the nodes of a log if one of them was named. A user who names another server, such as a mirror of their
     /// own, may not want the log's nodes to see the request.
     fn add_stand_ins(&mut self, nodes: &[String]) {
-        let Ok(first) = self.preferred().parse() else { return };
-        if !nodes.iter().any(|node| self.has(node.trim_end_matches('/'))) {
-            return;
+        if nodes.iter().any(|node| self.position(node.trim_end_matches('/')).is_some()) {
+            self.add_hints(nodes, Role::StandIn);
         }
+    }
 
-        let named = self.named;
+    /// Adds the nodes that can be reached without going around the proxy of the first server.
+    fn add_hints(&mut self, nodes: &[String], role: Role) {
+        let Ok(first) = self.preferred().parse() else { return };
         let routes = Routes::new(None);
         for node in
             nodes.iter().filter(|node| node.parse().is_ok_and(|node| !routes.goes_around(&first, &node)))
         {
             // The URLs are only hints, so an unusable one is left out.
-            let _ = self.add(node);
+            let _ = self.add(node, role);
         }
-        self.named = named;
     }
 
     /// Drops the servers that were not named.
     pub(crate) fn drop_stand_ins(&mut self) {
-        self.urls.truncate(self.named);
+        self.urls.truncate(self.named().len());
+        self.roles.truncate(self.urls.len());
         self.preferred = Arc::default();
     }
 
-    fn has(&self, url: &str) -> bool {
-        self.urls.iter().any(|known| without_passwords(known) == without_passwords(url))
+    fn position(&self, url: &str) -> Option<usize> {
+        self.urls.iter().position(|known| without_passwords(known) == without_passwords(url))
     }
 
-    pub(crate) fn add(&mut self, url: &str) -> Result<(), String> {
+    pub(crate) fn add(&mut self, url: &str, role: Role) -> Result<(), String> {
         let url = &*base_url(url.trim());
         // Without a scheme, a password would not be recognised in the message.
         let shown = url.rsplit_once('@').filter(|_| !url.contains("://")).map_or(url, |(_, host)| host);
@@ -156,10 +193,12 @@ impl Servers {
         url::Url::parse(url).map_err(|error| format!("{shown:?} is not a URL: {error}"))?;
         check_onion(url)?;
 
-        if !self.has(url) {
+        if let Some(known) = self.position(url) {
+            self.roles[known] = role.min(self.roles[known]);
+        } else {
             self.urls.push(url.into());
+            self.roles.push(role);
         }
-        self.named = self.urls.len();
         Ok(())
     }
 
@@ -175,7 +214,62 @@ impl Servers {
 
     /// The URLs that were named, for a command that asks each of them.
     pub fn named(&self) -> &[String] {
-        &self.urls[..self.named]
+        &self.urls[..self.roles.iter().take_while(|role| **role == Role::Own).count()]
+    }
+
+    /// Returns the indexes of the servers that have a role.
+    pub fn with_role(&self, role: Role) -> Vec<usize> {
+        (0..self.count()).filter(|server| self.roles[*server] == role).collect()
+    }
+
+    /// Returns the servers with these indexes, which are then asked in this order whatever their lapses.
+    #[must_use]
+    pub fn select(&self, first: usize, others: &[usize]) -> Self {
+        let all = [&[first], others].concat();
+        Self {
+            urls: all.iter().map(|server| self.urls[*server].clone()).collect(),
+            roles: all.iter().map(|server| self.roles[*server]).collect(),
+            is_chosen: true,
+            equals: (0, Duration::ZERO),
+            preferred: Arc::default(),
+            lapses: Lapses::default(),
+            throttled: watch::Sender::new(()),
+        }
+    }
+
+    /// Lets the first `count` servers take over each other's reading if an answer hasn't begun within `patience`.
+    #[must_use]
+    pub fn with_equals(self, count: usize, patience: Duration) -> Self {
+        Self { equals: (count, patience), ..self }
+    }
+
+    /// Shortens the time in which a server has to begin its answer to a reader, as long as an equal one is left.
+    pub(crate) fn time_limit(&self, url: &str, usual: Duration) -> Duration {
+        let (count, patience) = self.equals;
+        let has_equal = (0..count).any(|other| self.urls[other] != url && self.lapse(other).is_none());
+        if has_equal { usual.min(patience) } else { usual }
+    }
+
+    /// Returns one server, as if the user had named only that.
+    #[must_use]
+    pub fn only(&self, server: usize) -> Self {
+        Self { roles: vec![Role::Own], ..self.select(server, &[]) }
+    }
+
+    /// Returns a copy that keeps its own record of the server that answered last.
+    #[must_use]
+    pub fn detached(&self) -> Self {
+        Self { preferred: Arc::default(), ..self.clone() }
+    }
+
+    /// Returns the reason why a server is asked last, if it is.
+    pub fn lapse(&self, server: usize) -> Option<Lapse> {
+        self.lapses.of(&self.urls[server])
+    }
+
+    /// Records the state of a server, for all clients of a command.
+    pub fn set_lapse(&self, server: usize, lapse: Option<Lapse>) {
+        self.lapses.set(&self.urls[server], lapse);
     }
 
     /// Returns the URLs with their passwords, in the order in which they are asked and as [`parse`](Self::parse) reads them.
@@ -184,11 +278,11 @@ impl Servers {
         urls.join(",")
     }
 
-    /// Returns the indexes of the servers: the preferred one first, and the silent ones last.
+    /// Returns the indexes of the servers: the preferred one first, and those with a lapse last.
     fn in_order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.count()).collect();
-        order.rotate_left(self.preferred.load(Ordering::Relaxed));
-        order.sort_by_cached_key(|server| self.silent.contains(&self.urls[*server]));
+        order[..=self.preferred.load(Ordering::Relaxed)].rotate_right(1);
+        order.sort_by_cached_key(|server| self.lapse(*server));
         order
     }
 
@@ -226,6 +320,9 @@ impl Servers {
     where
         F: Future<Output = (T, Next)>,
     {
+        self.throttled.closed().await;
+        let mut throttled = None;
+
         let start = Instant::now();
         let first_turn =
             |(rank, server)| Turn { due: Duration::ZERO, was_silent: false, rank, server, attempts: 1 };
@@ -250,7 +347,7 @@ impl Servers {
             let request = attempt(self.urls[turn.server].clone());
             let probe = probe.filter(|_| !turn.was_silent);
             let Some((result, next)) = self.unless_silent(turn.server, probe, request).await else {
-                self.silent.insert(&self.urls[turn.server]);
+                self.set_lapse(turn.server, Some(Lapse::Silent(Instant::now())));
                 waiting.insert(Turn { due: start.elapsed(), was_silent: true, ..turn });
                 continue;
             };
@@ -259,9 +356,25 @@ impl Servers {
                 return result;
             }
 
-            has_answer |= matches!(next, Next::Busy(_) | Next::Elsewhere);
-            if next == Next::Elsewhere && turn.server < self.named {
-                waiting.retain(|turn| turn.server < self.named);
+            if next == Next::Down && self.is_chosen {
+                self.set_lapse(turn.server, Some(Lapse::Failed));
+            }
+            has_answer |= matches!(next, Next::Busy(_) | Next::Elsewhere | Next::Missing);
+            let last_role = match next {
+                Next::Missing => Role::Own,
+                Next::Elsewhere => Role::Spare,
+                _ => Role::StandIn,
+            };
+            waiting.retain(|other| self.roles[other.server] <= last_role.max(self.roles[turn.server]));
+
+            // A reverse proxy that limits the rate names no time, unlike an overloaded node.
+            if next == Next::Busy(Duration::ZERO) {
+                throttled.get_or_insert_with(|| self.throttled.subscribe());
+                if self.is_chosen && turn.attempts < THROTTLED_ATTEMPTS {
+                    sleep(next.rest(turn.attempts).unwrap_or_default()).await;
+                    waiting.insert(Turn { attempts: turn.attempts + 1, was_silent: false, ..turn });
+                    continue;
+                }
             }
             let due = next.rest(turn.attempts).map(|rest| start.elapsed() + rest);
             if let Some(due) = due.filter(|due| *due < patience) {
@@ -294,8 +407,8 @@ impl Servers {
 
     fn prefer(&self, server: usize) {
         self.preferred.store(server, Ordering::Relaxed);
-        self.silent.remove(&self.urls[server]);
-        if server >= self.named
+        self.set_lapse(server, None);
+        if self.roles[server] != Role::Own
             && let Some(surroundings) = Surroundings::of_process()
         {
             (surroundings.on_stand_in)(&without_passwords(&self.urls[server]));
@@ -370,6 +483,40 @@ mod tests {
         }
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_spare_is_asked_after_a_failure_but_not_for_a_missing_file() {
+        let mut servers = Servers::parse("http://a").unwrap();
+        servers.add("http://b", Role::Spare).unwrap();
+        assert_eq!(asked(&servers, Next::Missing, Next::Done).await, "a a");
+        assert_eq!(asked(&servers, Next::Elsewhere, Next::Done).await, "ab b");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_requests_share_the_rate_limit_of_the_chosen_server() {
+        let servers = Servers::parse("http://a,http://b").unwrap().select(0, &[1]);
+        let start = Instant::now();
+        let served = Arc::new(AtomicUsize::new(0));
+        let mut readers = tokio::task::JoinSet::new();
+        for _ in 0..16 {
+            let servers = servers.clone();
+            let served = served.clone();
+            readers.spawn(async move {
+                let attempt = |url: String| async {
+                    sleep(Duration::from_millis(5)).await;
+                    if served.load(Ordering::Relaxed) as u128 > start.elapsed().as_millis() / 50 {
+                        return (None, Next::Busy(Duration::ZERO));
+                    }
+                    served.fetch_add(1, Ordering::Relaxed);
+                    (Some(url), Next::Done)
+                };
+                for _ in 0..50 {
+                    assert_eq!(servers.ask(Duration::from_secs(30), attempt).await.unwrap(), "http://a");
+                }
+            });
+        }
+        readers.join_all().await;
+    }
+
     /// The seconds that `a` and `b` take to answer a probe.
     #[derive(Clone)]
     struct Delays([u64; 2]);
@@ -419,7 +566,7 @@ mod tests {
     async fn a_further_client_of_a_command_does_not_wait_for_a_silent_server() {
         let first = Servers::parse("http://me:x@a,http://b").unwrap();
         let further =
-            Servers { silent: first.silent.clone(), ..Servers::parse("http://a,http://b").unwrap() };
+            Servers { lapses: first.lapses.clone(), ..Servers::parse("http://a,http://b").unwrap() };
         assert_eq!(asked_slowly(&first, Delays([999, 0]), Next::Done).await, "ab b 2");
         assert_eq!(asked_slowly(&further, Delays([999, 0]), Next::Done).await, "b b 0");
     }

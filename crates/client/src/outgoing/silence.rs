@@ -4,7 +4,7 @@
 //! trivial request tests the server. It counts as silent only if it leaves that unanswered while another server answers.
 
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     future::pending,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -75,24 +75,34 @@ async fn until_one_answers(probe: &impl Probe, servers: &[String]) {
     pending::<()>().await;
 }
 
-/// The servers that were found silent, and have not answered since. Clones share them.
+/// The reason why a server is asked last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lapse {
+    /// It lacks a checkpoint that another server has.
+    Behind,
+    /// It has failed, or serves another log.
+    Failed,
+    /// It was found silent at this time.
+    Silent(Instant),
+}
+
+/// The lapses of the servers that have not answered since. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Silent(Arc<Mutex<BTreeSet<String>>>);
+pub(super) struct Lapses(Arc<Mutex<BTreeMap<String, Lapse>>>);
 
-impl Silent {
-    pub(super) fn contains(&self, server: &str) -> bool {
-        self.servers().contains(&without_passwords(server))
+impl Lapses {
+    pub(super) fn of(&self, server: &str) -> Option<Lapse> {
+        self.servers().get(&without_passwords(server)).copied()
     }
 
-    pub(super) fn insert(&self, server: &str) {
-        self.servers().insert(without_passwords(server));
+    pub(super) fn set(&self, server: &str, lapse: Option<Lapse>) {
+        match lapse {
+            Some(lapse) => self.servers().insert(without_passwords(server), lapse),
+            None => self.servers().remove(&without_passwords(server)),
+        };
     }
 
-    pub(super) fn remove(&self, server: &str) {
-        self.servers().remove(&without_passwords(server));
-    }
-
-    fn servers(&self) -> MutexGuard<'_, BTreeSet<String>> {
+    fn servers(&self) -> MutexGuard<'_, BTreeMap<String, Lapse>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,22 +1,24 @@
 //! The nodes that a command knows besides those that were named, and the user who waits for it. They are global so that
 //! no part of a command can forget them.
 
-use std::{pin::pin, sync::OnceLock, time::Duration};
+use std::{collections::BTreeMap, pin::pin, sync::OnceLock, time::Duration};
 
 use tokio::time::timeout;
 
-use super::silence::Silent;
+use super::silence::Lapses;
 
 /// Time after which a command says what it waits for.
 pub const LONG_WAIT: Duration = Duration::from_secs(3);
 
-static OF_PROCESS: OnceLock<(Surroundings, Silent)> = OnceLock::new();
+static OF_PROCESS: OnceLock<(Surroundings, Lapses)> = OnceLock::new();
 
 /// Settings for all clients of a command.
 #[derive(Debug)]
 pub struct Surroundings {
     /// The URLs of one log's nodes. Each stands in for the others, and never for a server that is not listed.
     pub nodes: Vec<String>,
+    /// The URLs of the members of each pinned log, by the list of nodes that the user has pinned with it.
+    pub spares: BTreeMap<String, Vec<String>>,
     /// Is told what a slow request waits for.
     pub on_wait: fn(&str),
     /// Is told the URL of a node that has answered without being named.
@@ -26,17 +28,17 @@ pub struct Surroundings {
 impl Surroundings {
     /// Applies to all clients that are created later. Only the first call counts.
     pub fn use_for_process(self) {
-        OF_PROCESS.get_or_init(|| (self, Silent::default()));
+        OF_PROCESS.get_or_init(|| (self, Lapses::default()));
     }
 
     pub(super) fn of_process() -> Option<&'static Self> {
         OF_PROCESS.get().map(|(surroundings, _)| surroundings)
     }
 
-    /// Returns the list of silent servers for a new client. All clients of a command share one, so that the command
+    /// Returns the list of lapses for a new client. All clients of a command share one, so that the command
     /// waits for a frozen node only once.
-    pub(super) fn silent_servers() -> Silent {
-        OF_PROCESS.get().map(|(_, silent)| silent.clone()).unwrap_or_default()
+    pub(super) fn lapses() -> Lapses {
+        OF_PROCESS.get().map(|(_, lapses)| lapses.clone()).unwrap_or_default()
     }
 }
 

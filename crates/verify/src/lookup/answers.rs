@@ -41,6 +41,14 @@ pub(crate) trait Answers {
         true
     }
 
+    /// Returns the entry about a subject if the source proves at little cost that there is no other.
+    fn only_entry(&self, _subject: &Digest) -> Option<u64> {
+        None
+    }
+
+    /// Announces questions about these subjects, so that a node can be asked about them side by side.
+    fn prefetch(&self, _subjects: &[Digest], _at_hand: &BTreeSet<u64>) {}
+
     fn attestation(&self, index: u64) -> Result<Attestation, Failure>;
 
     /// Returns the stand-in at an index, if the entry is withheld or erased.

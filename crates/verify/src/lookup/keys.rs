@@ -69,6 +69,11 @@ impl Keys {
         self.unproven.get()
     }
 
+    /// Returns true if the source proves that its log has records of keys. The question tells it nothing about a file.
+    pub(crate) fn has_records(&self) -> bool {
+        self.records.as_ref().is_some_and(|records| records.start_index().is_some())
+    }
+
     fn counted<T>(&self, proven: Option<T>) -> Option<T> {
         self.unproven.update(|count| count + u64::from(proven.is_none()));
         proven

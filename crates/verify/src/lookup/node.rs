@@ -9,7 +9,7 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Checkpoint, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot};
 use serde::de::DeserializeOwned;
 
-use crate::{Failure, source::SharedSource};
+use crate::{Failure, nodes::Choice, source::SharedSource};
 
 /// Maximum number of results that a node puts on one page.
 const MAX_PAGE: usize = 1000;
@@ -20,7 +20,11 @@ const MAX_EMPTY_PAGES: usize = 1000;
 
 /// A blocking client of a node.
 #[derive(Clone)]
-pub struct Node(SharedSource);
+pub struct Node {
+    source: SharedSource,
+    /// The nodes that are asked for a list which this one doesn't prove.
+    others: Vec<SharedSource>,
+}
 
 /// One result of a search at a node.
 pub enum Hit {
@@ -50,11 +54,16 @@ pub fn by_attestor(attestor: &Vkey) -> String {
 
 impl Node {
     pub fn new(source: SharedSource) -> Self {
-        Self(source)
+        Self { source, others: Vec::new() }
+    }
+
+    /// Has other nodes supply the lists that this one doesn't prove, for a caller who can't repeat its whole question.
+    pub fn fall_back_on(&mut self, others: &[SharedSource]) {
+        self.others = others.into();
     }
 
     pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let body = self.0.ask(path.trim_start_matches('/'))?;
+        let body = self.source.ask(path.trim_start_matches('/'))?;
         serde_json::from_slice(&body).map_err(nonsense)
     }
 
@@ -101,9 +110,28 @@ impl Node {
         self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))
     }
 
+    /// Returns the entry about a subject if the node proves that there is exactly one. That is true of most files, and takes
+    /// no search, whose rate a reverse proxy limits.
+    pub fn only_entry(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<u64> {
+        let entries =
+            entries_in(&self.proof(subject, checkpoint).ok()?.proven, subject, checkpoint).ok()??;
+        entries.are(&[entries.first]).then_some(entries.first.value())
+    }
+
     /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,
     /// so the entries of `preferred` are then fetched separately.
     pub fn entries_about(
+        &self,
+        subject: &Digest,
+        preferred: Option<&Vkey>,
+        checkpoint: &Checkpoint,
+    ) -> Result<EntryList, Failure> {
+        let nodes = Choice { others: self.others.clone(), ..Choice::of(self.source.clone()) };
+        nodes
+            .ask(|node| Self::new(node.clone()).list(subject, preferred, checkpoint), |list| list.is_complete)
+    }
+
+    fn list(
         &self,
         subject: &Digest,
         preferred: Option<&Vkey>,

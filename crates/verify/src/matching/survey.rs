@@ -5,6 +5,7 @@ use std::{
     fmt, mem,
     path::{Path, PathBuf},
     rc::Rc,
+    time::{Duration, Instant},
 };
 
 use jurat_crypto::Digest;
@@ -18,7 +19,11 @@ use crate::{
     files,
     manifest::Endorsed,
     targets::{Request, Target, Targets},
+    threads::FILES_AT_ONCE,
 };
+
+/// Time after which the files that were read so far get their verdicts, so that large files don't hold up the output.
+const MAX_DELAY: Duration = Duration::from_secs(1);
 
 /// The files to verify, and the places of their evidence. Start from the default, and set the fields that you need.
 #[derive(Debug, Clone, Default)]
@@ -123,8 +128,23 @@ impl Survey {
             ..Matcher::new(first.verifier(), evidence, progress)
         };
         let mut panel = Panel { matcher, logs, endorsed: vec![HashMap::new(); logs.len()] };
-        for target in &*list {
-            report(panel.verdict(target)?);
+        let at_once = if logs.iter().any(PinnedLog::is_asked) { FILES_AT_ONCE } else { 1 };
+        let mut targets = list.iter().peekable();
+        while targets.peek().is_some() {
+            let start = Instant::now();
+            let mut files = Vec::new();
+            let mut failure = None;
+            for target in targets.by_ref().take(at_once) {
+                match panel.opened_views(target) {
+                    Ok(views) => files.push((target.file.as_path(), views)),
+                    Err(unopened) => failure = Some(unopened),
+                }
+                if failure.is_some() || start.elapsed() > MAX_DELAY {
+                    break;
+                }
+            }
+            panel.conclude(files)?.for_each(&mut report);
+            failure.map_or(Ok(()), Err)?;
         }
         for dir in &*walked {
             let compare = |log| {
@@ -136,7 +156,8 @@ impl Survey {
                 None => *may_lack_files = true,
                 Some((_, faults)) if faults.is_empty() => {}
                 Some((log, assessments)) => {
-                    report(panel.conclude(dir, View { log, digest: None, assessments })?);
+                    let view = View { log, digest: None, assessments };
+                    panel.conclude(vec![(dir, vec![view])])?.for_each(&mut report);
                 }
             }
         }
@@ -171,19 +192,10 @@ impl<'a> Panel<'a> {
         result
     }
 
-    fn verdict(&mut self, target: &Target) -> Result<Verdict, Failure> {
-        let mut views = self.views(target);
-        if self.open(&views)? {
-            views = self.views(target);
-        }
-        let mut verdicts = Vec::new();
-        for view in views {
-            let trusts_anybody = self.logs[view.log].verifier().trusts_anybody();
-            let verdict = self.conclude(&target.file, view)?;
-            verdicts.push((rank(&verdict, trusts_anybody), verdict));
-        }
-        let gravest = verdicts.into_iter().min_by_key(|(rank, _)| *rank);
-        gravest.map(|(_, verdict)| verdict).ok_or_else(|| Failure::Usage("no log is pinned".into()))
+    /// Like [`views`](Self::views), with the later epochs that their logs know.
+    fn opened_views(&mut self, target: &Target) -> Result<Vec<View>, Failure> {
+        let views = self.views(target);
+        Ok(if self.open(&views)? { self.views(target) } else { views })
     }
 
     /// Returns the views of the logs from which the target has receipts. If none of them holds, that is only the log that
@@ -249,9 +261,26 @@ impl<'a> Panel<'a> {
         Ok(has_grown)
     }
 
-    fn conclude(&self, file: &Path, view: View) -> Result<Verdict, Failure> {
-        let log = &self.logs[view.log];
-        log.confirm(log.verifier().conclude(file, view.digest, view.assessments))
+    /// Returns the gravest verdict on each file, in their order. Each log is asked about all of its files together.
+    fn conclude(&self, mut files: Vec<(&Path, Vec<View>)>) -> Result<impl Iterator<Item = Verdict>, Failure> {
+        let mut ranked = vec![Vec::new(); files.len()];
+        for (number, log) in self.logs.iter().enumerate() {
+            let mut places = Vec::new();
+            let mut offline = Vec::new();
+            for (place, (file, views)) in files.iter_mut().enumerate() {
+                for view in views.extract_if(.., |view| view.log == number) {
+                    places.push(place);
+                    offline.push(log.verifier().conclude(file, view.digest, view.assessments));
+                }
+            }
+            for (place, verdict) in places.into_iter().zip(log.confirm(offline)?) {
+                ranked[place].push((rank(&verdict, log.verifier().trusts_anybody()), verdict));
+            }
+        }
+        debug_assert!(ranked.iter().all(|verdicts| !verdicts.is_empty()), "each file has a view");
+        Ok(ranked
+            .into_iter()
+            .filter_map(|verdicts| Some(verdicts.into_iter().min_by_key(|(rank, _)| *rank)?.1)))
     }
 }
 

@@ -25,16 +25,18 @@ use crate::{
     account::AuthorId,
     evidence::sidecar::MANIFEST_SUFFIX,
     files,
-    lookup::{Answers as _, Lookup, Node, Prover, Records},
+    lookup::{Answers as _, Hit, Lookup, Node, Prover, Records},
     manifest,
-    source::SharedSource,
     statement::Nature,
+    threads::FILES_AT_ONCE,
     tiles::prove_failure,
     withdrawal::Status,
 };
 
 /// Maximum number of entries about one subject.
 const MAX_ENTRIES: usize = 50_000;
+/// Maximum number of entries about one subject that are fetched in advance.
+const MAX_PREFETCHED: usize = 16;
 /// Number of records of standing from which no further key is added. Strangers can bring any number of keys.
 const MAX_RECORDS: usize = 4000;
 /// Maximum number of sizes that are followed from one file for signers without a receipt at hand. Strangers can call
@@ -61,22 +63,28 @@ pub(super) struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    pub(super) fn new(
-        node: SharedSource,
-        anchor: &'a Anchor,
-        kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
-    ) -> Result<Self, Failure> {
-        Ok(Self {
+    pub(super) fn new(lookup: Lookup, anchor: &'a Anchor, kept: &'a HashMap<u64, BTreeSet<PathBuf>>) -> Self {
+        Self {
             contents: Contents::default(),
-            lookup: Lookup::open(node.clone(), Some(anchor))?,
-            node: Node::new(node),
+            node: lookup.node.clone(),
+            lookup,
             anchor,
             kept,
             seen: HashSet::new(),
             sizes: BTreeMap::new(),
             unsure_sizes: Vec::new(),
             signers: BTreeMap::new(),
-        })
+        }
+    }
+
+    /// Fetches side by side what [`add`](Self::add) will ask about some files.
+    pub(super) fn prefetch(&self, digests: &[Digest]) {
+        self.lookup.prefetch_with(digests, |lookup, digest| {
+            for statement in rehearse(lookup, digest)? {
+                rehearse(lookup, &withdrawal_subject(&statement))?;
+            }
+            Some(())
+        });
     }
 
     /// Adds a file, its attestations and their withdrawals.
@@ -132,14 +140,18 @@ impl<'a> Collector<'a> {
         let own = self.evidence();
 
         let mut has_finding = false;
-        for (size, signers) in std::mem::take(&mut self.sizes) {
-            if self.contents.proofs.contains_key(&size) {
-                continue;
+        let mut sizes = Vec::from_iter(std::mem::take(&mut self.sizes));
+        sizes.retain(|(size, _)| !self.contents.proofs.contains_key(size));
+        for some in sizes.chunks(FILES_AT_ONCE) {
+            self.prefetch(&some.iter().map(|(size, _)| *size).collect::<Vec<_>>());
+            for (size, signers) in some {
+                // Nobody else may make released readers refuse the pack.
+                let mut findings = self.add_with_withdrawals(size)?;
+                findings
+                    .retain(|it| is_finding(it) && signers.contains(&KeyBytes::from(it.attestor().key())));
+                has_finding |=
+                    findings.iter().any(|it| self.lookup.withdrawal(it).status != Status::Withdrawn);
             }
-            // Nobody else may make released readers refuse the pack.
-            let mut findings = self.add_with_withdrawals(&size)?;
-            findings.retain(|it| is_finding(it) && signers.contains(&KeyBytes::from(it.attestor().key())));
-            has_finding |= findings.iter().any(|it| self.lookup.withdrawal(it).status != Status::Withdrawn);
         }
 
         let unsure = std::mem::take(&mut self.unsure_sizes);
@@ -250,7 +262,7 @@ impl<'a> Collector<'a> {
             return Ok(Some(saved));
         }
         for bytes in [manifest::trimmed(&saved), &saved] {
-            if !self.node.search(&format!("subject={}", Digest::of(bytes)), 1)?.is_empty() {
+            if self.node.proof(&Digest::of(bytes), &self.lookup.log.checkpoint)?.proven.entries > 0 {
                 return Ok(Some(bytes.into()));
             }
         }
@@ -262,6 +274,7 @@ impl<'a> Collector<'a> {
     fn add_subject(&mut self, subject: &Digest) -> Result<Vec<Attestation>, Failure> {
         let proven = self.node.proof(subject, &self.lookup.log.checkpoint)?.proven;
         let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
+        let first = proof.claim().map(|entries| entries.first.value());
         let count = proof.claim().map_or(0, |entries| entries.count);
         let count = usize::try_from(count).ok().filter(|count| *count <= MAX_ENTRIES);
         let count = count.ok_or_else(|| {
@@ -272,18 +285,18 @@ impl<'a> Collector<'a> {
             .insert(*subject, proof.with_checkpoint(&self.lookup.log.note).to_string().into());
 
         let mut attestations = Vec::new();
-        for found in self.node.search(&format!("subject={subject}"), count)? {
-            if let Some(redaction) = self.lookup.redaction(found.index())? {
+        for index in indexes_about(&self.node, subject, first, count)? {
+            if let Some(redaction) = self.lookup.redaction(index)? {
                 self.add_stand_in(&redaction)?;
-                self.signers.insert(found.index(), KeyBytes(redaction.tombstone.signer));
+                self.signers.insert(index, KeyBytes(redaction.tombstone.signer));
                 continue;
             }
-            let attestation = self.lookup.attestation(found.index())?;
-            if !self.contents.receipts.contains_key(&found.index()) {
-                let receipt = self.earliest_receipt(found.index(), &attestation)?;
-                self.contents.receipts.insert(found.index(), receipt);
+            let attestation = self.lookup.attestation(index)?;
+            if !self.contents.receipts.contains_key(&index) {
+                let receipt = self.earliest_receipt(index, &attestation)?;
+                self.contents.receipts.insert(index, receipt);
             }
-            self.signers.insert(found.index(), attestation.attestor().key().into());
+            self.signers.insert(index, attestation.attestor().key().into());
             attestations.push(attestation);
         }
         Ok(attestations)
@@ -334,4 +347,29 @@ impl<'a> Collector<'a> {
             InclusionProof::generate(&log.reader, index, log.checkpoint.size()).map_err(prove_failure)?;
         Ok(Receipt::new(attestation, index, proof, &log.note).to_string().into())
     }
+}
+
+/// Returns the unchecked indexes of the entries about a subject, given the first one and their number.
+fn indexes_about(
+    node: &Node,
+    subject: &Digest,
+    first: Option<u64>,
+    count: usize,
+) -> Result<Vec<u64>, Failure> {
+    if count <= 1 {
+        return Ok(Vec::from_iter(first));
+    }
+    Ok(node.search(&format!("subject={subject}"), count)?.iter().map(Hit::index).collect())
+}
+
+/// Makes the requests of [`Collector::add_subject`], and returns the attestations.
+fn rehearse(lookup: &Lookup, subject: &Digest) -> Option<Vec<Attestation>> {
+    let proven = lookup.node.proof(subject, &lookup.log.checkpoint).ok()?.proven;
+    let count = usize::try_from(proven.entries).ok()?.min(MAX_PREFETCHED);
+    let indexes = indexes_about(&lookup.node, subject, proven.first_index, count).ok()?;
+    let attestations: Vec<_> = indexes.into_iter().flat_map(|index| lookup.attestation(index)).collect();
+    for attestation in &attestations {
+        lookup.log.source.receipt(&Entry::Attestation(attestation.clone()).leaf_hash()).ok()?;
+    }
+    Some(attestations)
 }

@@ -1,6 +1,7 @@
 //! Making a pack: its files are selected, a node is asked about them, and the result is checked as a reader would.
 
 use std::{
+    cmp::Reverse,
     collections::BTreeMap,
     fs::File,
     io,
@@ -8,6 +9,8 @@ use std::{
     sync::Arc,
     time::SystemTime,
 };
+
+use jurat_council::CouncilHistory;
 
 use super::{
     Pack,
@@ -23,11 +26,14 @@ use crate::{
     anchor::history_at,
     evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
     files,
+    lookup::Lookup,
     manifest::paths,
     names,
+    nodes::Choice,
     report::Report,
     source::SharedSource,
     statement::unix_millis,
+    threads::FILES_AT_ONCE,
 };
 
 /// The folder below which a draft shows its files.
@@ -143,17 +149,26 @@ impl Packer {
         node: impl Source,
         report: &(dyn Fn(PackEvent<'_>) + Sync),
     ) -> Result<Draft, PackError> {
-        let node: SharedSource = Arc::new(node);
-        let history = history_at(&*node)?;
+        let choice = Choice::among(Arc::new(node), Some(&self.anchor))?;
+        let is_ours = |history: &&CouncilHistory| self.anchor.is_of_same_log(&(*history).clone().into());
+        let longest = choice.histories.iter().filter(is_ours).min_by_key(|history| Reverse(history.epoch()));
+        let history = longest.cloned().map_or_else(|| history_at(&*choice.first), Ok)?;
         let mut anchor = self.anchor.clone();
-        anchor.extend(history.clone()).map_err(|failure| failure.about(&"the node's history"))?;
+        for offered in choice.histories.iter().chain([&history]) {
+            anchor.extend(offered.clone()).map_err(|failure| failure.about(&"the node's history"))?;
+        }
 
         let verifier = Verifier::new(anchor.clone());
         let selection = Selection::of(paths, self, &verifier, report)?;
-        let contents =
-            Contents { history: history.to_json().into(), ..ask(node, &anchor, &selection, report)? };
-        let pack = Pack::new(ROOT.as_ref(), contents, verifier)
-            .map_err(|failure| failure.about(&"the node's evidence does not hold"))?;
+        let pack_at = |node: &SharedSource| {
+            let lookup = Lookup::open(node.clone(), Some(&anchor))?.with_target(choice.target);
+            lookup.lag().map_or(Ok(()), Err)?;
+            let contents =
+                Contents { history: history.to_json().into(), ..ask(lookup, &anchor, &selection, report)? };
+            Pack::new(ROOT.as_ref(), contents, verifier.clone())
+                .map_err(|failure| failure.about(&"the node's evidence does not hold"))
+        };
+        let pack = choice.ask(pack_at, |pack| pack.scope().is_complete())?;
 
         let verdicts = pack.verdicts();
         refuse_invalid(&verdicts, &selection)?;
@@ -163,13 +178,13 @@ impl Packer {
 
 /// Asks a node about the selected files.
 fn ask(
-    node: SharedSource,
+    lookup: Lookup,
     anchor: &Anchor,
     selection: &Selection,
     report: &dyn Fn(PackEvent<'_>),
 ) -> Result<Contents, Failure> {
     let notice = |text: &str| report(PackEvent::Notice(text));
-    let mut collector = Collector::new(node, anchor, &selection.receipts)?;
+    let mut collector = Collector::new(lookup, anchor, &selection.receipts);
     if let Some(warning) = collector.lookup.staleness(unix_millis(SystemTime::now())) {
         notice(&warning);
     }
@@ -177,9 +192,12 @@ fn ask(
         notice("manifests are packed whole, even private ones, and the node learns each file's digest");
     }
 
-    for (name, source) in &selection.sources {
-        collector.add(name, source)?;
-        report(PackEvent::Collected(selection.sources.len()));
+    for files in Vec::from_iter(&selection.sources).chunks(FILES_AT_ONCE) {
+        collector.prefetch(&files.iter().map(|(_, source)| source.digest).collect::<Vec<_>>());
+        for (name, source) in files {
+            collector.add(name, source)?;
+            report(PackEvent::Collected(selection.sources.len()));
+        }
     }
     for (name, source) in &selection.sources {
         if !collector.contents.files.contains_key(name) {

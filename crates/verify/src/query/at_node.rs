@@ -12,6 +12,7 @@ use crate::{
     advice::Advice,
     lookup::{Claims, Hit, Lookup, Node, by_attestor},
     names::printable,
+    nodes::Choice,
     search::What,
     source::SharedSource,
     statement::unix_millis,
@@ -32,20 +33,39 @@ struct Uses {
     redacted: BTreeMap<u64, Redaction>,
 }
 
-/// Reports the results of a node.
+/// Reports the results of the first node that proves them.
 pub(super) fn search(
     query: &Query,
-    source: SharedSource,
+    choice: &Choice<SharedSource>,
     report: &mut dyn FnMut(Found),
 ) -> Result<Extent, Failure> {
+    if choice.others.is_empty() {
+        return Ok(search_at(query, choice, choice.first.clone(), report)?.0);
+    }
+    let collect = |node: &SharedSource| {
+        let mut results = Vec::new();
+        search_at(query, choice, node.clone(), &mut |found| results.push(found)).map(|end| (results, end))
+    };
+    let (results, (extent, _)) = choice.ask(collect, |(_, (_, is_proven))| *is_proven)?;
+    results.into_iter().for_each(report);
+    Ok(extent)
+}
+
+/// Reports the results of one node. Also returns whether it has proven all that another node could.
+fn search_at(
+    query: &Query,
+    choice: &Choice<SharedSource>,
+    source: SharedSource,
+    report: &mut dyn FnMut(Found),
+) -> Result<(Extent, bool), Failure> {
     let (what, node) = (&query.what, Node::new(source.clone()));
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
-    let anchor = query.updated_anchor(&*source)?;
+    let anchor = query.updated_anchor(choice)?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
     let mut lookup = match Lookup::open(source, anchor.as_ref()) {
         Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
-        lookup => Ok(lookup?),
+        lookup => Ok(lookup?.with_target(choice.target)),
     };
     if let Ok(lookup) = &lookup {
         warn_if_stale(lookup, report);
@@ -69,17 +89,21 @@ pub(super) fn search(
             found.entry(*index).or_insert_with(|| Hit::Redacted(redaction.into()));
         }
     }
+    let mut is_proven = gap.is_none();
     if let Some(gap) = gap {
         report(incomplete(&format!("entries that this key signed under other names may be missing: {gap}")));
     }
 
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
     let extent = Extent { count: found.len().min(query.limit), is_cut: found.len() > query.limit, has_gap };
-    let looks_whole = !found.is_empty() && !extent.is_cut && !query.has_range();
+    // An empty list claims nothing, so its proof only decides whether another node is asked.
+    let needs_proof = !found.is_empty() || !choice.others.is_empty();
+    let looks_whole = needs_proof && !extent.is_cut && !query.has_range();
     if looks_whole
         && let (What::File(digest), Ok(lookup)) = (what, &lookup)
         && !is_proven_whole(&found, digest, &node, lookup)
     {
+        is_proven = false;
         report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
     }
 
@@ -90,7 +114,8 @@ pub(super) fn search(
             (Hit::Redacted(entry), lookup) => unserved(&entry, what, lookup.as_ref().ok())?,
         });
     }
-    Ok(extent)
+    is_proven &= lookup.is_ok_and(|lookup| lookup.gaps() == 0 && lookup.lag().is_none());
+    Ok((extent, is_proven))
 }
 
 fn incomplete(words: &str) -> Found {

@@ -23,6 +23,7 @@ use crate::{
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
+    threads::FILES_AT_ONCE,
     tiles::redactions::withheld_warning,
     withdrawal::{Status, Withdrawal},
 };
@@ -233,7 +234,11 @@ impl Inquiry<'_> {
         preferred: Option<&Vkey>,
         at_hand: &BTreeSet<u64>,
     ) -> bool {
-        parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
+        let parts: Vec<_> = parts.iter().copied().collect();
+        parts.chunks(FILES_AT_ONCE).all(|parts| {
+            answers.prefetch(parts, at_hand);
+            parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
+        })
     }
 
     /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
@@ -245,6 +250,9 @@ impl Inquiry<'_> {
         preferred: Option<&Vkey>,
         at_hand: &BTreeSet<u64>,
     ) -> bool {
+        if answers.only_entry(subject).is_some_and(|index| at_hand.contains(&index)) {
+            return true;
+        }
         let (indexes, mut gap) = answers.entries_about(subject, preferred);
         for index in BTreeSet::from_iter(indexes).difference(at_hand) {
             gap = gap.or(self.read_entry(answers, *index, subject, about).err());

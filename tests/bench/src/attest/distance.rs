@@ -21,7 +21,8 @@ pub const DELAY: Duration = Duration::from_millis(50);
 /// Restarts a council with a relay in front of each member.
 pub fn spread(council: &mut Council, runtime: &Runtime) -> Result<(), String> {
     for target in &council.members {
-        let relay = runtime.block_on(start_relay(target.peer.clone())).map_err(|error| error.to_string())?;
+        let relay =
+            runtime.block_on(start_relay(target.peer.clone(), DELAY)).map_err(|error| error.to_string())?;
         for member in council.members.iter().filter(|member| member.peer != target.peer) {
             let path = member.dir().join("node.toml");
             let config = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
@@ -35,7 +36,8 @@ pub fn spread(council: &mut Council, runtime: &Runtime) -> Result<(), String> {
     council.wait_until_ready()
 }
 
-async fn start_relay(target: String) -> io::Result<SocketAddr> {
+/// Starts a relay that adds a delay in each direction.
+pub async fn start_relay(target: String, delay: Duration) -> io::Result<SocketAddr> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
     tokio::spawn(async move {
@@ -43,20 +45,20 @@ async fn start_relay(target: String) -> io::Result<SocketAddr> {
             let Ok(callee) = TcpStream::connect(&target).await else { continue };
             let (from_caller, to_caller) = caller.into_split();
             let (from_callee, to_callee) = callee.into_split();
-            tokio::spawn(pass_late(from_caller, to_callee));
-            tokio::spawn(pass_late(from_callee, to_caller));
+            tokio::spawn(pass_late(from_caller, to_callee, delay));
+            tokio::spawn(pass_late(from_callee, to_caller, delay));
         }
     });
     Ok(address)
 }
 
-async fn pass_late(mut from: OwnedReadHalf, mut to: OwnedWriteHalf) -> io::Result<()> {
+async fn pass_late(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) -> io::Result<()> {
     to.as_ref().set_nodelay(true)?;
     let (line, mut arriving) = mpsc::channel(4096);
     tokio::spawn(async move {
         let mut buffer = vec![0; 64 << 10];
         while let Ok(read @ 1..) = from.read(&mut buffer).await
-            && line.send((Instant::now() + DELAY, buffer[..read].to_vec())).await.is_ok()
+            && line.send((Instant::now() + delay, buffer[..read].to_vec())).await.is_ok()
         {}
     });
 

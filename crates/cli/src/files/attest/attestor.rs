@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_attest::{Attester, Claim, Council, SecretKey, Signer, Vkey};
+use jurat_attest::{Attester, Claim, SecretKey, Signer, Vkey};
 
 use super::Attested;
 use crate::{
@@ -42,7 +42,8 @@ pub(crate) async fn attest_one(
     attestor: &Attestor,
     file: &Path,
 ) -> Result<Attested, Failure> {
-    let attester = Attester::new(attestor.signer.clone(), Council::unpinned(&client.nodes())?);
+    let attester =
+        Attester::new(attestor.signer.clone(), crate::shared::client::council_at(&client.nodes())?);
     let file = file.to_owned();
     let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain()));
     saved.await.map_err(Failure::unreachable)?.map(Attested::from)

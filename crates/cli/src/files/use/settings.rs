@@ -1,6 +1,9 @@
 //! The settings in effect, as `jurat use` prints them.
 
-use std::path::{Path, PathBuf};
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
 
 use jurat_client::internal::without_passwords;
 use jurat_log::internal::fingerprint;
@@ -16,6 +19,14 @@ use crate::{
         output::Output,
     },
 };
+
+/// The variables that go before the file, each with the setting that it replaces.
+const OVERRIDES: [(&str, &str); 4] = [
+    ("JURAT_NODE", "nodes"),
+    ("JURAT_POLICY", "policy"),
+    ("JURAT_ATTESTOR_KEY", "key"),
+    ("JURAT_FEDERATION", "federation"),
+];
 
 /// The settings, as `--json` prints them.
 #[derive(Serialize)]
@@ -75,6 +86,11 @@ pub(super) fn print(path: &Path, defaults: &Defaults, output: Output) -> Result<
         other_logs: other_logs.collect::<Result<_, _>>()?,
     };
     output.result(&settings, || describe(&settings));
+    for (variable, setting) in OVERRIDES {
+        if env::var_os(variable).is_some_and(|value| !value.is_empty()) {
+            output.complain(&format!("{variable} overrides the {setting} in your settings, here and in every command, until you unset it"));
+        }
+    }
     Ok(())
 }
 

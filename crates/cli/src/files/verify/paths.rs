@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use indicatif::ProgressBar;
 use jurat_verify::{PinnedLog, Selection, Survey};
 
 use super::{Arguments, pack, printing::Printer};
@@ -50,7 +51,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         printer.confirm_with(log);
         pack::judge(path, verifier, &mut printer);
     }
-    survey.verify(&logs, &output.hashing(), |verdict| printer.print(verdict))?;
+    let files = survey.paths().count() as u64;
+    let waits_for_node = files > 1 && (arguments.online || arguments.node.is_some());
+    let bar = if waits_for_node { output.progress(files, "asking") } else { ProgressBar::hidden() };
+    let verified = survey.verify(&logs, &output.hashing(), |verdict| {
+        bar.inc(1);
+        bar.suspend(|| printer.print(verdict));
+    });
+    bar.finish_and_clear();
+    verified?;
 
     state_limits(arguments, &survey, output);
     printer.finish()

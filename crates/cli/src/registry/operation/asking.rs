@@ -12,7 +12,7 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_attest::{
     Signer,
-    internal::{SignatureChecker, check_log, check_receipt_place},
+    internal::{CheckedLog, check_receipt_place},
 };
 use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
 use jurat_crypto::Digest;
@@ -34,7 +34,7 @@ use crate::{
     files::attest::write_receipt,
     names,
     shared::{
-        client::{Client, LoggedReceipt, warn_of_other_log},
+        client::{Client, LoggedReceipt, pinned_anchor, warn_of_other_log},
         defaults::Defaults,
         files::directory_of,
         history::{fetch_history, read_history},
@@ -456,12 +456,11 @@ pub(super) fn submit(
     policy: Option<&Path>,
     output: Output,
 ) -> Result<(), Failure> {
-    let mut anchor = policy.map(crate::shared::signers::read_file).transpose()?;
+    let anchor = policy.map(crate::shared::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
     let runtime = crate::runtime()?;
-    if let Some(anchor) = &mut anchor {
-        runtime.block_on(check_log(client, anchor))?;
-    }
+    let log = runtime.block_on(CheckedLog::open(client, anchor.or_else(|| pinned_anchor(node))))?;
+    let client = log.node();
     warn_of_other_log(Some(node), || runtime.block_on(fetch_history(client)));
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
@@ -475,13 +474,18 @@ pub(super) fn submit(
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
-    let answer = runtime.block_on(client.post(path, "application/octet-stream", body))?;
-    let accepted =
-        answer.success().map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
-    let line: LoggedReceipt = serde_json::from_slice(&accepted)
-        .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
-    line.check(&leaf, None).map_err(Failure::False)?;
-    SignatureChecker::new(anchor.as_ref()).check(&line)?;
+    let receipt_in = |answer: &[u8]| {
+        let line: LoggedReceipt = serde_json::from_slice(answer)
+            .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
+        line.check(&leaf, None).map_err(Failure::False).map(|()| line)
+    };
+    let line = log.submit(|node| {
+        let answer = runtime.block_on(node.post(path, "application/octet-stream", body.clone()))?;
+        let accepted = answer
+            .success()
+            .map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
+        Ok(receipt_in(&accepted))
+    })?;
     if let Some(path) = receipt {
         write_receipt(path, &line.receipt, output)?;
     }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::{Arg, error::ErrorKind};
-use jurat_client::internal::is_url;
+use jurat_client::internal::{Servers, is_url};
 
 use super::{Defaults, Typed};
 use crate::shared::{
@@ -22,6 +22,8 @@ const ASK_WITNESSED_NODE: &[&str] = &["find", "pack"];
 const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
 /// Commands whose only argument is a history.
 const SHOW_HISTORY: &[&str] = &["council show", "council policy"];
+/// Commands that examine one node. They get only the first default node, since another's health would mislead.
+const EXAMINE_NODE: &[&str] = &["status", "log fsck"];
 
 const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
     but needs one for anything else: docs/registry.md, \"Who votes\"";
@@ -66,7 +68,13 @@ impl Defaults {
         // A default goes first, since the node in the directory may be stopped.
         let remembered = self.node.clone().filter(|_| !dir.is_some_and(is_foreign));
         let is_pinned = self.node_of_environment.is_none() && remembered.is_some();
-        typed.add("node", self.node_of_environment.clone().or(remembered).or_else(|| dir.map(NodeDir::url)));
+        let mut nodes = self.node_of_environment.clone().or(remembered).or_else(|| dir.map(NodeDir::url));
+        if EXAMINE_NODE.contains(&&*typed.path)
+            && let Some(Ok(all)) = nodes.as_deref().map(Servers::parse)
+        {
+            nodes = Some(all.preferred().into());
+        }
+        typed.add("node", nodes);
         is_pinned
     }
 

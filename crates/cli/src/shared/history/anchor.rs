@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, NetworkId};
 use jurat_member::CouncilHistory;
 use jurat_verify::internal::first_conflict;
 
@@ -11,13 +11,14 @@ use super::read_history;
 use crate::{
     Failure, names,
     shared::{
+        client::choose_node,
         defaults::places::{self, Readers},
         files,
         output::Output,
     },
 };
 
-/// An update of the pinned history, from the node that a command is about to reach.
+/// An update of the pinned history, from the nodes that a command is about to reach. It also chooses among them.
 pub(crate) struct Refresh {
     pub(crate) file: PathBuf,
     pub(crate) node: String,
@@ -37,14 +38,22 @@ impl Refresh {
 
     fn update(&self, output: Output) -> Result<(), Failure> {
         // A lost pin is not replaced on a node's word.
-        let ours = read_history(&self.file)?.genesis().network();
+        let known = read_history(&self.file)?;
+        let ours = known.genesis().network();
         // The command itself reports a node that doesn't answer.
-        let Ok(offered) = read_history(&self.node) else { return Ok(()) };
+        let Ok(choice) = choose_node(&self.node, Some(&known.into())) else { return Ok(()) };
+        let mut offered = choice.histories;
+        if offered.is_empty() {
+            offered.extend(read_history(&self.node));
+        }
+        offered.iter().try_for_each(|offered| self.learn(ours, offered, output))
+    }
 
+    fn learn(&self, ours: NetworkId, offered: &CouncilHistory, output: Output) -> Result<(), Failure> {
         let theirs = offered.genesis().network();
         if theirs == ours {
             let _lock = files::lock_directory_of(&self.file);
-            if extend(&self.file, &offered)?.is_none() {
+            if extend(&self.file, offered)?.is_none() {
                 output.complain(&format!(
                     "the council has changed: your history is updated to epoch {}",
                     offered.epoch()

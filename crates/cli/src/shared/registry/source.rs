@@ -15,7 +15,10 @@ use serde_json::Value;
 use super::log_choice::LogChoice;
 use crate::{
     Failure,
-    shared::{client::Client, keys::key_names::hex},
+    shared::{
+        client::{Client, choose_node, pinned_anchor},
+        keys::key_names::hex,
+    },
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -54,7 +57,10 @@ impl RegistrySource {
     /// Opens the registry, if the user gave a source.
     pub(crate) fn open_if_given(&self) -> Result<Option<OpenRegistry>, Failure> {
         match (&self.node, &self.log) {
-            (Some(node), _) => Ok(Some(OpenRegistry::Node(Client::new(node, TIMEOUT)?))),
+            (Some(node), _) => {
+                choose_node(node, pinned_anchor(node).as_ref())?;
+                Ok(Some(OpenRegistry::Node(Client::new(node, TIMEOUT)?)))
+            }
             (None, Some(log)) => {
                 let replayed = self.choice.replay(log)?;
                 replayed.confirm()?;

@@ -1,0 +1,94 @@
+//! A server in front of a real node. It records requests, and can misbehave on the node's behalf.
+
+use std::{
+    io::{self, BufRead as _, BufReader, Read as _, Write as _},
+    net::{TcpListener, TcpStream},
+    sync::{Arc, Mutex},
+    thread,
+};
+
+use jurat_tests::Http;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Conduct {
+    Honest,
+    /// It never answers.
+    Frozen,
+    /// It shows its checkpoint, and answers no question.
+    Stalling,
+    /// It shows its checkpoint, and has this other node answer the questions.
+    Diverting(Http),
+    /// It alters a byte in its answers to the requests that contain this text.
+    Altering(&'static str),
+    /// It claims a larger log than was signed.
+    Boasting,
+}
+
+pub(super) struct Front {
+    pub(super) url: String,
+    requests: Arc<Mutex<Vec<String>>>,
+}
+
+impl Front {
+    pub(super) fn start(node: Http, conduct: Conduct) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let front =
+            Self { url: format!("http://{}", listener.local_addr().unwrap()), requests: Arc::default() };
+        let requests = front.requests.clone();
+        thread::spawn(move || {
+            for client in listener.incoming().flatten() {
+                let requests = requests.clone();
+                thread::spawn(move || serve(&client, node, conduct, &requests));
+            }
+        });
+        front
+    }
+
+    /// Returns the requests that reveal something about a file or a key.
+    pub(super) fn questions(&self) -> Vec<String> {
+        self.requests.lock().unwrap().iter().filter(|path| is_question(path)).cloned().collect()
+    }
+}
+
+fn is_question(path: &str) -> bool {
+    path.starts_with("/api/") && path != "/api/v1/council"
+}
+
+fn serve(
+    mut client: &TcpStream,
+    node: Http,
+    conduct: Conduct,
+    requests: &Mutex<Vec<String>>,
+) -> io::Result<()> {
+    let mut reader = BufReader::new(client);
+    let head: Vec<_> =
+        reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+    let Some(path) = head.first().and_then(|line| line.split(' ').nth(1)) else { return Ok(()) };
+    let field = |name: &str| head.iter().find_map(|line| line.strip_prefix(name));
+    let mut body = vec![0; field("content-length: ").map_or(0, |length| length.parse().unwrap())];
+    reader.read_exact(&mut body)?;
+    requests.lock().unwrap().push(path.into());
+
+    let node = match (conduct, is_question(path)) {
+        (Conduct::Frozen, _) | (Conduct::Stalling, true) => return reader.read_to_end(&mut body).map(drop),
+        (Conduct::Diverting(other), true) => other,
+        _ => node,
+    };
+    let mut answer =
+        field("content-type: ").map_or_else(|| node.get(path), |kind| node.post(path, kind, &body))?;
+    match conduct {
+        Conduct::Altering(part) if path.contains(part) => answer.body[3] ^= 1,
+        Conduct::Boasting if path.starts_with("/checkpoint") => {
+            answer.body = answer.text().replacen('\n', "\n9", 1).into();
+        }
+        _ => {}
+    }
+    let coding = answer.header("transfer-encoding").map(|coding| format!("Transfer-Encoding: {coding}\r\n"));
+    write!(
+        client,
+        "HTTP/1.1 {} -\r\nConnection: close\r\n{}\r\n",
+        answer.status,
+        coding.unwrap_or_default()
+    )?;
+    client.write_all(&answer.body)
+}
