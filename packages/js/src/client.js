@@ -2,23 +2,25 @@
 
 import { randomBytes } from "@noble/hashes/utils.js";
 import { saidIn, wordsIn } from "./account.js";
-import { readAnchor, updateAnchor } from "./anchor.js";
-import { equal, fromUtf8, hash, hex, toBytes, utf8 } from "./bytes.js";
+import { readAnchor } from "./anchor.js";
+import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
 import { inherit, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
+import { checkTakenOver } from "./growth.js";
 import { fieldsOf } from "./json.js";
-import { Lookup, receiptIn } from "./lookup.js";
+import { receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
 import { PLAIN_TYPE } from "./nature.js";
+import { Nodes, trustIn } from "./nodes.js";
 import { quoted, warn, warnOfUnknown } from "./options.js";
 import { stands } from "./outcome.js";
 import { describePhoto, digestsOfPhoto } from "./photo.js";
 import { readReceipt } from "./receipt.js";
 import { refuseSecrets } from "./secrets.js";
-import { Source, unusable } from "./source.js";
+import { unusable } from "./source.js";
 import { submitAndPay } from "./stamp.js";
 import {
   leafHash,
@@ -31,9 +33,10 @@ import {
 import { checkedDigest, verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
 import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
+import { WriterNodes } from "./writer-nodes.js";
 
 /** @import { Known } from "./account.js" */
-/** @import { Anchor } from "./anchor.js" */
+/** @import { Lookup } from "./lookup.js" */
 /** @import * as api from "./index.js" */
 /** @import { Subject } from "./photo.js" */
 /** @import { Attestation } from "./statement.js" */
@@ -52,7 +55,7 @@ const STATUS_WARNINGS = {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   warnOfUnknown("attest", options);
-  const writer = new Writer(key, new Source(node, options.signal), readAnchor(anchor, options));
+  const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal));
   const { type = PLAIN_TYPE } = options;
   const predicate = predicateOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
@@ -68,8 +71,6 @@ export async function attest(file, key, node, anchor, options = {}) {
   // Not even the digest is sent for a statement that has a secret in it.
   writeStatement(subjects, type, predicate);
   const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
-  // Another log must not learn the digest.
-  if (vouches) await writer.checkLog();
   const past = vouches ? await writer.desk().pastOf(sha256) : { statements: [] };
   const retraction = retractionIn(past);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
@@ -99,8 +100,8 @@ export async function attest(file, key, node, anchor, options = {}) {
 /** @type {typeof api.federationOf} */
 export async function federationOf(vkey, node, anchor, options = {}) {
   warnOfUnknown("federationOf", options);
-  const lookup = await Lookup.updated(new Source(node, options.signal), readAnchor(anchor, options).requiring(null));
-  const standing = await new Desk(vkey, lookup).standing();
+  const nodes = new Nodes(node, trustIn(readAnchor(anchor, options).requiring(null)), { signal: options.signal });
+  const standing = await new Desk(vkey, nodes).standing();
   if (!standing) throw unusable("the log doesn't say whose key this is");
   return standing.federation?.id ?? null;
 }
@@ -124,18 +125,21 @@ async function subjectsOfPhoto(original, photo, { renditions = [], name, signal 
 /** @type {typeof api.withdraw} */
 export async function withdraw(receipt, reason, key, node, anchor, options = {}) {
   warnOfUnknown("withdraw", options);
-  const lookup = await Lookup.updated(new Source(node, options.signal), readAnchor(anchor, options));
+  const nodes = new WriterNodes(node, readAnchor(anchor, options), options.signal);
   const attestation = attestationIn(receipt);
   const { attestor, statement } = attestation;
   if (statement.predicateType === WITHDRAWAL_TYPE) throw new Failure("type", "a withdrawal is final");
-  const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, lookup.anchor);
+  const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, await nodes.open());
   if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
 
   const own = parseVkey(key.vkey);
-  if (!own || !(await mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor)))) {
+  /** @param {Lookup} lookup */
+  const isEntitled = async (lookup) =>
+    own && mayWithdraw((other) => lookup.standing(other), own, attestor, await lookup.standing(attestor));
+  if (!(await nodes.ask(isEntitled))) {
     throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
   }
-  const writer = new Writer(key, lookup.source, lookup.anchor);
+  const writer = new Writer(key, nodes);
   const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
   const files = verdict.finding ? [] : digestsIn(attestation);
   return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files) };
@@ -145,10 +149,9 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
 export async function withdrawAll(file, reason, key, node, anchor, options = {}) {
   warnOfUnknown("withdrawAll", options);
   const { keep, signal } = options;
-  const writer = new Writer(key, new Source(node, signal), readAnchor(anchor, options));
+  const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), signal));
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
-  await writer.checkLog();
   const desk = writer.desk();
   const past = await desk.pastOf(sha256);
   // An admin who has signed nothing about the file can only mean the federation's statements.
@@ -199,14 +202,12 @@ const digestsIn = ({ statement }) => statement.subjects.flatMap(({ sha256 }) => 
 /** @param {api.Text} receipt */
 const attestationIn = (receipt) => parseAttestation(readReceipt(toBytes(receipt)).extra);
 
-/** A key that signs for one node. */
+/** A key that signs for one log. */
 class Writer {
-  /** @param {api.Key} key @param {Source} source @param {Anchor} anchor */
-  constructor(key, source, anchor) {
+  /** @param {api.Key} key @param {WriterNodes} nodes */
+  constructor(key, nodes) {
     this.key = key;
-    this.source = source;
-    // A fresh receipt has no outside witnesses.
-    this.anchor = anchor.requiring(null);
+    this.nodes = nodes;
   }
 
   /**
@@ -224,42 +225,23 @@ class Writer {
     // A statement that the log would refuse is not sent.
     const leaf = leafHash(parseAttestation(utf8(envelope)));
 
-    await this.checkLog();
-    const receipt = receiptIn(await submitAndPay(this.source, envelope, leaf), utf8(envelope));
-    const check = () => verify({ sha256 }, receipt, this.anchor, { attestors: [vkey] });
-    let verdict = await check();
-    if (verdict.failed === "epoch") {
-      this.anchor = (await Lookup.updated(this.source, this.anchor)).anchor;
-      verdict = await check();
-    }
-    if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
-    return { receipt, verdict };
-  }
-
-  /** Refuses another log than the anchor's, where a statement would be public for ever and its receipt worthless. */
-  async checkLog() {
-    const { source, anchor } = this;
-    /** @param {string} reason */
-    const refusal = (reason) =>
-      new Failure("log-signature", `the node has another log, so nothing was sent: ${reason}`);
-
-    const history = anchor.network && (await source.file("api/v1/council"));
-    if (!history) {
-      // An empty log may have no checkpoint.
-      const checkpoint = await source.file("checkpoint");
-      const origin = checkpoint && fromUtf8(checkpoint)?.split("\n")[0];
-      if (checkpoint && !anchor.origins.includes(origin ?? "")) throw refusal("the anchor doesn't list its origin");
-    } else if (!equal(hash(history), anchor.digest)) {
-      try {
-        this.anchor = updateAnchor(anchor, history);
-      } catch (error) {
-        throw error instanceof Failure ? refusal(error.message) : error;
+    const { nodes } = this;
+    return nodes.ask(async (lookup) => {
+      const receipt = receiptIn(await submitAndPay(lookup.source, envelope, leaf), utf8(envelope));
+      const check = () => verify({ sha256 }, receipt, nodes.trust.anchor(), { attestors: [vkey] });
+      let verdict = await check();
+      if (verdict.failed === "epoch") {
+        await nodes.checkLog(lookup.source);
+        verdict = await check();
       }
-    }
+      if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
+      await checkTakenOver(lookup, receipt);
+      return { receipt, verdict };
+    });
   }
 
   desk() {
-    return new Desk(this.key.vkey, new Lookup(this.source, this.anchor));
+    return new Desk(this.key.vkey, this.nodes);
   }
 
   /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
@@ -324,7 +306,7 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
   // Two proofs settle the usual case, a file's first statement.
   const id = withdrawalSubject(attestationIn(receipt));
   /** @param {string} subject */
-  const entriesAbout = async (subject) => (await desk.lookup.open(subject)).proven.entries;
+  const entriesAbout = async (subject) => (await desk.nodes.ask((lookup) => lookup.open(subject))).proven.entries;
   try {
     const withdrawals = await entriesAbout(id);
     if (withdrawals === 0 && (await entriesAbout(sha256)) === 1) return "stands";
@@ -333,7 +315,7 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
     throw error;
   }
 
-  const held = await checkFile({ sha256 }, { receipt }, desk.lookup.anchor, {});
+  const held = await checkFile({ sha256 }, { receipt }, await desk.nodes.open(), {});
   const { ruling } = await desk.pastOf(sha256, [held]);
   const own = ruling?.statements.find(({ claim }) => claim.signed.id === id);
   if (!ruling || !own) return "unknown";

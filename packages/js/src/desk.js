@@ -1,5 +1,6 @@
 // What a writer asks the log: the statements of its own key and of its colleagues, as their readers see them.
 
+import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
 import { reportOf } from "./failure.js";
 import { fingerprint, publicKey } from "./identity.js";
@@ -12,6 +13,7 @@ import { NO_SUBJECT } from "./photo-lists.js";
 /** @import * as api from "./index.js" */
 /** @import { Ruling } from "./inquiry.js" */
 /** @import { Lookup } from "./lookup.js" */
+/** @import { Nodes } from "./nodes.js" */
 /**
  * @typedef {object} Past What the log has about one file.
  * @property {Known[]} statements Those of the key and its colleagues, without findings, the oldest first.
@@ -24,34 +26,46 @@ import { NO_SUBJECT } from "./photo-lists.js";
 const MAX_STRANGERS = 10;
 
 export class Desk {
-  /** @param {string} vkey @param {Lookup} lookup */
-  constructor(vkey, lookup) {
+  /** @param {string} vkey @param {Nodes} nodes */
+  constructor(vkey, nodes) {
     this.vkey = vkey;
-    this.lookup = lookup;
+    this.nodes = nodes;
   }
 
   /** @param {{ claim: { verdict: api.Verdict } }} statement */
   isOwn = ({ claim }) => claim.verdict.fingerprint === fingerprint(this.vkey);
 
-  /** An empty log answers a request for a proof with an error, so it is not asked. @param {string} sha256 */
-  async search(sha256) {
-    const checkpoint = await this.lookup.source.file("checkpoint");
-    return checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0" ? null : this.lookup.open(sha256);
+  /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */
+  async search(lookup, sha256) {
+    const checkpoint = await lookup.source.file("checkpoint");
+    return checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0" ? null : lookup.open(sha256);
   }
 
   /** Returns the key's standing: proven, or else by the node's word. */
   async standing() {
     const key = publicKey(this.vkey);
-    const search = await this.search(NO_SUBJECT);
-    return (search && (await provenStanding(search, key))) ?? this.lookup.standing({ key });
+    return this.nodes.ask(async (lookup) => {
+      const search = await this.search(lookup, NO_SUBJECT);
+      return (search && (await provenStanding(search, key))) ?? lookup.standing({ key });
+    });
   }
 
   /** @param {string} sha256 @param {Claim[]} claims The receipts at hand. @returns {Promise<Past>} */
-  async pastOf(sha256, claims = []) {
-    const { vkey, lookup } = this;
+  pastOf(sha256, claims = []) {
+    return this.nodes.ask(
+      (lookup) => this.pastAt(lookup, sha256, claims),
+      ({ gap, statements }) =>
+        gap ? { ...FINAL, isUsable: false, isProven: false, size: statements.length, reach: 0 } : FINAL,
+    );
+  }
+
+  /** @param {Lookup} lookup @param {string} sha256 @param {Claim[]} claims @returns {Promise<Past>} */
+  async pastAt(lookup, sha256, claims) {
+    const { vkey } = this;
     try {
       // One proof settles the usual case, a file's first statement.
-      const search = await this.search(sha256);
+      const search = await this.search(lookup, sha256);
+      if ((search?.checkpoint.size ?? 0n) < lookup.target) return { statements: [], gap: "the node is behind another" };
       if (!search || search.proven.entries === 0) return { statements: [] };
 
       const standing = await provenStanding(search, publicKey(vkey));

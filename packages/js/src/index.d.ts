@@ -363,7 +363,7 @@ export interface VerifyOptions extends Demands {
   /** The manifest that lists the file. The receipt is then the manifest's. */
   manifest?: Text | Blob;
   /** Asks this node or published log for findings, withdrawals and thefts, and whether the receipt is of its history. */
-  node?: string | URL;
+  node?: Nodes;
 }
 
 export interface AttestOptions extends NetworkOptions {
@@ -597,7 +597,7 @@ export function verifyProof(
 /** Finds and verifies a file's attestations at a node or in a published log. It judges up to 10 000, and by default returns 100. */
 export function find(
   file: Content,
-  log: string | URL,
+  log: Nodes,
   anchor: Text | Anchor,
   options?: Demands & { limit?: number },
 ): Promise<Found>;
@@ -609,7 +609,7 @@ export function find(
 export function attest(
   file: Content,
   key: Key,
-  node: string | URL,
+  node: Nodes,
   anchor: Text | Anchor,
   options?: AttestOptions,
 ): Promise<Attested>;
@@ -617,7 +617,7 @@ export function attest(
 /** Returns the id of the federation in which a key was enrolled, or `null`. Only its keys correct each other's captions. */
 export function federationOf(
   vkey: string,
-  node: string | URL,
+  node: Nodes,
   anchor: Text | Anchor,
   options?: NetworkOptions,
 ): Promise<string | null>;
@@ -627,7 +627,7 @@ export function withdraw(
   receipt: Text,
   reason: string,
   key: Key,
-  node: string | URL,
+  node: Nodes,
   anchor: Text | Anchor,
   options?: NetworkOptions,
 ): Promise<Withdrawn>;
@@ -641,7 +641,7 @@ export function withdrawAll(
   file: Content,
   reason: string,
   key: Key,
-  node: string | URL,
+  node: Nodes,
   anchor: Text | Anchor,
   options?: NetworkOptions & { keep?: Text },
 ): Promise<Withdrawn[]>;
@@ -675,3 +675,9 @@ export function digest(file: Content, options?: Options): Promise<string>;
 
 /** The logs and witnesses of a policy, or of a history's last epoch. Throws if it is neither. */
 export function describePolicy(policy: Text | Anchor): { origins: string[]; witnesses: string[]; fewest: number };
+
+/**
+ * The URL of a node or a published log, or several of one log in the order that you prefer. All are asked for their
+ * checkpoints. The question goes to the first that has the largest, and to the next if that one fails.
+ */
+export type Nodes = string | URL | readonly (string | URL)[];

@@ -1,9 +1,8 @@
 // The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven.
 
-import { updateAnchor } from "./anchor.js";
-import { equal, fromUtf8, hash, hex, toBase64, utf8 } from "./bytes.js";
+import { equal, fromUtf8, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { Failure, reportOf } from "./failure.js";
+import { Failure } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
@@ -35,31 +34,17 @@ const MAX_SCANNED_BUNDLES = 1024;
 const MAX_SCANNED_ERASED = 256;
 
 export class Lookup {
-  /** @param {Source} source @param {Anchor} anchor */
-  constructor(source, anchor) {
+  /** @param {Source} source @param {Anchor} anchor @param {bigint} target The size that the log is known to have. */
+  constructor(source, anchor, target = 0n) {
     this.source = source;
     this.anchor = anchor;
+    this.target = target;
     /** The tiles of the last checkpoint, which the next search usually shares. @type {Tiles | null} */
     this.tiles = null;
     /** The records of standing at that checkpoint. @type {Records | null} */
     this.records = null;
     /** Each key is asked about once, so the node can't change its word. @type {Map<string, DatedStanding | undefined>} */
     this.standings = new Map();
-  }
-
-  /**
-   * Continues a history with the source's, which needs no trust. Throws only if the two conflict.
-   * @param {Source} source
-   * @param {Anchor} anchor
-   */
-  static async updated(source, anchor) {
-    try {
-      const history = anchor.network && (await source.file("api/v1/council"));
-      if (history && !equal(hash(history), anchor.digest)) return new Lookup(source, updateAnchor(anchor, history));
-    } catch (error) {
-      if (reportOf(error).failed === "history") throw error;
-    }
-    return new Lookup(source, anchor);
   }
 
   /**
@@ -86,8 +71,8 @@ export class Lookup {
     return { ...head, sha256, proof, tiles: this.tiles, records: this.records };
   }
 
-  async latest() {
-    const file = await this.source.file("checkpoint");
+  async latest(path = "checkpoint") {
+    const file = await this.source.file(path);
     if (!file) throw unusable("there is no log at this URL");
     const note = fromUtf8(file) ?? "";
     const signed = parseNote(note);
@@ -223,9 +208,10 @@ export class Listing {
     return this.redacted.find(({ decision }) => decision === null);
   }
 
-  /** Whether the source is known to have left an index out of its list. */
+  /** Whether the source is known to have left an index out of its list, or to lack entries that another has. */
   get lacksIndexes() {
-    const { chain } = this.search;
+    const { chain, checkpoint } = this.search;
+    if (checkpoint.size < this.lookup.target) return true;
     return this.isCutShort || (chain !== null && !equal(chainOf(this.indexes), chain));
   }
 

@@ -18,6 +18,16 @@ const MISSING = [403, 404, 451];
 /** The log gave no usable answer, which says nothing about a file. @param {string} reason */
 export const unusable = (reason) => new Unreadable("registry", reason);
 
+/** A node has refused an entry, as every other would. */
+export class Refusal extends Unreadable {}
+
+/** Returns each URL once, with a final slash. @param {import("./index.js").Nodes} nodes */
+export function urlsOf(nodes) {
+  const urls = [nodes].flat().map((url) => new Source(url).url);
+  if (urls.length === 0) throw new TypeError("the list of nodes is empty");
+  return [...new Set(urls)];
+}
+
 export class Source {
   /** @param {string | URL} url @param {AbortSignal} [signal] */
   constructor(url, signal) {
@@ -77,11 +87,12 @@ export class Source {
 /** @param {Uint8Array} body */
 export const objectIn = (body) => fieldsOf(parseJson(fromUtf8(body)));
 
-/** @param {{ status: number, body: Uint8Array }} answer */
-export function bodyOf({ status, body }) {
+/** @param {{ status: number, body: Uint8Array }} answer @param {number[]} refusals The statuses that are final. */
+export function bodyOf({ status, body }, refusals = []) {
   if (status === 200) return body;
   const detail = textOf(objectIn(body).detail).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
-  throw unusable(`the log answers ${status}${detail && `: ${detail}`}`);
+  const reason = `the log answers ${status}${detail && `: ${detail}`}`;
+  throw detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
 }
 
 /** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */

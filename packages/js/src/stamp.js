@@ -9,6 +9,8 @@ import { bodyOf, objectIn } from "./source.js";
 
 /** The highest price of the largest entry, in zero bits. A node that asks for more is not paid. */
 const MAX_PRICE = 19;
+/** With these statuses a node objects to the entry itself. */
+const REFUSED = [400, 403, 409, 413, 422];
 const CODE_BYTES = 20;
 /** The search lets other tasks run at this interval, so that a page stays responsive. */
 const TURN_MS = 50;
@@ -84,5 +86,5 @@ export async function submitAndPay(source, envelope, leaf) {
     answer = await source.request(`${path}&stamp=${await findNonce(leaf, price, source.signal)}`, envelope);
     paid = price;
   }
-  return objectIn(bodyOf(answer));
+  return objectIn(bodyOf(answer, REFUSED));
 }

@@ -1,15 +1,15 @@
 // The verdict on a file or folder, from its receipts and from what the log says today.
 
 import { readAnchor } from "./anchor.js";
+import { gradeOf } from "./answers.js";
 import { parseHexHash } from "./bytes.js";
 import { checkFile, checkFolder, demanded, nameOf, refused } from "./claim.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
 import { inquire, judgementOf } from "./inquiry.js";
-import { Lookup } from "./lookup.js";
+import { Nodes, trustIn } from "./nodes.js";
 import { warnOfUnknown } from "./options.js";
 import { UNPROVEN } from "./proof.js";
-import { Source } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Claim } from "./claim.js" */
@@ -112,11 +112,17 @@ export const ruleOnFile = (sha256, evidence, anchor, options) =>
  * @param {(anchor: Anchor) => Promise<Evidence>} gather
  */
 export async function rule(anchor, options, gather) {
-  const { node, signal } = options;
+  const { node, signal, now } = options;
   try {
     const known = readAnchor(anchor, options);
-    const lookup = node === undefined ? null : await Lookup.updated(new Source(node, signal), known);
-    return await inquire(await gather(lookup?.anchor ?? known), lookup, options);
+    if (node === undefined) return await inquire(await gather(known), null, options);
+
+    const nodes = new Nodes(node, trustIn(known), { signal, now });
+    const evidence = await gather(await nodes.open());
+    return await nodes.ask(
+      (lookup) => inquire(evidence, lookup, options),
+      (ruling) => gradeOf({ ruling }, Number(now ?? Date.now())),
+    );
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     return inquire({ claims: [{ receipt: "", verdict: refused(error) }] }, null, options);

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { digest } from "jurat";
 import { readAnchor } from "../../js/src/anchor.js";
+import { bestOf, gradeOf } from "../../js/src/answers.js";
 import { inquire } from "../../js/src/inquiry.js";
 import { Lookup } from "../../js/src/lookup.js";
 import { Source } from "../../js/src/source.js";
 import { serve, situations } from "../../situations/table.js";
-import { bestOf, gradeOf } from "../src/verify/answers.js";
 
 const server = await serve();
 after(() => server.close());

@@ -17,7 +17,7 @@ let site = {};
 const asked = new Set();
 const server = await serve((source, route) => {
   if (source === "site") return site[route] ?? 404;
-  asked.add(source);
+  if (route !== "/checkpoint" && route !== "/api/v1/council") asked.add(source);
   return answerTo(source, route);
 });
 const browser = await launch();
@@ -54,6 +54,17 @@ const GOOD = "a node proves a key's standing";
 test("a source that proves a fresh answer is the only one to learn of the file", async () => {
   assert.equal(await outcomeOf(GOOD, ["node", "follower"]), "trusted");
   assert.deepEqual([...asked], ["node"]);
+});
+
+test("a source that lags hides no withdrawal in any position, and doesn't learn of the file", async () => {
+  for (const sources of [
+    ["earlier", "broken", "node"],
+    ["broken", "earlier", "node"],
+    ["node", "broken", "earlier"],
+  ]) {
+    assert.equal(await outcomeOf(WITHDRAWN, sources), "withdrawn", String(sources));
+    assert.ok(!asked.has("earlier"));
+  }
 });
 
 test("the next source answers if one fails, withholds or can't prove its answer", async () => {

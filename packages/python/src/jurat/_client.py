@@ -12,7 +12,7 @@ from types import EllipsisType
 from typing import Literal
 
 from ._account import Said
-from ._anchor import Anchor, read_anchor, requiring, update_anchor
+from ._anchor import Anchor, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
 from ._correction import Notice, inherit, not_checked, not_enrolled, retraction_in, unreached
@@ -24,18 +24,20 @@ from ._known import Known
 from ._lookup import Listing, Lookup, Search, receipt_in
 from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
+from ._nodes import Nodes, Urls
 from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo, subject_of
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
 from ._secrets import contains_secret
-from ._source import Source, unusable
+from ._source import unusable
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
 from ._text import Failure, quoted
 from ._verdict import Judgement, Verdict, judged
 from ._verify import Question
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
+from ._writer_nodes import WriterNodes
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
 SALT_BYTES = 32
@@ -92,7 +94,7 @@ class Found(Proven, Judgement):
 def attest(
     file: Content,
     key: Key,
-    node: str,
+    node: Urls,
     anchor: Content | Anchor,
     *,
     name: str | EllipsisType | None = ...,
@@ -140,7 +142,9 @@ def attest(
         if "finding" in words:
             warnings.warn("the finding is private, so no reader will find it without its manifest", stacklevel=2)
         subject = digest(manifest)
-        logged = _submit(sign(subject, None, key, MANIFEST_TYPE, {}), subject, Source(node), checker)
+        logged = _submit(
+            sign(subject, None, key, MANIFEST_TYPE, {}), subject, WriterNodes(node, checker.anchor), checker
+        )
         # The salt makes the statement a new one.
         return replace(logged, manifest=manifest, status="stands")
 
@@ -151,7 +155,8 @@ def attest(
         subjects = describe_photo(subjects[0], photo, renditions, has_names)
     # Not even the digest is sent for a statement that has a secret in it.
     _write_statement(subjects, type, words)
-    desk = _desk_at(node, key, checker.anchor)
+    nodes = WriterNodes(node, checker.anchor)
+    desk = Desk(key.vkey, nodes)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
     past = desk.past_of(sha256) if vouches else Past()
     retraction = retraction_in(past)
@@ -165,7 +170,7 @@ def attest(
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
 
-    logged = _submit(_sign_subjects(subjects, key, type, words), sha256, Source(node), checker)
+    logged = _submit(_sign_subjects(subjects, key, type, words), sha256, nodes, checker)
     status = _status_of(logged, sha256, desk)
     if status != "stands":
         warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
@@ -175,18 +180,18 @@ def attest(
     return replace(logged, status=status, notices=tuple(notices))
 
 
-def federation_of(vkey: str, node: str, anchor: Content | Anchor) -> str | None:
+def federation_of(vkey: str, node: Urls, anchor: Content | Anchor) -> str | None:
     """The id of the federation in which a key was enrolled. Only its keys correct each other's captions."""
-    standing = Desk(vkey, Lookup(Source(node), requiring(read_anchor(anchor), None))).standing()
+    standing = Desk(vkey, Nodes(node, requiring(read_anchor(anchor), None))).standing()
     if not standing:
         raise unusable("the log doesn't say whose key this is")
     return standing.federation.id if standing.federation else None
 
 
-def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content | Anchor) -> Attested:
+def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Content | Anchor) -> Attested:
     """Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation."""
-    lookup = Lookup(Source(node), read_anchor(anchor))
-    trusted = lookup.anchor
+    nodes = WriterNodes(node, read_anchor(anchor))
+    trusted = nodes.anchor
     data = read(receipt, MAX_RECEIPT_BYTES)
     attestation = parse_attestation(read_receipt(data).extra)
     if attestation.statement.predicate_type == WITHDRAWAL_TYPE:
@@ -196,16 +201,17 @@ def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content
     subject = withdrawal_subject(attestation)
     envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
     signer = attestation.attestor.key
-    if not may_withdraw(lookup.standing, parse_attestation(envelope).attestor.key, signer, lookup.standing(signer)):
+    own = parse_attestation(envelope).attestor.key
+    if not nodes.ask(lambda lookup: may_withdraw(lookup.standing, own, signer, lookup.standing(signer))):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
-    desk = _desk_at(node, key, trusted)
-    withdrawal = _submit(envelope, subject, lookup.source, Checker(trusted, Pins([key.vkey])))
+    desk = Desk(key.vkey, nodes)
+    withdrawal = _submit(envelope, subject, nodes, Checker(trusted, Pins([key.vkey])))
     files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
     return replace(withdrawal, still_standing=_still_standing(desk, files))
 
 
 def withdraw_all(
-    file: Content, reason: str, key: Key, node: str, anchor: Content | Anchor, *, keep: Content | None = None
+    file: Content, reason: str, key: Key, node: Urls, anchor: Content | Anchor, *, keep: Content | None = None
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
@@ -216,7 +222,8 @@ def withdraw_all(
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
     sha256 = digest(file)
-    desk = _desk_at(node, key, checker.anchor)
+    nodes = WriterNodes(node, checker.anchor)
+    desk = Desk(key.vkey, nodes)
     past = desk.past_of(sha256)
     # An admin who has signed nothing about the file can only mean the federation's statements.
     is_admin = past.standing is not None and past.standing.role == "admin"
@@ -232,7 +239,7 @@ def withdraw_all(
     linked = [each for each in others.statements if is_meant(each) and each.withdrawn == "no" and each.id not in direct]
     taken = [each for each in (*linked, *direct.values()) if each.id != spared]
     withdrawals = [
-        _submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, Source(node), checker)
+        _submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker)
         for each in taken
     ]
 
@@ -243,12 +250,6 @@ def withdraw_all(
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     left = _still_standing(desk, [sha256, *(size for each in taken for size in each.digests)])
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
-
-
-def _desk_at(node: str, key: Key, anchor: Anchor) -> Desk:
-    # Another log must not learn a digest.
-    _check_log(Source(node), anchor)
-    return Desk(key.vkey, Lookup(Source(node), requiring(anchor, None)))
 
 
 def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:
@@ -266,7 +267,7 @@ def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | No
 
 def find(
     file: Content,
-    log: str,
+    log: Urls,
     anchor: Content | Anchor,
     *,
     attestors: Sequence[str] | None = None,
@@ -362,12 +363,14 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     id = _id_of(logged.receipt)
     try:
         # Two proofs settle the usual case, a file's first statement.
-        if Search(desk.lookup, id).proven.entries == 0 and Search(desk.lookup, sha256).proven.entries == 1:
+        if desk.nodes.ask(
+            lambda lookup: Search(lookup, id).proven.entries == 0 and Search(lookup, sha256).proven.entries == 1
+        ):
             return "stands"
     except Failure:
         return "unknown"
 
-    held = Checker(desk.lookup.anchor).file(lambda: sha256, None, logged.receipt)
+    held = Checker(desk.nodes.anchor).file(lambda: sha256, None, logged.receipt)
     conclusion = desk.past_of(sha256, [held]).conclusion
     own = next((each for each in conclusion.statements if each.id == id), None) if conclusion else None
     if not conclusion or not own:
@@ -382,32 +385,19 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     return "stands" if own.claim.verdict.valid and conclusion.judgement.doubt != "incomplete" else "unknown"
 
 
-def _check_log(source: Source, anchor: Anchor) -> None:
-    """Refuses another log than the anchor's, where a statement would be public for ever and its receipt worthless."""
-    refusal = "the node has another log, so nothing was sent"
-    if anchor.network and (history := source.file("api/v1/council")):
+def _submit(envelope: bytes, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
+    def submit(lookup: Lookup) -> Attested:
+        receipt = receipt_in(submit_and_pay(lookup.source, envelope), envelope)
+        lookup.check_taken_over(receipt)
         try:
-            update_anchor(anchor, history)
+            return _accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
         except Failure as failure:
-            raise Failure("log-signature", f"{refusal}: {failure}") from None
-    # An empty log may have no checkpoint.
-    elif checkpoint := source.file("checkpoint"):
-        origin = checkpoint.partition(b"\n")[0]
-        if not any(log.name.encode() == origin for log in anchor._policy.logs):
-            raise Failure("log-signature", f"{refusal}: the anchor doesn't list its origin")
+            if failure.check != "epoch":
+                raise
+        nodes.check_log(lookup.source)
+        return _accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
 
-
-def _submit(envelope: bytes, sha256: str, source: Source, checker: Checker) -> Attested:
-    # A fresh receipt has no outside witnesses.
-    checker = replace(checker, anchor=requiring(checker.anchor, None))
-    _check_log(source, checker.anchor)
-    receipt = receipt_in(submit_and_pay(source, envelope), envelope)
-    try:
-        return _accept(receipt, sha256, checker)
-    except Failure as failure:
-        if failure.check != "epoch":
-            raise
-    return _accept(receipt, sha256, replace(checker, anchor=Lookup(source, checker.anchor).anchor))
+    return nodes.ask(submit)
 
 
 def _accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:

@@ -8,6 +8,7 @@ from ._identity import Pins, Standing, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
 from ._lookup import Listing, Lookup, Search
+from ._nodes import Grade, Nodes
 from ._text import Failure
 
 # Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is.
@@ -30,27 +31,37 @@ class Past:
 
 
 class Desk:
-    def __init__(self, vkey: str, lookup: Lookup) -> None:
-        self.lookup = lookup
+    def __init__(self, vkey: str, nodes: Nodes) -> None:
+        self.nodes = nodes
         self._key = public_key(vkey)
 
     def is_own(self, statement: Known) -> bool:
         return statement.claim.attestation.attestor.key == self._key
 
-    def _search(self, sha256: str) -> Search | None:
+    def _search(self, lookup: Lookup, sha256: str) -> Search | None:
         """An empty log answers a request for a proof with an error, so it is not asked."""
-        checkpoint = self.lookup.source.file("checkpoint") or b""
-        return None if checkpoint.split(b"\n")[1:2] == [b"0"] else Search(self.lookup, sha256)
+        checkpoint = lookup.source.file("checkpoint") or b""
+        return None if checkpoint.split(b"\n")[1:2] == [b"0"] else Search(lookup, sha256)
 
     def standing(self) -> Standing | None:
         """The key's standing: proven, or else by the node's word."""
-        search = self._search(NO_SUBJECT)
-        return (search.proven_standing(self._key) if search else None) or self.lookup.standing(self._key)
+        return self.nodes.ask(self._standing_at)
+
+    def _standing_at(self, lookup: Lookup) -> Standing | None:
+        search = self._search(lookup, NO_SUBJECT)
+        return (search.proven_standing(self._key) if search else None) or lookup.standing(self._key)
 
     def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
+        return self.nodes.ask(
+            lambda lookup: self._past_at(lookup, sha256, at_hand), lambda past: Grade(is_proven=not past.gap)
+        )
+
+    def _past_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
         try:
             # One proof settles the usual case, a file's first statement.
-            search = self._search(sha256)
+            search = self._search(lookup, sha256)
+            if (search.checkpoint.size if search else 0) < lookup.target:
+                return Past(gap="the node is behind another")
             if not search or search.proven.entries == 0:
                 return Past()
             standing = search.proven_standing(self._key)
@@ -59,7 +70,7 @@ class Desk:
 
         federations = [standing.federation.id] if standing and standing.federation else []
         inquiry = Inquiry(at_hand, Pins([self._key.hex()], federations), None, 0 if federations else MAX_STRANGERS)
-        inquiry.ask(self.lookup, sha256, None)
+        inquiry.ask(lookup, sha256, None)
         conclusion = inquiry.conclude()
         statements = [each for each in conclusion.statements if each.is_theirs and not each.is_finding]
         return Past(statements, conclusion, standing, _gap_in(inquiry.answer))

@@ -266,6 +266,8 @@ class Inquiry:
         manifests = (each.claim.verdict.manifest for each in known if each.is_theirs and each.stands)
         if self._is_silenced and not self._pins.is_empty and not any(each and each.private for each in manifests):
             self._doubts.add("incomplete")
+        # An earlier conclusion may have gone by another clock.
+        self._doubts.discard("stale")
         if any(is_stale(time, now) for time in self._times):
             self._doubts.add("stale")
 

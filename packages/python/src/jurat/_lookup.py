@@ -6,7 +6,7 @@ import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
-from ._anchor import Anchor, requiring, rule_for, solo_size, update_anchor
+from ._anchor import Anchor, requiring, rule_for, solo_size
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
@@ -43,21 +43,32 @@ class Entry:
 
 
 class Lookup:
-    """A source, with the newest history that it shows. Raises `Failure` only if that conflicts with the known one."""
+    """A source, whose answers are incomplete unless they cover the `target` number of entries."""
 
-    def __init__(self, source: Source, anchor: Anchor) -> None:
+    def __init__(self, source: Source, anchor: Anchor, target: int = 0) -> None:
         self.source = source
         self.anchor = anchor
+        self.target = target
+        # The size of the log in each answer so far.
+        self.sizes: set[int] = set()
         # Each key is asked about once, so the node can't change its word.
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
         self._last_records: dict[bytes, Records] = {}
-        try:
-            if anchor.network and (history := source.file("api/v1/council")):
-                self.anchor = update_anchor(anchor, history)
-        except Failure as failure:
-            if failure.check == "history":
-                raise
+
+    def check_taken_over(self, receipt: bytes) -> None:
+        """Refuses a new receipt that only the founder has signed, unless the council's log extends its checkpoint."""
+        solo = solo_size(self.anchor)
+        early = parse_checkpoint(read_receipt(receipt).note.text)
+        if solo is None or early.size > solo:
+            return
+
+        note = parse_note(from_utf8(self.source.file("checkpoint?certified") or b"") or "")
+        latest = parse_checkpoint(note.text)
+        rule_for(self.anchor, latest)(note)
+        if latest.size < solo or self.tiles(latest).root_at(early.size) != early.root:
+            problem = "only the log's founder has signed the receipt, and not its council"
+            raise Failure("epoch", f"{problem}; ask another member")
 
     def standing(self, key: bytes) -> Standing | None:
         """A node's word on a key, if it has this route."""
@@ -98,6 +109,7 @@ class Search:
             self.proof = self.proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
+        lookup.sizes.add(self.checkpoint.size)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
@@ -241,7 +253,9 @@ class Listing:
 
     @property
     def _lacks_indexes(self) -> bool:
-        """Whether the source is known to have left an index out of its list."""
+        """Whether the source is known to have left an index out of its list, or to lack entries that another has."""
+        if self.search.checkpoint.size < self.search.lookup.target:
+            return True
         return self.is_cut_short or self.search.chain not in (None, chain_of(self._indexes))
 
     @property

@@ -5,6 +5,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from ._json import object_in, text_of
@@ -21,11 +22,16 @@ BUSY = (429, 502, 503, 504)
 # A bucket that can't be listed answers 403 for a missing file.
 # A bundle with a withheld entry gets 451.
 MISSING = (403, 404, 451)
+LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
 def unusable(reason: str) -> Unreadable:
     """The log gave no usable answer, which says nothing about a file."""
     return Unreadable("registry", reason)
+
+
+class Refusal(Unreadable):
+    """A node has refused an entry, as every other would."""
 
 
 @dataclass(frozen=True)
@@ -34,16 +40,20 @@ class Answer:
     retry_after: int
     body: bytes
 
-    def success(self) -> bytes:
+    def success(self, refusals: Collection[int] = ()) -> bytes:
         if self.status == 200:
             return self.body
         detail = text_of(object_in(self.body).get("detail"))[:MAX_DETAIL_CHARACTERS]
-        raise unusable(f"the log answers {self.status}: {''.join(filter(str.isprintable, detail))}".removesuffix(": "))
+        reason = f"the log answers {self.status}: {''.join(filter(str.isprintable, detail))}".removesuffix(": ")
+        raise Refusal("registry", reason) if detail and self.status in refusals else unusable(reason)
 
 
 class Source:
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, patience: float | None = None) -> None:
+        """With `patience`, the source is given up once it fails, or is silent or busy for so many seconds."""
         self._url = url.removesuffix("/")
+        self._patience = patience
+        self.is_given_up = False
 
     def file(self, path: str) -> bytes | None:
         answer = self.request(path, None)
@@ -55,17 +65,35 @@ class Source:
     def request(self, path: str, body: bytes | None) -> Answer:
         """Any request can be repeated, because a log has each entry only once."""
         for attempt in range(1, MAX_ATTEMPTS + 1):
-            try:
-                answer = _exchange(f"{self._url}/{path}", body)
-            except (OSError, ValueError, http.client.HTTPException):
-                raise unusable("the log can't be reached; check its URL") from None
+            answer = self._attempt(path, body)
             if answer.status not in BUSY or attempt == MAX_ATTEMPTS or answer.retry_after > MAX_PAUSE_SECONDS:
                 break
-            time.sleep(max(attempt, answer.retry_after))
+            pause = max(attempt, answer.retry_after)
+            if self._patience is not None and attempt * pause > self._patience:
+                self.is_given_up = True
+                break
+            time.sleep(pause)
         return answer
 
+    def _attempt(self, path: str, body: bytes | None) -> Answer:
+        if not self.is_given_up:
+            try:
+                return _exchange(f"{self._url}/{path}", body, self._patience or TIMEOUT_SECONDS)
+            except (OSError, ValueError, http.client.HTTPException):
+                self.is_given_up = self._patience is not None
+        raise unusable("the log can't be reached; check its URL")
 
-def _exchange(address: str, body: bytes | None) -> Answer:
+
+def is_proxied(address: str) -> bool:
+    try:
+        url = urllib.parse.urlsplit(address)
+    except ValueError:
+        return False
+    has_proxy = url.hostname not in LOOPBACK and url.scheme in urllib.request.getproxies()
+    return has_proxy and not urllib.request.proxy_bypass(url.netloc.rpartition("@")[2])
+
+
+def _exchange(address: str, body: bytes | None, patience: float) -> Answer:
     url = urllib.parse.urlsplit(address)
     if url.scheme not in ("http", "https"):
         raise unusable("a log's URL begins with http:// or https://")
@@ -76,9 +104,9 @@ def _exchange(address: str, body: bytes | None) -> Answer:
         request.add_unredirected_header("authorization", f"Basic {to_base64(urllib.parse.unquote_to_bytes(user))}")
 
     deadline = time.monotonic() + TIMEOUT_SECONDS
-    proxies = urllib.request.ProxyHandler({} if url.hostname in ("localhost", "127.0.0.1", "::1") else None)
+    proxies = urllib.request.ProxyHandler({} if url.hostname in LOOPBACK else None)
     try:
-        response = urllib.request.build_opener(proxies).open(request, timeout=TIMEOUT_SECONDS)
+        response = urllib.request.build_opener(proxies).open(request, timeout=patience)
     except urllib.error.HTTPError as refusal:
         response = refusal
 

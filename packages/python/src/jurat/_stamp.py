@@ -10,6 +10,8 @@ from ._statement import parse_attestation
 
 # The highest price of the largest entry, in zero bits. A node that asks for more is not paid.
 MAX_PRICE = 19
+# With these statuses a node objects to the entry itself.
+REFUSED = (400, 403, 409, 413, 422)
 CODE_BYTES = 20
 
 # Operations 0 to 9 of tapehash change a byte.
@@ -62,7 +64,7 @@ def submit_and_pay(source: Source, envelope: bytes) -> dict[str, object]:
         nonce = _find_nonce(parse_attestation(envelope).leaf_hash(), price)
         answer = source.request(f"{path}&stamp={nonce}", envelope)
         paid = price
-    return object_in(answer.success())
+    return object_in(answer.success(REFUSED))
 
 
 def _find_nonce(leaf: bytes, price: int) -> int:

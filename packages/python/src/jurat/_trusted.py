@@ -11,6 +11,7 @@ from ._content import Content
 from ._identity import Federation, Pins
 from ._json import Predicate, fields_of, text_of
 from ._last_word import last_word
+from ._nodes import Urls
 from ._outcome import Doubt, Outcome
 from ._text import quoted
 from ._verdict import Verdict, judged
@@ -73,7 +74,7 @@ def trusted(
     network: str | None = None,
     name: str | None = None,
     manifest: Content | None = None,
-    node: str | None = None,
+    node: Urls | None = None,
     now: datetime.datetime | None = None,
 ) -> Statement:
     """Returns the standing statement by which a pinned key vouches for a file or folder, or raises `NotTrusted`.

@@ -1,5 +1,6 @@
 """The verdict on a file or folder, from its receipts and from what the log says today."""
 
+import copy
 import datetime
 import functools
 import os
@@ -11,10 +12,10 @@ from ._claim import Checker, Claim, Genuine, failed
 from ._content import Content, digest, path_of, read
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
-from ._lookup import Lookup
+from ._lookup import Listing, Lookup
 from ._manifest import MAX_MANIFEST_BYTES
+from ._nodes import Grade, Nodes, Urls
 from ._receipt import MAX_RECEIPT_BYTES
-from ._source import Source
 from ._text import Failure
 from ._verdict import Judgement, Verdict, judged
 
@@ -51,7 +52,7 @@ def verify(
     network: str | None = None,
     name: str | None = None,
     manifest: Content | None = None,
-    node: str | None = None,
+    node: Urls | None = None,
     now: datetime.datetime | None = None,
 ) -> Verdict:
     """Checks a file against its receipt, under a policy or a council's history.
@@ -65,7 +66,8 @@ def verify(
     - `name` is the file's present name, by default that in its path.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
     - `node` asks this node or published log for findings, withdrawals and thefts, and whether the receipt is of its
-      history. Without it, nothing is sent anywhere.
+      history. Of a list of URLs, the first with the largest checkpoint is asked, and the next if that one fails.
+      Without it, nothing is sent anywhere.
     - `now` is the time against which the age of the log's answer is measured, by default the present.
     """
     question = Question(file, name, Pins(attestors, federations), type)
@@ -84,7 +86,7 @@ def judge(
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,
-    node: str | None = None,
+    node: Urls | None = None,
     now: datetime.datetime | None = None,
 ) -> Ruling:
     """Gives the outcome for a file with any number of receipts, and the statement that decides. See `verify`."""
@@ -111,24 +113,30 @@ class Question:
         evidence: Iterable[Evidence],
         anchor: Content | Anchor,
         network: str | None,
-        node: str | None,
+        node: Urls | None,
         *,
         limit: int = 0,
     ) -> Inquiry:
         """If there are receipts and none holds, the digest is not sent: one may belong to a private manifest."""
         try:
             known = read_anchor(anchor, network=network)
-            lookup = None if node is None else Lookup(Source(node), known)
+            nodes = None if node is None else Nodes(node, known)
         except Failure as failure:
             return Inquiry([failed(failure)], self._pins, self._type)
 
-        checker = Checker(lookup.anchor if lookup else known, self._pins, self._type)
+        checker = Checker(nodes.anchor if nodes else known, self._pins, self._type)
         claims = [self._check(checker, each) for each in evidence]
-        inquiry = Inquiry(claims, self._pins, self._type, limit)
-        if lookup:
-            may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
+        if not nodes:
+            return Inquiry(claims, self._pins, self._type, limit)
+        may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
+
+        def ask(lookup: Lookup) -> Inquiry:
+            # The pins learn the standing of keys, which a node that is behind must not pass on to the next.
+            inquiry = Inquiry(claims, copy.deepcopy(self._pins), self._type, limit)
             inquiry.ask(lookup, self.sha256() if may_send and not self._folder else None, self._name)
-        return inquiry
+            return inquiry
+
+        return nodes.ask(ask, _grade_of)
 
     def _check(self, checker: Checker, evidence: Evidence) -> Claim:
         receipt = read(evidence.receipt, MAX_RECEIPT_BYTES)
@@ -136,3 +144,14 @@ class Question:
             return checker.file(self.sha256, self._name, receipt)
         manifest = read(evidence.manifest, MAX_MANIFEST_BYTES)
         return checker.listed(self._folder or self.sha256, self._name, receipt, manifest)
+
+
+def _grade_of(inquiry: Inquiry) -> Grade:
+    judgement = inquiry.conclude().judgement
+    answer = inquiry.answer
+    has_whole_list = answer is None or (isinstance(answer, Listing) and answer.is_complete)
+    has_gaps = not has_whole_list or judgement.doubt in ("incomplete", "key-unproven")
+    return Grade(
+        is_proven=not has_gaps or judgement.outcome in ("invalid", "trusted"),
+        is_bad_news=judgement.outcome in ("invalid", "disputed", "withdrawn", "stolen"),
+    )

@@ -1,9 +1,17 @@
 // Which of several sources' answers about a file the reader gets.
 
-import { isStale } from "../../../js/src/outcome.js";
+import { isStale } from "./outcome.js";
 
-/** @import { Claim } from "../../../js/src/claim.js" */
-/** @import { Result } from "../headline.js" */
+/** @import { Claim } from "./claim.js" */
+/** @import { Ruling } from "./inquiry.js" */
+/**
+ * @typedef {object} Result One source's answer. Only a page looks for objections, or among a folder's manifests.
+ * @property {Ruling} [ruling]
+ * @property {Ruling} [search] The ruling on the file without its receipts, if they are of another log.
+ * @property {Claim[]} [objections]
+ * @property {boolean} [mayLackObjections]
+ * @property {boolean} [mayLackManifests]
+ */
 /**
  * @typedef {object} Grade
  * @property {boolean} isUsable Whether the source proved anything.
@@ -18,7 +26,7 @@ import { isStale } from "../../../js/src/outcome.js";
 const BAD_OUTCOMES = ["disputed", "stolen", "withdrawn"];
 
 /** No other source could change this result. @type {Grade} */
-const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, size: 0, reach: Infinity, time: 0 };
+export const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, size: 0, reach: Infinity, time: 0 };
 
 /** @param {Claim} claim */
 const lastEntryOf = ({ verdict }) =>

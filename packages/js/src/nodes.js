@@ -1,0 +1,208 @@
+// The nodes and published logs that are asked. The next one answers if one is silent, behind or can't prove its answer.
+
+import { updateAnchor } from "./anchor.js";
+import { bestOf, FINAL } from "./answers.js";
+import { equal, hash } from "./bytes.js";
+import { reportOf } from "./failure.js";
+import { Lookup } from "./lookup.js";
+import { atMost, event, GRACE_MS, PATIENCE_MS, Poll } from "./poll.js";
+import { Refusal, Source, unusable, urlsOf } from "./source.js";
+
+/** @import { Anchor } from "./anchor.js" */
+/** @import { Grade } from "./answers.js" */
+/** @import * as api from "./index.js" */
+/** @import { Trust } from "./poll.js" */
+
+/** Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines. */
+const ROUND_TRIPS = 4;
+/** A proxy gives these statuses for a node that is down. */
+const DOWN = [502, 503, 504];
+
+/** One source, with what it has proven so far. */
+class Contact extends Source {
+  /** @param {string} url @param {number} patience */
+  constructor(url, patience) {
+    const control = new AbortController();
+    super(url, control.signal);
+    this.patience = patience;
+    this.close = () => control.abort();
+    this.silence = event();
+    this.isBusy = false;
+    /** Once a request has failed, the others don't wait for their own time limits. @type {unknown} */
+    this.failure = null;
+    /** @type {Lookup | null} */
+    this.lookup = null;
+  }
+
+  /** @param {string} path @param {string} [body] */
+  async request(path, body) {
+    if (this.failure) throw this.failure;
+    const timer = setTimeout(this.silence.raise, this.patience);
+    try {
+      const answer = await super.request(path, body);
+      if (DOWN.includes(answer.status)) this.failure = unusable(`the log answers ${answer.status}`);
+      return answer;
+    } catch (error) {
+      this.failure = error;
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {Anchor} anchor @param {bigint} target */
+  async ask(question, anchor, target) {
+    this.silence = event();
+    this.isBusy = true;
+    try {
+      if (this.lookup?.anchor !== anchor) this.lookup = new Lookup(this, anchor, target);
+      return await question(this.lookup);
+    } finally {
+      this.isBusy = false;
+    }
+  }
+}
+
+/** Keeps an anchor for the length of one call. @param {Anchor} known @returns {Trust} */
+export function trustIn(known) {
+  let anchor = known;
+  return {
+    anchor: () => anchor,
+    extend(history) {
+      if (!equal(hash(history), anchor.digest)) anchor = updateAnchor(anchor, history);
+    },
+  };
+}
+
+export class Nodes {
+  /** @param {api.Nodes} urls @param {Trust} trust @param {{ signal?: AbortSignal, now?: Date | number, spares?: string[] }} options */
+  constructor(urls, trust, { signal, now, spares = [] }) {
+    this.own = urlsOf(urls);
+    this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url));
+    this.trust = trust;
+    this.signal = signal;
+    this.now = now;
+    /** @type {Contact[]} */
+    this.contacts = [];
+    /** The nodes that showed no checkpoint in time. @type {string[]} */
+    this.silent = [];
+    /** The size that the log is known to have. An answer about fewer entries is incomplete. */
+    this.target = 0n;
+    /** @type {Promise<void> | undefined} */
+    this.chosen = undefined;
+  }
+
+  /** Chooses the node, once. Returns the anchor with the later epochs, and throws only if two histories conflict. */
+  async open() {
+    this.chosen ??= this.own.length + this.spares.length > 1 ? this.poll() : this.greet();
+    await this.chosen;
+    return this.trust.anchor();
+  }
+
+  async poll() {
+    const poll = new Poll(this.trust, Number(this.now ?? Date.now()));
+    const stop = () => poll.control.abort();
+    const { order, silent, target } = await this.unlessStopped(stop, () => poll.choose(this.own, this.spares)).finally(
+      stop,
+    );
+    this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency));
+    this.silent = silent;
+    this.target = target;
+  }
+
+  /** A single node has no checkpoint to compare, but its history may be longer. */
+  async greet() {
+    const only = new Contact(this.own[0], PATIENCE_MS);
+    this.contacts = [only];
+    if (!this.trust.anchor().network) return;
+    try {
+      const history = await this.unlessStopped(only.close, () => only.file("api/v1/council"));
+      if (history) this.trust.extend(history);
+    } catch (error) {
+      // The known history still holds, and a verdict that needs a newer one says so.
+      if (reportOf(error).failed === "history") throw error;
+    }
+  }
+
+  /**
+   * Asks one source after the other, until an answer is proven and fresh. Returns the best.
+   * @template T
+   * @param {(lookup: Lookup) => Promise<T>} question
+   * @param {(result: T) => Grade} gradeOf By default, any result will do.
+   * @returns {Promise<T>}
+   */
+  async ask(question, gradeOf = () => FINAL) {
+    await this.open();
+    const closeAll = () => {
+      for (const contact of this.contacts) contact.close();
+    };
+    const { best, error } = await this.unlessStopped(closeAll, () => this.collect(question, gradeOf));
+    this.prefer(best?.contact);
+    if (!best) throw error;
+    return best.result;
+  }
+
+  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {(result: T) => Grade} gradeOf */
+  async collect(question, gradeOf) {
+    /** @type {{ result: T, grade: Grade, contact: Contact }[]} */
+    const answers = [];
+    /** @type {unknown[]} */
+    const errors = [];
+    const attempts = [];
+    const settled = event();
+    const usable = event();
+    const refusal = () => errors.find((error) => error instanceof Refusal);
+    const isSettled = () => {
+      const grade = bestOf(answers)?.grade;
+      return this.signal?.aborted || refusal() || (grade?.isProven && grade.isFresh);
+    };
+
+    for (const contact of this.contacts) {
+      if (isSettled()) break;
+      if (this.silent.includes(contact.url) && answers.some(({ grade }) => grade.isUsable)) continue;
+      const attempt = contact.ask(question, this.trust.anchor(), this.target).then(
+        (result) => {
+          const grade = gradeOf(result);
+          answers.push({ result, grade, contact });
+          // A source that is behind is no reason to stop waiting for a slow one that isn't.
+          if (grade.isUsable && grade.reach >= this.target) usable.raise();
+          if (isSettled()) settled.raise();
+        },
+        (error) => errors.push(error),
+      );
+      attempts.push(attempt);
+      // A silent source goes on working, since the reader's own connection may be the slow part.
+      await Promise.race([attempt, contact.silence.raised, settled.raised]);
+    }
+    const end = Promise.race([Promise.all(attempts), settled.raised]);
+    await Promise.race([end, usable.raised]);
+    await atMost(GRACE_MS, end);
+    return { best: bestOf(answers), error: refusal() ?? errors[0] ?? unusable("no node has answered") };
+  }
+
+  /** Puts a source first for the next question, and starts afresh with those that failed or still work. @param {Contact} [best] */
+  prefer(best) {
+    this.contacts.sort((one, other) => Number(other === best) - Number(one === best));
+    this.contacts = this.contacts.map((contact) => {
+      if (!contact.isBusy && !contact.failure) return contact;
+      contact.close();
+      return new Contact(contact.url, contact.patience);
+    });
+  }
+
+  /** Runs an action that `stop` ends when the caller's signal aborts. @template T @param {() => void} stop @param {() => Promise<T>} action */
+  async unlessStopped(stop, action) {
+    const { signal } = this;
+    const check = () => {
+      if (signal?.aborted) throw signal.reason ?? new DOMException("the request was stopped", "AbortError");
+    };
+    check();
+    signal?.addEventListener("abort", stop);
+    try {
+      return await action();
+    } finally {
+      signal?.removeEventListener("abort", stop);
+      check();
+    }
+  }
+}

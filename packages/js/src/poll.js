@@ -1,0 +1,157 @@
+// The choice among the nodes of a log. All are asked for their checkpoints, which tells them nothing about the question.
+// The largest one that the anchor accepts is the target. Dates don't choose it, since an old one can be cosigned again.
+
+import { fromUtf8 } from "./bytes.js";
+import { parseCheckpoint } from "./checkpoint.js";
+import { Failure } from "./failure.js";
+import { parseNote } from "./note.js";
+import { isStale } from "./outcome.js";
+import { Source } from "./source.js";
+
+/** @import { Anchor } from "./anchor.js" */
+/** @typedef {{ size: bigint, isFresh: boolean }} Head A checkpoint that the anchor accepts. */
+/**
+ * @typedef {object} Trust The reader's anchor, which grows with the histories that nodes offer.
+ * @property {() => Anchor} anchor
+ * @property {(history: Uint8Array) => void} extend Throws a `Failure` for a history that doesn't continue the anchor.
+ */
+
+/** Time that the other nodes get once one has answered. */
+export const GRACE_MS = 1400;
+/** Time without an answer after which the next node is asked too. */
+export const PATIENCE_MS = 2000;
+/** Time that a preferred node gets to reach the target. The members of a busy council are always a little apart. */
+const MOMENT_MS = 400;
+const PAUSE_MS = 50;
+
+/** Returns a promise with the function that fulfils it. */
+export function event() {
+  let raise = () => {};
+  const raised = new Promise((done) => {
+    raise = () => done(null);
+  });
+  return { raised, raise };
+}
+
+/** Waits for the first of some promises, and leaves no timer behind. @param {number} milliseconds @param {Promise<unknown>[]} promises */
+export async function atMost(milliseconds, ...promises) {
+  const end = event();
+  const timer = setTimeout(end.raise, milliseconds);
+  await Promise.race([end.raised, ...promises]).finally(() => clearTimeout(timer));
+}
+
+/** Sorts the better head first. @param {Head} one @param {Head} other */
+const compare = (one, other) => Number(other.size - one.size) || Number(other.isFresh) - Number(one.isFresh);
+
+/** @param {Uint8Array | null} bytes @param {Anchor} anchor @param {number} now @returns {Head | null} */
+function headOf(bytes, anchor, now) {
+  try {
+    const note = parseNote((bytes && fromUtf8(bytes)) ?? "");
+    const checkpoint = parseCheckpoint(note.text);
+    const { size, origin } = checkpoint;
+    // Nobody cosigns the checkpoint of an empty log.
+    const asOf = size === 0n ? null : anchor.ruleFor(checkpoint)(note).asOf;
+    const isSuperseded = anchor.history?.epochs.some((epoch) => size < epoch.size);
+    return anchor.origins.includes(origin) ? { size, isFresh: !isSuperseded && !(asOf && isStale(asOf, now)) } : null;
+  } catch (error) {
+    if (error instanceof Failure) return null;
+    throw error;
+  }
+}
+
+export class Poll {
+  /** @param {Trust} trust @param {number} now */
+  constructor(trust, now) {
+    this.trust = trust;
+    this.now = now;
+    this.control = new AbortController();
+    /** The checkpoint of each node that has answered, or `null` if it has failed. @type {Map<string, Uint8Array | null>} */
+    this.notes = new Map();
+    /** @type {Map<string, Head | null>} */
+    this.heads = new Map();
+    this.judgedBy = trust.anchor();
+    /** @type {Promise<void>[]} */
+    this.requests = [];
+    this.answered = event();
+    /** Time that the first good answer took. */
+    this.latency = 0;
+  }
+
+  /**
+   * Returns the nodes in the order in which to ask them, and those that are silent. Throws if two histories conflict.
+   * @param {string[]} own
+   * @param {string[]} spares They are asked only if the others fail or are stale.
+   */
+  async choose(own, spares) {
+    await this.ask(own, spares.length > 0);
+    const needsSpares = spares.length > 0 && !this.best()?.isFresh;
+    if (needsSpares) await this.ask(spares, false);
+    const asked = needsSpares ? [...own, ...spares] : own;
+
+    const target = this.best();
+    // The question itself says best what is wrong with these nodes.
+    if (!target) return { order: own, silent: [], target: 0n };
+    /** @param {string} url */
+    const lag = (url) => Math.max(0, compare(this.heads.get(url) ?? target, target));
+    const [preferred] = asked.filter((url) => this.heads.get(url));
+    const catchUp = async () => {
+      for (let waited = 0; waited < MOMENT_MS && lag(preferred) > 0; waited += PAUSE_MS) {
+        await atMost(PAUSE_MS);
+        await this.request(preferred);
+      }
+    };
+    await atMost(MOMENT_MS, catchUp());
+
+    const working = asked.filter((url) => this.heads.get(url)).sort((one, other) => lag(one) - lag(other));
+    const silent = asked.filter((url) => !this.notes.has(url));
+    return { order: [...working, ...silent, ...(needsSpares ? [] : spares)], silent, target: target.size };
+  }
+
+  /** @returns {Head | undefined} */
+  best() {
+    return [...this.heads.values()].flatMap((head) => head ?? []).sort(compare)[0];
+  }
+
+  /** Without spares, the first good answer may take as long as the line needs. @param {string[]} urls @param {boolean} hasSpares */
+  async ask(urls, hasSpares) {
+    const start = performance.now();
+    this.requests.push(...urls.map((url) => this.request(url)));
+    const all = Promise.all(this.requests);
+    const first = Promise.race([all, this.answered.raised]);
+    await (hasSpares ? atMost(PATIENCE_MS, first) : first);
+    this.latency = performance.now() - start;
+    if (this.best()) await atMost(GRACE_MS, all);
+  }
+
+  /** @param {string} url */
+  async request(url) {
+    const source = new Source(url, this.control.signal);
+    const { trust } = this;
+    try {
+      const [history, certified] = await Promise.all([
+        trust.anchor().network && source.file("api/v1/council").catch(() => null),
+        source.file("checkpoint?certified"),
+      ]);
+      if (history) trust.extend(history);
+      // Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.
+      const isAccepted = headOf(certified, trust.anchor(), this.now) !== null;
+      this.note(url, isAccepted ? certified : await source.file("checkpoint"));
+    } catch (error) {
+      if (this.control.signal.aborted) return;
+      if (!(error instanceof Failure) || error.check === "history") throw error;
+      this.note(url, null);
+    }
+  }
+
+  /** @param {string} url @param {Uint8Array | null} checkpoint */
+  note(url, checkpoint) {
+    const anchor = this.trust.anchor();
+    this.notes.set(url, checkpoint);
+    // One node's history can show that another's signers have left the council.
+    for (const [node, bytes] of this.notes) {
+      if (node === url || anchor !== this.judgedBy) this.heads.set(node, headOf(bytes, anchor, this.now));
+    }
+    this.judgedBy = anchor;
+    if (this.best()) this.answered.raise();
+  }
+}

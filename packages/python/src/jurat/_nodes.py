@@ -1,0 +1,99 @@
+"""The nodes and published logs that are asked. The next one answers if one is silent, behind or unproven."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from ._anchor import Anchor
+from ._lookup import Lookup
+from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
+from ._source import Refusal, Source, is_proxied, unusable
+from ._text import Failure
+
+# Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines.
+ROUND_TRIPS = 4
+
+# The URL of a node or a published log, or several of one log in the order in which they are preferred.
+Urls = str | Sequence[str]
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Grade:
+    is_proven: bool = True
+    """Whether the source proved that it left nothing out."""
+    is_bad_news: bool = False
+
+
+@dataclass(frozen=True)
+class _Answer(Generic[T]):
+    result: T
+    grade: Grade
+    url: str
+    sizes: set[int]
+
+    def overrules(self, other: "_Answer[T]") -> bool:
+        """Bad news counts however old or incomplete its source is, unless one that has seen as much knows better."""
+        if other.grade.is_bad_news and not self.grade.is_bad_news:
+            return self.grade.is_proven and min(self.sizes, default=0) >= max(other.sizes, default=0)
+        is_news = self.grade.is_bad_news and not other.grade.is_bad_news
+        return self.grade.is_proven or is_news or (bool(self.sizes) and not other.sizes)
+
+
+class Nodes:
+    """Chooses the node, and learns the council's later epochs. Raises `Failure` only if two histories conflict."""
+
+    def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = ()) -> None:
+        own = _distinct(urls)
+        if not own:
+            raise ValueError("the list of nodes is empty")
+        spares = [url for url in _distinct(spares) if url not in own and (is_proxied(url) or not is_proxied(own[0]))]
+
+        self._poll = Poll(anchor)
+        if len(own + spares) > 1:
+            self._order = self._poll.choose(own, spares)
+            self.anchor = self._poll.anchor
+        else:
+            self._order = own
+            self.anchor = extend(anchor, history_at(Source(own[0]), anchor)) or anchor
+
+    def ask(self, question: Callable[[Lookup], T], grade_of: Callable[[T], Grade] = lambda _: Grade()) -> T:
+        """Asks one source after the other until an answer is proven, and returns the best."""
+        target = self._poll.target.size
+        haste = PATIENCE_SECONDS + ROUND_TRIPS * self._poll.latency if len(self._order) > 1 else None
+        turns = [(url, haste) for url in self._order] + [(url, None) for url in self._poll.silent]
+        best: _Answer[T] | None = None
+        failures = []
+        has_current_answer = False
+
+        while turns and not (best and best.grade.is_proven):
+            url, patience = turns.pop(0)
+            # A silent source gets the whole time limit only as the last resort, since the line may be the slow part.
+            if patience is None and has_current_answer:
+                break
+            lookup = Lookup(Source(url, patience), self.anchor, target)
+            try:
+                self._admit(url, lookup.source)
+                result = question(lookup)
+                answer = _Answer(result, grade_of(result), url, lookup.sizes)
+                best = answer if not best or answer.overrules(best) else best
+            except Refusal:
+                raise
+            except Failure as failure:
+                failures.append(failure)
+            if lookup.source.is_given_up:
+                turns.append((url, None))
+            elif any(size >= target for size in lookup.sizes):
+                has_current_answer = True
+
+        if not best:
+            raise failures[0] if failures else unusable("no node has answered")
+        self._order = _distinct([best.url, *self._order])
+        return best.result
+
+    def _admit(self, url: str, source: Source) -> None:
+        """Raises `Failure` if a node must not get a question. A reader asks any."""
+
+
+def _distinct(urls: Urls) -> list[str]:
+    return list(dict.fromkeys(url.removesuffix("/") for url in ([urls] if isinstance(urls, str) else urls)))

@@ -1,0 +1,49 @@
+"""A writer's nodes. None learns a digest or gets a statement before it has shown the right log."""
+
+from ._anchor import Anchor, requiring, solo_size, update_anchor
+from ._nodes import Nodes, Urls
+from ._source import Source, unusable
+from ._text import Failure, from_utf8, parse_decimal
+
+
+class WriterNodes(Nodes):
+    def __init__(self, urls: Urls, anchor: Anchor) -> None:
+        members = anchor._history.epochs[-1].members if anchor._history else ()
+        self._checked: set[str] = set()
+        try:
+            # A fresh receipt has no outside witnesses.
+            super().__init__(urls, requiring(anchor, None), [member.http for member in members if member.http])
+        except Failure as conflict:
+            raise _other_log(conflict) from None
+
+    def _admit(self, url: str, source: Source) -> None:
+        if url not in self._checked:
+            self.check_log(source)
+            self._checked.add(url)
+
+    def check_log(self, source: Source) -> None:
+        """Refuses another log, where a statement would be public for ever and its receipt worthless.
+
+        Learns the council's later epochs.
+        """
+        history = source.file("api/v1/council") if self.anchor.network else None
+        try:
+            if history:
+                self.anchor = update_anchor(self.anchor, history)
+        except Failure as failure:
+            raise _other_log(failure) from None
+
+        solo = solo_size(self.anchor)
+        if history and solo is None:
+            return
+        # An empty log may have no checkpoint.
+        checkpoint = source.file("checkpoint?certified") or b""
+        origin, _, rest = (from_utf8(checkpoint) or "").partition("\n")
+        if checkpoint and all(log.name != origin for log in self.anchor._policy.logs):
+            raise _other_log("the anchor doesn't list its origin")
+        if (parse_decimal(rest.partition("\n")[0]) or 0) < (solo or 0):
+            raise unusable("the node shows the log only from before its council took over, so nothing was sent")
+
+
+def _other_log(reason: object) -> Failure:
+    return Failure("log-signature", f"the node has another log, so nothing was sent: {reason}")

@@ -1,0 +1,167 @@
+// Both packages with several real nodes, of which one lags, lies, hangs or is gone.
+
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync } from "node:fs";
+import { createServer } from "node:http";
+import { buffer } from "node:stream/consumers";
+import { after, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { attest, judge, readKey, withdrawAll } from "../js/src/index.js";
+import { Log } from "../js/test/log.js";
+
+const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
+const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
+const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
+const isQuestion = (path) => path.startsWith("/api/") && path !== "/api/v1/council";
+
+const log = new Log();
+const servers = [];
+const processes = [];
+after(async () => {
+  for (const server of servers) server.close().closeAllConnections();
+  await Promise.all(processes.map((node) => node.kill("SIGKILL") && once(node, "exit")));
+  await log.remove();
+});
+
+/** Starts a server that sends each request to the node that `route` names, or never answers it. */
+async function front(route, change = (body) => body) {
+  const server = createServer(async (request, response) => {
+    const { url, method } = request;
+    const node = route(url);
+    if (!node) return;
+    const answer = await get(node + url, { method, body: method === "POST" ? await buffer(request) : undefined });
+    const body = Buffer.from(await answer.arrayBuffer());
+    response.writeHead(answer.status, { connection: "close" }).end(change(body, url));
+  });
+  servers.push(server);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+async function freeAddress() {
+  const { host } = new URL(await front(() => null));
+  servers.pop().close();
+  return host;
+}
+
+async function run(dir, http, peer) {
+  const words = ["run", dir, "--http-listen", http, "--peer-listen", peer];
+  const node = spawn(JURAT_BIN, words, { cwd: log.folder, stdio: "ignore" });
+  processes.push(node);
+  while (!(await get(`http://${http}/status`).catch(() => null))?.ok) {
+    assert.equal(node.exitCode, null);
+    await pause(50);
+  }
+  return `http://${http}`;
+}
+
+await log.start();
+log.run("keygen --name desk.example -o desk.key");
+log.write("council.json", log.anchor);
+const key = await readKey(log.read("desk.key"));
+
+/** Each takes an action, a file's content and the nodes, and returns an outcome, an index or a count. */
+const clients = {
+  async js(action, text, node) {
+    const file = Buffer.from(text);
+    const anchor = log.read("council.json");
+    if (action === "attest") return (await attest(file, key, node, anchor)).verdict.index;
+    if (action === "withdraw") return (await withdrawAll(file, "staged", key, node, anchor)).length;
+    return (await judge(file, [], anchor, { attestors: [key.vkey], node })).outcome;
+  },
+  async python(action, text, nodes) {
+    const options = { cwd: log.folder, env: { ...process.env, PYTHONPATH: beside("../python/src") } };
+    const words = [beside("nodes_client.py"), action, text, ...nodes];
+    return JSON.parse((await promisify(execFile)(JURAT_PYTHON, words, options)).stdout);
+  },
+};
+
+for (const file of ["kept", "retracted", "early"]) await clients.js("attest", file, [log.url]);
+await clients.js("withdraw", "early", [log.url]);
+await log.stop();
+cpSync(log.path("log"), log.path("copy"), { recursive: true, filter: (path) => !path.endsWith("socket") });
+await log.start();
+const copy = await run("copy", await freeAddress(), await freeAddress());
+await clients.js("withdraw", "retracted", [log.url]);
+
+const altering = (part, change) =>
+  front(
+    () => log.url,
+    (body, path) => (path.includes(part) ? change(body) : body),
+  );
+const honest = await front(() => log.url);
+const bad = {
+  lagging: copy,
+  gone: `http://${await freeAddress()}`,
+  frozen: await front(() => null),
+  stalling: await front((path) => !isQuestion(path) && log.url),
+  boasting: await altering("/checkpoint", (body) => String(body).replace("\n", "\n9")),
+  twoFaced: await front((path) => (isQuestion(path) ? copy : log.url)),
+  falseProofs: await altering("/proof", () => "{}"),
+  falseLists: await altering("/attestations", () => "{}"),
+};
+
+for (const [language, client] of Object.entries(clients)) {
+  test(`${language}: one bad node in any position changes no answer`, async () => {
+    for (const [name, url] of Object.entries(bad)) {
+      const lists = [
+        [url, honest, log.url],
+        [honest, url, log.url],
+        [honest, log.url, url],
+      ];
+      const outcomes = await Promise.all(lists.map((nodes) => client("judge", "retracted", nodes)));
+      assert.deepEqual(outcomes, ["withdrawn", "withdrawn", "withdrawn"], name);
+      // The copy has the only key of a solo log.
+      if (name === "twoFaced") continue;
+      await client("attest", language + name, lists[0]);
+      assert.equal(await client("withdraw", language + name, lists[0]), 1, name);
+      assert.equal(await clients.js("judge", language + name, [log.url]), "withdrawn", name);
+    }
+  });
+
+  test(`${language}: an older state proves bad news, but no good news`, async () => {
+    assert.equal(await client("judge", "early", [bad.falseProofs, copy]), "withdrawn");
+    assert.equal(await client("judge", "retracted", [bad.falseProofs, copy]), "unchecked");
+  });
+
+  test(`${language}: only the chosen node learns of the file`, async () => {
+    const told = new Set();
+    const listening = (node, place) =>
+      front((path) => {
+        if (isQuestion(path)) told.add(place);
+        return node;
+      });
+    assert.equal(await client("judge", "kept", await Promise.all([copy, log.url, log.url].map(listening))), "trusted");
+    assert.deepEqual([...told], [1]);
+  });
+}
+
+test("after growth, only the council confirms an entry, and its members are a writer's spares", async () => {
+  const names = ["press", "court", "archive"];
+  const founder = `--council ${log.url} --peer-address lab=127.0.0.1:${Number(new URL(log.url).port) + 1}`;
+  const members = [log.url];
+  for (const name of names) {
+    const http = await freeAddress();
+    const peer = await freeAddress();
+    log.run(`council join ${name} --name ${name} ${founder} --http ${http} --peer ${peer}`);
+    members.push(await run(name, http, peer));
+  }
+  const requests = names.map((name) => `${name}/${name}.change`).join(" ");
+  log.run(`council sign ${requests} log`);
+  log.run(`council submit ${requests} --node ${log.url}`);
+  log.write("council.json", await (await get(`${log.url}/api/v1/council`)).text());
+
+  const diverting = await front((path) => (path.includes("wait=receipt") ? copy : log.url));
+  for (const [language, client] of Object.entries(clients)) {
+    assert.equal(await client("attest", "kept", [log.url]), 0);
+    for (const node of [copy, diverting]) {
+      await client("attest", language + node, [node]);
+      assert.equal(await client("judge", language + node, members), "trusted", language);
+    }
+    assert.equal(await client("judge", "kept", [copy]), "unchecked");
+  }
+});
