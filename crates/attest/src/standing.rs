@@ -75,10 +75,8 @@ pub(crate) fn caption_in(predicate: &str) -> Option<String> {
 impl LogView {
     pub(crate) fn open(council: &Council, anchor: Option<&Anchor>) -> Result<Self, Failure> {
         let choice = council.sources(anchor)?;
-        let mut view = choice.ask(
-            |node| Self::at(council, node.clone(), anchor, choice.target),
-            |view| view.lookup.lag().is_none(),
-        )?;
+        let mut view = choice
+            .ask(|node| Self::at(council, node, anchor, choice.target), |view| view.lookup.lag().is_none())?;
         view.lookup.node.fall_back_on(&choice.others);
         Ok(view)
     }
@@ -86,7 +84,7 @@ impl LogView {
     /// Opens the log at one node, whose answers are incomplete below the `target` size.
     pub(crate) fn at(
         council: &Council,
-        source: Arc<dyn Source>,
+        source: &Arc<dyn Source>,
         anchor: Option<&Anchor>,
         target: u64,
     ) -> Result<Self, Failure> {

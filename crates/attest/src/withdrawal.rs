@@ -131,10 +131,7 @@ impl Attester {
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
         let chosen = nodes
-            .ask(
-                |node| LogView::at(&self.council, node.clone(), anchor, nodes.target).map(choose_in),
-                is_final,
-            )
+            .ask(|node| LogView::at(&self.council, node, anchor, nodes.target).map(choose_in), is_final)
             .flatten();
         let Choice { statements, warnings, receipts } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
