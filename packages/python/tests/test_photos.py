@@ -28,7 +28,7 @@ class Photos(unittest.TestCase):
         outcome = jurat.judge(file, [], self.log.anchor, attestors=[DESK.vkey], node=self.log.url).outcome
         self.log.write("file", file)
         line = f"verify file --strict --attestor {DESK.vkey} --council council.json --node {self.log.url}"
-        self.assertEqual(self.log.run(line, 0 if outcome == "trusted" else 1)["outcome"], outcome)
+        self.assertEqual(self.log.run(line, {"trusted": 0, "unchecked": 3}.get(outcome, 1))["outcome"], outcome)
         return outcome
 
     def test_a_finding_reaches_all_sizes_in_one_step_through_a_standing_statement(self) -> None:
