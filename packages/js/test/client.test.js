@@ -39,7 +39,9 @@ describe("with a node", { skip }, () => {
   function programSays(line, code) {
     const verdict = log.run(`verify ${line} --council council.json`, code);
     const varying = ["file", "path", "receipt", "reason", "as_of", "outcome_reason", "decisive"];
-    return JSON.parse(JSON.stringify(verdict, (name, value) => (varying.includes(name) ? undefined : value)));
+    const steady = JSON.stringify(verdict, (name, value) => (varying.includes(name) ? undefined : value));
+    // The reasons in the account are the withdrawers' own words.
+    return { ...JSON.parse(steady), account: verdict.account };
   }
 
   test("the program has the same verdict on what the package attests", async () => {
