@@ -111,11 +111,11 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
     desk.tells_reader(&["WITHDRAWN", "withdrawn    \"staged\"", "took back    \"Saturday\""]);
 
     // The first run reads the small log whole. The others find it grown, and ask about each file.
-    for number in 0..40 {
+    for number in 0..130 {
         desk.write(&format!("archive/{number}.txt"), number.to_string());
     }
     for (flags, attested) in [
-        ("-r archive", 40),
+        ("-r archive", 130),
         ("-r --photo archive --url https://images.example", 0),
         ("archive/a.png archive/a-s.png --caption new", 0),
     ] {

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Number of entries that can be read in bundles for the cost of one question about a file.
-const ENTRIES_PER_QUESTION: u64 = 16;
+const ENTRIES_PER_QUESTION: u64 = 64;
 /// Maximum number of threads that ask about files. They mostly wait for the node.
 const MAX_ASKERS: usize = 16;
 /// Number of files for which another thread is worth the requests that open the log.

@@ -118,7 +118,7 @@ fn account(verdict: &Verdict) -> String {
 
 fn further_author(verdict: &Verdict, author: &Author) -> Option<String> {
     let current = author.current.as_ref();
-    let mut text = line("also signed", &signer(current.or(author.first_logged.as_ref())?, author.is_trusted));
+    let mut text = line("attested by", &signer(current.or(author.first_logged.as_ref())?, author.is_trusted));
     text.extend(current.map(|current| statement(verdict, current)));
     Some(text + &rest_of(author, current))
 }
