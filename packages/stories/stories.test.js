@@ -13,7 +13,7 @@ import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [2, 3, 26, 217, 266, 376, 395];
+const DEFAULT_SEEDS = [26, 110, 113, 217, 266, 376, 395];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 

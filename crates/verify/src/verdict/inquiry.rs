@@ -145,6 +145,8 @@ impl Inquiry<'_> {
         known.date(statement.logged_by);
         if statement.index < known.index {
             (known.index, known.attestation) = (statement.index, statement.attestation);
+            // The receipt at hand is a copy's, and proves only the copy's date.
+            known.date(self.answers.and_then(|answers| answers.logged_by(known, &self.case.verifier.anchor)));
         }
     }
 
