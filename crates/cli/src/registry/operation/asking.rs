@@ -517,7 +517,8 @@ pub(super) fn submit(
     }
     // People see the result at once, since the search for a theft's damage may be long.
     output.say(&text);
-    taken.added_keys = Theft::of(act, node, admins).and_then(|theft| theft.show_damage(client, output));
+    taken.added_keys =
+        Theft::of(&file.signed, node, admins).and_then(|theft| theft.show_damage(client, output));
     if output.is_json() {
         output.result(&taken, String::new);
     }

@@ -51,20 +51,26 @@ pub(super) struct Theft<'a> {
     since: u64,
     with_successors: bool,
     node: &'a str,
-    /// The files of the admin keys that reported it, if they are known.
+    /// The keys that signed the report.
+    reporters: Vec<VerifyingKey>,
+    /// Their files, if they are known.
     admins: &'a [PathBuf],
 }
 
 impl<'a> Theft<'a> {
-    /// Returns the theft that an act reports with a date.
-    pub(super) fn of(act: &Act, node: &'a str, admins: &'a [PathBuf]) -> Option<Self> {
-        let Act::RevokeKey { key, grace_until } = act else { return None };
+    /// Returns the theft that an operation reports with a date.
+    pub(super) fn of(report: &SignedOperation, node: &'a str, admins: &'a [PathBuf]) -> Option<Self> {
+        let Act::RevokeKey { key, grace_until } = &report.operation().act else { return None };
         let terms = RevocationTerms::read(*grace_until)?;
+        let reporters: Vec<_> = report.signatures().iter().map(|signature| signature.key).collect();
+        // A key that has signed its own revocation can sign no remedy.
+        let admins = if reporters.contains(key) { &[] } else { admins };
         Some(Self {
             key: *key,
             since: terms.stolen_since?.0,
             with_successors: terms.with_successors,
             node,
+            reporters,
             admins,
         })
     }
@@ -87,7 +93,12 @@ impl<'a> Theft<'a> {
     }
 
     fn added_keys(&self, registry: &OpenRegistry, output: Output) -> Result<Vec<AddedKey>, Failure> {
-        let Some(holder) = registry.key(&self.key)?.answer.federation else { return Ok(Vec::new()) };
+        let stolen = registry.key(&self.key)?.answer;
+        // An attestor can bring in only its successors, so the most common report needs no search.
+        if self.with_successors && stolen.role == Some(KeyRole::Attestor) {
+            return Ok(Vec::new());
+        }
+        let Some(holder) = stolen.federation else { return Ok(Vec::new()) };
         let federation: FederationShown = registry.ask(&Query::Federation(holder.id))?.answer;
 
         let mut suspects = BTreeSet::from([hex(&self.key)]);
@@ -100,8 +111,11 @@ impl<'a> Theft<'a> {
                 is_suspect |= suspects.contains(&hex(signer)) || self.is_revoked_along(registry, signer)?;
             }
             if is_suspect {
-                suspects.extend(newcomers.iter().map(hex));
-                brought.extend(newcomers.iter().map(|key| (*key, index)));
+                // An early date covers the addition of the reporter's own spare, whose removal would leave only the thief.
+                for key in newcomers.iter().filter(|key| !self.reporters.contains(key)) {
+                    suspects.insert(hex(key));
+                    brought.push((*key, index));
+                }
             }
         }
 
