@@ -81,7 +81,7 @@ fn admins_see_and_end_a_successor_and_all_of_it_survives_restarts() {
 #[test]
 fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
     let office = Office::open();
-    office.make_keys(&["safe", "thief", "robber"]);
+    office.make_keys(&["safe", "safer", "spare", "thief", "robber"]);
     let hand_over = |number: usize, from: &str, to: &str| {
         let by = format!("--as fed:node-{number} --key {to}.key");
         office.ask(&format!("federation add-keys {to}.pub --threshold 1 {by} --key {from}"));
@@ -96,6 +96,8 @@ fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
     };
 
     hand_over(1, "../council/node-1", "safe");
+    // This thief leaves the spare alone.
+    office.ask("federation add-keys spare.pub --threshold 1 --key ../council/node-2 --key spare.key");
     office.json("backup ../council/node-2 second");
     hand_over(2, "second", "thief");
     office.json("backup ../council/node-3 third");
@@ -108,9 +110,18 @@ fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
         until_true(found, || warns(member, found));
     }
     assert!(!warns(0, "fed:node-1"));
+    hand_over(1, "safe.key", "safer");
+    until_true("a note", || {
+        office.council.status(0).unwrap()["problems"].to_string().contains("no longer an admin")
+    });
+    assert!(!warns(0, "fed:node-1"));
 
-    let admin = office.ask("federation show fed:node-2")["admin_keys"][0].clone();
-    fs::write(office.council.members()[1].dir.join("admin-keys"), admin.as_str().unwrap()).unwrap();
+    let list = office.council.members()[1].dir.join("admin-keys");
+    let mut known = fs::read_to_string(&list).unwrap();
+    for admin in office.ask("federation show fed:node-2")["admin_keys"].as_array().unwrap() {
+        known.extend([admin.as_str().unwrap(), "\n"]);
+    }
+    fs::write(list, known).unwrap();
     until_true("the warning to end", || !warns(1, "no longer an admin"));
 }
 
@@ -123,11 +134,11 @@ fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies
     office.register("lab");
     office.make_keys(&["spare", "early", "honest", "thief", "forger", "heir", "gang"]);
     let change = |line: &str| office.ask(&format!("federation {line} --as fed:lab"));
-    change("add-keys spare.pub --threshold 1 --key lab.key --key spare.key");
     change("add-attestors early.pub --key lab.key --key early.key");
 
     let since =
         change("add-keys thief.pub --threshold 1 --key lab.key --key thief.key")["batch_time"].clone();
+    change("add-keys spare.pub --threshold 1 --key lab.key --key spare.key");
     change("add-attestors honest.pub --key spare.key --key honest.key");
     change("add-attestors forger.pub --key thief.key --key forger.key");
     change("rotate-key forger.pub heir.pub --key forger.key --key heir.key");
@@ -147,4 +158,12 @@ fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies
     let attestors = office.ask("federation show fed:lab")["attestors"].clone();
     let standings: Vec<_> = attestors.as_array().unwrap().iter().map(|key| &key["standing"]).collect();
     assert_eq!(standings, ["in-use", "in-use", "revoked", "revoked"]);
+
+    // The command that follows a key's report of its own theft needs another key.
+    office.make_keys(&["last"]);
+    let since =
+        change("add-keys last.pub --threshold 1 --key spare.key --key last.key")["batch_time"].clone();
+    let report =
+        change(&format!("revoke-key spare.pub --stolen-since {} --key spare.key", since.as_str().unwrap()));
+    assert!(report["added_keys"][0]["command"].as_str().unwrap().contains("--key ADMIN"));
 }

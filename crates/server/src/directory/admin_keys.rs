@@ -2,6 +2,9 @@
 //!
 //! In the log, a thief who takes a federation with a copy of `node.key` looks like an operator who moves its admin keys
 //! off the node. But only the operator's commands run in the node's own directory, and they note the new keys there.
+//!
+//! The node's own key is listed for as long as the node should be an admin. The node strikes it off once it has left its
+//! place to known keys alone, since their later changes don't pass through its directory.
 
 use std::{
     fs::OpenOptions,
@@ -25,17 +28,32 @@ impl KnownAdmins {
         Self(ADMIN_KEYS.path(config))
     }
 
-    /// Begins the list with the present admins, unless it exists.
-    pub(crate) fn begin(&self, admins: &[String]) {
+    /// Begins the list with the present admins, or else brings the line of the node's `own` key up to date.
+    pub(crate) fn update(&self, own: &String, admins: &[String]) -> io::Result<()> {
         if !self.0.exists() {
-            // The directory may be read-only. The node then only notes that it is no admin.
-            let _ = replace(&self.0, format!("{HEADING}\n{}\n", admins.join("\n")).as_bytes());
+            return replace(&self.0, format!("{HEADING}\n{}\n", admins.join("\n")).as_bytes());
+        }
+        let known = self.read()?;
+        match (admins.contains(own), known.contains(own)) {
+            (true, false) => self.add(std::slice::from_ref(own)),
+            (false, true) if admins.iter().all(|key| known.contains(key)) => self.remove(own),
+            _ => Ok(()),
         }
     }
 
-    pub(crate) fn read(&self) -> Option<Vec<String>> {
-        let text = read_bounded(&self.0).ok()?;
-        Some(String::from_utf8_lossy(&text).lines().map(|line| line.trim().to_lowercase()).collect())
+    pub(crate) fn read(&self) -> io::Result<Vec<String>> {
+        Ok(self.text()?.lines().map(|line| line.trim().to_lowercase()).collect())
+    }
+
+    fn text(&self) -> io::Result<String> {
+        Ok(String::from_utf8_lossy(&read_bounded(&self.0)?).into_owned())
+    }
+
+    fn remove(&self, key: &str) -> io::Result<()> {
+        let text = self.text()?;
+        let rest: String =
+            text.split_inclusive('\n').filter(|line| !line.trim().eq_ignore_ascii_case(key)).collect();
+        replace(&self.0, rest.as_bytes())
     }
 
     /// Adds keys in hex. A node that has no list yet will find them in the registry.

@@ -97,7 +97,8 @@ pub(super) fn of_federation(
 
     let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
     let mut problems = Vec::new();
-    known.begin(&federation.admin_keys);
+    // The directory may be read-only. The node then only notes that it is no admin.
+    let _ = known.update(&link(own).to_string(), &federation.admin_keys);
     if !is_admin(&own) {
         problems.extend(taken(registry, &federation, &link(own), known));
     }
@@ -149,20 +150,17 @@ fn taken(
     link: &KeyBytes,
     known: &KnownAdmins,
 ) -> Option<Trouble> {
-    let own = registry.key_report(link);
     // A federation that got its seat by a vote need never have had the node as an admin.
-    own.federation?;
+    registry.key_report(link).federation?;
 
-    let known = known.read();
-    let is_known = |key: &String| known.iter().flatten().any(|listed| listed == key);
+    let known = known.read().unwrap_or_default();
     let unknown: Vec<&str> =
-        federation.admin_keys.iter().filter(|key| !is_known(key)).map(String::as_str).collect();
+        federation.admin_keys.iter().filter(|key| !known.contains(key)).map(String::as_str).collect();
     if unknown.is_empty() {
         return None;
     }
-    let is_rotated_away = own.successor.is_some_and(|successor| !is_known(&successor.to_string()));
-    let is_taken = known.is_some() && (is_rotated_away || unknown.len() == federation.admin_keys.len());
-    let level = if is_taken { Warning } else { Note };
+    let should_be_admin = known.contains(&link.to_string());
+    let level = if should_be_admin { Warning } else { Note };
     Some(level.of(
         "federation",
         format!("this node is no longer an admin of {}, and doesn't know these admin keys: {}", federation.id, unknown.join(", ")),
