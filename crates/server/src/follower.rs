@@ -126,7 +126,7 @@ pub async fn run_follower_with(
     ));
 
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
-    let _record = record.and_then(|record| record.keep(listening.http));
+    let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;

@@ -92,7 +92,7 @@ pub async fn run_with(
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
-    let _record = record.and_then(|record| record.keep(listening.http));
+    let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };

@@ -225,7 +225,7 @@ fn a_backup_is_checked_before_it_is_named_and_afterwards() {
     copy(&dir.join("data"), &place("volume"));
     solo.run_with(0, |command| _ = command.env("JURAT_DATA", place("volume")));
     solo.until_answers(0);
-    // A node with a read-only directory has no record of its places.
+    // A node with a read-only directory has no record there.
     fs::remove_file(dir.join("last-run")).unwrap();
     assert_no_backup("set JURAT_DATA");
     let mut backup = command();

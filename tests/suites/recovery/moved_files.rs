@@ -50,6 +50,18 @@ fn commands_follow_the_flags_of_a_node_but_a_copy_of_its_directory_does_not() {
     assert_eq!(fs::read_to_string(solo.dir().join("saved/withheld")).unwrap(), "0 order\n");
     assert!(!solo.dir().join("saved/last-run").exists());
 
+    let mut status = command();
+    status.arg("status").arg(dir).env("JURAT_LOG_FORMAT", "wrong");
+    finish(status).success();
+
+    // The directory still stands for a key that can't be opened.
+    run(&solo, "keygen --name spare.example -o spare.key").success();
+    run(&solo, "federation add-keys spare.key --threshold 1 --key council/node-1 --key spare.key").success();
+    fs::rename(volume.join("key"), volume.join("lost")).unwrap();
+    run(&solo, "federation retire-key council/node-1 --as fed:node-1 --key spare.key --node council/node-1")
+        .success();
+    fs::rename(volume.join("lost"), volume.join("key")).unwrap();
+
     copy(dir, &solo.dir().join("copy"));
     fs::copy(volume.join("genesis"), solo.dir().join("copy/genesis.json")).unwrap();
     assert_refused(&solo, "log withhold copy 0 --undo", "the node runs, but not with the data in copy");
@@ -63,8 +75,32 @@ fn commands_follow_the_flags_of_a_node_but_a_copy_of_its_directory_does_not() {
     fs::write(dir.join("node.toml"), settings.replace("\"witness\"", "\"../witness\"")).unwrap();
     assert_refused(&solo, "log withhold council/node-1 0 --undo", "is not withheld");
 
+    fs::rename(&volume, solo.dir().join("elsewhere")).unwrap();
+    assert!(run(&solo, "mirror list council/node-1").stderr.contains("if its files have moved"));
+
     fs::write(dir.join("last-run"), "damaged").unwrap();
     assert_refused(&solo, "log withhold council/node-1 0 --undo", "last-run");
+}
+
+#[test]
+fn a_node_that_cannot_keep_the_record_in_its_directory_keeps_it_in_its_data() {
+    let solo = Council::found_at(vec![Place::default()]);
+    let dir = &solo.members()[0].dir;
+    // Unlike missing permissions, a folder in the record's place stops root too.
+    fs::create_dir(dir.join("last-run")).unwrap();
+    solo.run_with(0, |node| _ = node.env("JURAT_WITNESS", solo.dir().join("witness")));
+    solo.until_connected();
+    attest(&solo, 0, "first");
+    run(&solo, "log withhold council/node-1 0 --reason order").success();
+    assert_eq!(solo.http(0).get("/records?start=0&count=1").unwrap().status, 451);
+
+    solo.stop(0);
+    run(&solo, "log withhold council/node-1 0 --undo").success();
+    assert_files_are_listed(dir);
+
+    fs::remove_dir(dir.join("last-run")).unwrap();
+    start(&solo, 0);
+    assert!(!dir.join("data/last-run").exists());
 }
 
 #[test]

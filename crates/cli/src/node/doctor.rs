@@ -144,6 +144,8 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
+    // A running node doesn't mind a wrong variable, but its next start would.
+    NodeDir::as_written(&arguments.dir)?.with_variables()?;
     let NodeDir { mut config, later, .. } = NodeDir::in_force(&arguments.dir)?;
     config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
     let passphrase = arguments.passphrase.read_for(&config.key)?;

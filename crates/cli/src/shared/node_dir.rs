@@ -15,7 +15,7 @@ use jurat_server::{
     Config, Status,
     internal::{LastRun, LaterSettings, Restored, layout},
 };
-use jurat_store::{ScratchFs, Vfs as _};
+use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
 
 pub(crate) use self::{
     overrides::{Overrides, variables},
@@ -23,7 +23,7 @@ pub(crate) use self::{
 };
 use crate::{
     Failure, names,
-    shared::{client::Client, history::read_history, registry::OpenRegistry},
+    shared::{client::Client, history::read_history, output::Output, registry::OpenRegistry},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -66,7 +66,9 @@ impl NodeDir {
         }
         // Variables say where the next start will look, but can't move the files of a running node.
         match node.last_run()? {
-            Some(record) if record.is_running() => Ok(node.with_variables()?.at_places_of(Some(&record))),
+            Some(record) if record.is_running() => {
+                Ok(node.with_fitting_variables().at_places_of(Some(&record)))
+            }
             record => node.at_places_of(record.as_ref()).with_variables(),
         }
     }
@@ -75,7 +77,8 @@ impl NodeDir {
     /// unable to record its places, and work on these files would have no effect.
     pub(crate) fn confirmed(path: &Path) -> Result<Self, Failure> {
         let node = Self::in_force(path)?;
-        if node.is_backup() || node.last_run()?.is_some_and(|record| record.is_running()) {
+        let record = Self::as_written(path)?.last_run()?;
+        if node.is_backup() || record.as_ref().is_some_and(LastRun::is_running) {
             return Ok(node);
         }
         let is_unlocked =
@@ -86,6 +89,13 @@ impl NodeDir {
                  variables to the places that 'jurat run' was given",
                 names::shown(&node.config.data)
             )));
+        }
+        if record.is_some() && matches!(node.config.data.try_exists(), Ok(false)) {
+            Output::new(false).complain(&format!(
+                "warning: the node has run, but {} is missing: if its files have moved, repeat this with their places in \
+                 JURAT_ variables",
+                names::shown(&node.config.data)
+            ));
         }
         Ok(node)
     }
@@ -110,6 +120,11 @@ impl NodeDir {
         self.with(&Overrides::of_environment()?)
     }
 
+    /// Ignores variables with which this node couldn't start, since they must be another's.
+    fn with_fitting_variables(&self) -> Self {
+        self.clone().with_variables().unwrap_or_else(|_| self.clone())
+    }
+
     fn at_places_of(mut self, record: Option<&LastRun>) -> Self {
         if let Some(record) = record {
             record.apply(&self.path, &mut self.config);
@@ -126,10 +141,17 @@ impl NodeDir {
         if self.is_backup() {
             return Ok(None);
         }
-        LastRun::read(&self.path).map_err(|error| {
-            let path = names::shown(&self.path.join(layout::LAST_RUN));
+        let unreadable = |folder: &Path, error| {
+            let path = names::shown(&folder.join(layout::LAST_RUN));
             Failure::Unreachable(format!("can't read {path}: {error}; restart the node, or remove that file"))
-        })
+        };
+        let record = LastRun::read(&self.path).map_err(|error| unreadable(&self.path, error))?;
+        if record.as_ref().is_some_and(LastRun::is_running) {
+            return Ok(record);
+        }
+        let data = self.clone().at_places_of(record.as_ref()).with_fitting_variables().config.data;
+        let in_data = LastRun::read_in_data(&self.path, &data).map_err(|error| unreadable(&data, error))?;
+        Ok(in_data.or(record))
     }
 
     /// Returns the path of one of the node's files, or `None` if its setting is absent.
@@ -168,6 +190,11 @@ impl NodeDir {
                 OpenRegistry::Node(Client::new(node?, TIMEOUT).ok()?).key(&key).ok()?.answer.federation
             });
         Some(holder?.id.to_string())
+    }
+
+    /// Returns the public link key with which the node has run. It needs neither the seed nor its passphrase.
+    pub(crate) fn owner_of_data(&self) -> Option<VerifyingKey> {
+        Some(*DataDir::owner(&StdFs, &self.config.data)?.key())
     }
 
     /// Returns the public link key. That of a sealed seed is looked up by name, so that no passphrase is needed.

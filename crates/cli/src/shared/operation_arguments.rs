@@ -8,7 +8,10 @@ use jurat_crypto::VerifyingKey;
 use jurat_server::unix_millis;
 use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError};
 
-use crate::shared::keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer};
+use crate::shared::{
+    keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
+    node_dir::NodeDir,
+};
 
 /// Default time for which a replaced key still works, in milliseconds. The signatures must be collected before
 /// it is over.
@@ -77,9 +80,15 @@ pub(crate) fn past_time(text: &str) -> Result<OrderedTime, String> {
 /// Parses a public key: a vkey, 64 hex digits, another program's format, or a file with one of them. A node's directory
 /// stands for its link key.
 pub(crate) fn public_key(text: &str) -> Result<VerifyingKey, String> {
-    if Path::new(text).is_dir() {
-        let link = signer::open(Path::new(text), &PassphraseArguments::default());
-        return link.map(|link| link.verifying_key()).map_err(|failure| failure.message().to_owned());
+    let path = Path::new(text);
+    if path.is_dir() {
+        return match signer::open(path, &PassphraseArguments::default()) {
+            Ok(link) => Ok(link.verifying_key()),
+            // The key may be lost, or sealed: a parser of arguments can't see `--passphrase-file`.
+            Err(failure) => NodeDir::at(path)
+                .and_then(|node| node.owner_of_data())
+                .ok_or_else(|| failure.message().to_owned()),
+        };
     }
 
     let PublicKey { key, is_cosigner, .. } =

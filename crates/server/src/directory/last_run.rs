@@ -1,11 +1,11 @@
 //! The record of where a node has its files, and where it listens.
 //!
 //! A command in a shell sees neither the flags of `jurat run` nor a service's variables. So the node writes down their
-//! result, and locks the record for as long as it runs.
+//! result, and locks the record for as long as it runs. If its directory is read-only, the record goes into its data.
 
 use std::{
     collections::BTreeMap,
-    fs::{File, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, ErrorKind, Write as _},
     net::SocketAddr,
     path::{self, Path, PathBuf},
@@ -14,7 +14,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
-use super::layout::{LAST_RUN, named_files};
+use super::layout::{LAST_RUN, Setting, named_files};
 use crate::{Config, config::read_bounded};
 
 const HEADING: &str = "# Written by 'jurat run', so that other commands find this node's files.\n";
@@ -53,11 +53,26 @@ impl LastRun {
 
     /// Reads the record in a directory, if a node has run in that very directory.
     pub fn read(dir: &Path) -> io::Result<Option<Self>> {
-        let path = dir.join(LAST_RUN);
+        Self::read_file(dir, &dir.join(LAST_RUN))
+    }
+
+    /// Reads the record that the node of a read-only directory keeps in its data.
+    pub fn read_in_data(dir: &Path, data: &Path) -> io::Result<Option<Self>> {
+        let Some(mut record) = Self::read_file(dir, &data.join(LAST_RUN))? else { return Ok(None) };
+        // A service that may not change its settings must not lead root's commands to a key or a genesis of its choice.
+        let own = [Setting::Data, Setting::Witness, Setting::Mirrors].map(Setting::key);
+        record.paths.retain(|key, _| own.contains(&key.as_str()));
+        if let Some(place) = record.paths.get_mut(Setting::Data.key()) {
+            place.used = seen_from(dir, data);
+        }
+        Ok(Some(record))
+    }
+
+    fn read_file(dir: &Path, path: &Path) -> io::Result<Option<Self>> {
         if !path.is_file() {
             return Ok(None);
         }
-        let mut record: Self = toml::from_slice(&read_bounded(&path)?)
+        let mut record: Self = toml::from_slice(&read_bounded(path)?)
             .map_err(|error| io::Error::new(ErrorKind::InvalidData, error.message()))?;
         record.is_running = matches!(File::open(path)?.try_lock_shared(), Err(TryLockError::WouldBlock));
         Ok((record.dir == dir.canonicalize()?).then_some(record))
@@ -90,27 +105,31 @@ impl LastRun {
 
     /// Writes the record, and returns its lock. Call it once the node has accepted its data, so that a refused start
     /// misleads no command.
-    pub(crate) fn keep(mut self, http: SocketAddr) -> Option<File> {
+    pub(crate) fn keep(mut self, http: SocketAddr, data: &Path) -> Option<File> {
         self.http.used = http;
-        let written = self.write();
+        // A record in the data prevails, so it must be that of the latest start.
+        let _ = fs::remove_file(data.join(LAST_RUN));
+        let error = match self.write(&self.dir) {
+            Ok(lock) => return Some(lock),
+            Err(error) => error,
+        };
         // A read-only directory is no reason to stop, and no loss if `node.toml` has all the places.
-        let has_moved = self.paths.values().any(|path| path.written.as_ref() != Some(&path.used));
-        if has_moved && let Err(error) = &written {
-            warn!(%error, "can't record where this node has its files: give commands the same places in JURAT_ variables");
+        if self.paths.values().any(|path| path.written.as_ref() != Some(&path.used)) {
+            warn!(%error, "can't record this node's places in its directory: give them to commands in JURAT_ variables");
         }
-        written.ok()
+        self.write(data).ok()
     }
 
-    fn write(&self) -> io::Result<File> {
+    fn write(&self, folder: &Path) -> io::Result<File> {
         let text = toml::to_string(self).map_err(io::Error::other)?;
-        let mut staging = tempfile::NamedTempFile::with_prefix_in(".jurat-", &self.dir)?;
+        let mut staging = tempfile::NamedTempFile::with_prefix_in(".jurat-", folder)?;
         staging.write_all(format!("{HEADING}{text}").as_bytes())?;
         // Everyone who may read the settings needs the record too.
         #[cfg(unix)]
         staging.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
         staging.as_file().sync_all()?;
         staging.as_file().lock()?;
-        Ok(staging.persist(self.dir.join(LAST_RUN))?)
+        Ok(staging.persist(folder.join(LAST_RUN))?)
     }
 }
 

@@ -55,6 +55,7 @@ pub const FILES: &[NodeFile] = &[
     WITHHELD_LOCK.file("the lock of `log withhold`"),
 
     file(LAST_RUN, Directory, "the places that the node last used"),
+    file(LAST_RUN, InData, "that record, if the directory is read-only"),
     LAST_STOP.file("the reason why the node stopped by itself"),
     file("has-run-*", Beside(Setting::Key), "the mark of a key that has signed"),
     file("has-run-*", Beside(Setting::Witness), "that mark, if the key's folder is read-only"),

@@ -123,7 +123,7 @@ impl Overrides {
                 let reason = error.to_string();
                 Failure::False(format!(
                     "a variable keeps the node from starting: {}",
-                    reason.lines().next().unwrap_or_default()
+                    reason.lines().next().unwrap_or_default().trim_start_matches("error: ")
                 ))
             },
         )
