@@ -140,7 +140,13 @@ for (const [language, client] of Object.entries(clients)) {
   });
 }
 
-test("after growth, only the council confirms an entry, and its members are a writer's spares", async () => {
+test("after growth, only the council confirms an entry, and its members are a writer's spares", async (context) => {
+  const other = new Log();
+  await other.start();
+  context.after(() => other.remove());
+  // The copy can then take entries before it outgrows the days of the solo log.
+  for (const file of ["one", "two", "three"]) await clients.js("attest", file, [log.url]);
+
   const names = ["press", "court", "archive"];
   const founder = `--council ${log.url} --peer-address lab=127.0.0.1:${Number(new URL(log.url).port) + 1}`;
   const members = [log.url];
@@ -163,5 +169,6 @@ test("after growth, only the council confirms an entry, and its members are a wr
       assert.equal(await client("judge", language + node, members), "trusted", language);
     }
     assert.equal(await client("judge", "kept", [copy]), "unchecked");
+    await assert.rejects(client("attest", "misdirected", [other.url]), /nothing was sent/);
   }
 });

@@ -73,6 +73,7 @@ export class Poll {
     /** @type {Promise<void>[]} */
     this.requests = [];
     this.answered = event();
+    this.hasOtherLog = false;
     /** Time that the first good answer took. */
     this.latency = 0;
   }
@@ -84,7 +85,8 @@ export class Poll {
    */
   async choose(own, spares) {
     await this.ask(own, spares.length > 0);
-    const needsSpares = spares.length > 0 && !this.best()?.isFresh;
+    // If a node has another log, the anchor may be the mistake, and its members must get nothing.
+    const needsSpares = spares.length > 0 && !(this.best()?.isFresh ?? this.hasOtherLog);
     if (needsSpares) await this.ask(spares, false);
     const asked = needsSpares ? [...own, ...spares] : own;
 
@@ -139,6 +141,7 @@ export class Poll {
     } catch (error) {
       if (this.control.signal.aborted) return;
       if (!(error instanceof Failure) || error.check === "history") throw error;
+      this.hasOtherLog ||= error.check === "policy";
       this.note(url, null);
     }
   }

@@ -99,7 +99,7 @@ pub async fn choose(client: &Client, anchor: Option<&Anchor>) -> Result<Choice<C
         Some(Line::to(servers.preferred()).extend(PATIENCE, 0))
     };
     poll.ask(&own, patience).await;
-    if !spares.is_empty() && poll.best().is_none_or(|head| !head.is_fresh) {
+    if !spares.is_empty() && poll.needs_spares() {
         poll.ask(&spares, None).await;
     }
 
@@ -111,6 +111,16 @@ pub async fn choose(client: &Client, anchor: Option<&Anchor>) -> Result<Choice<C
 impl Poll<'_> {
     fn best(&self) -> Option<Head> {
         self.heads.values().copied().max()
+    }
+
+    /// A node that may serve another log has not failed. The anchor may be the mistake, and its members must get nothing.
+    fn needs_spares(&self) -> bool {
+        if let Some(head) = self.best() {
+            return !head.is_fresh;
+        }
+        let ours = self.anchor.and_then(Anchor::history).map(CouncilHistory::genesis);
+        let is_ours = |offer: &Offer| offer.history.as_ref().is_some_and(|it| Some(it.genesis()) == ours);
+        self.offers.values().flatten().flatten().all(|offer| offer.note.is_none() || is_ours(offer))
     }
 
     fn was_silent(&self, node: usize) -> bool {
@@ -217,15 +227,6 @@ impl Poll<'_> {
         let servers = self.client.servers();
         let rank = |node: usize| self.rank(node, target);
         let mut order: Vec<usize> = (0..servers.count()).collect();
-        for node in &order {
-            match rank(*node) {
-                Rank::Current => servers.set_lapse(*node, None),
-                Rank::Behind(_) => servers.set_lapse(*node, Some(Lapse::Behind)),
-                Rank::Refused | Rank::Down => servers.set_lapse(*node, Some(Lapse::Failed)),
-                Rank::Unasked | Rank::Silent => {}
-            }
-        }
-
         let Some(Head { size, .. }) = target else {
             if order.iter().all(|node| rank(*node) == Rank::Down)
                 && let Some(Some(Err(error))) = self.offers.get(&0)
@@ -239,6 +240,15 @@ impl Poll<'_> {
             let client = self.client.among(servers.select(0, &order[1..]));
             return Ok(Choice { histories: self.histories, ..Choice::of(client) });
         };
+
+        for node in &order {
+            match rank(*node) {
+                Rank::Current => servers.set_lapse(*node, None),
+                Rank::Behind(_) => servers.set_lapse(*node, Some(Lapse::Behind)),
+                Rank::Refused | Rank::Down => servers.set_lapse(*node, Some(Lapse::Failed)),
+                Rank::Unasked | Rank::Silent => {}
+            }
+        }
 
         order.retain(|node| rank(*node) != Rank::Refused);
         order.sort_by_key(|node| rank(*node));

@@ -54,12 +54,14 @@ class Poll:
         self._offers: queue.SimpleQueue[Offer] = queue.SimpleQueue()
         self._checkpoints: dict[str, bytes | None] = {}
         self._heads: dict[str, Head] = {}
+        self._has_other_log = False
 
     def choose(self, own: list[str], spares: list[str]) -> list[str]:
         """The nodes that work, in the order in which to ask them. Spares count if the others fail or are stale."""
         self._ask(own, PATIENCE_SECONDS if spares else None)
         unasked = spares
-        if spares and not (self._heads and max(self._heads.values()).is_fresh):
+        # If a node has another log, the anchor may be the mistake, and its members must get nothing.
+        if spares and not (max(self._heads.values()).is_fresh if self._heads else self._has_other_log):
             self._ask(spares, None)
             unasked = []
         if not self._heads:
@@ -114,6 +116,7 @@ class Poll:
         known = self.anchor
         extended = extend(known, offer.history)
         self.anchor = extended or known
+        self._has_other_log |= extended is None
         self._checkpoints[offer.url] = offer.checkpoint if extended else None
         # One node's history can show that another's signers have left the council.
         for url in [offer.url] if self.anchor is known else self._checkpoints:
