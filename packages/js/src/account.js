@@ -47,7 +47,7 @@ function groups(items, keyOf) {
 }
 
 /** Returns one author's standing statements that have a caption, the current one first. @param {Known[]} own */
-function captioned(own) {
+export function captioned(own) {
   const all = newestFirst(own.filter((one) => stands(one) && wordsIn(one.claim.verdict).caption));
   // The caption of a whole folder doesn't correct that of one file.
   const ofFile = all.filter(({ claim }) => !claim.verdict.manifest?.folder);

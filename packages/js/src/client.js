@@ -5,7 +5,7 @@ import { saidIn, wordsIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
 import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
-import { inherit, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
+import { inherit, notChecked, notEnrolled, outdatedSubjects, retractionIn, unreached } from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
@@ -80,7 +80,8 @@ export async function attest(file, key, node, anchor, options = {}) {
   if (isCaption) notices.push(...notEnrolled(past));
   if (isCaption && options.photo) notices.push(...unreached(subjects, past));
   else if (isCaption) {
-    const inherited = inherit(subject, past, writer.desk());
+    const outdated = options.routine && outdatedSubjects(predicate.caption, past, writer.desk());
+    const inherited = outdated ? { subjects: outdated, notices: [] } : inherit(subject, past, writer.desk());
     subjects = inherited.subjects;
     notices.push(...inherited.notices);
   }
@@ -103,7 +104,7 @@ export async function federationOf(vkey, node, anchor, options = {}) {
   const nodes = new Nodes(node, trustIn(readAnchor(anchor, options).requiring(null)), { signal: options.signal });
   const standing = await new Desk(vkey, nodes).standing();
   if (!standing) throw unusable("the log doesn't say whose key this is");
-  return standing.federation?.id ?? null;
+  return (standing.role === "attestor" && standing.federation?.id) || null;
 }
 
 /** @param {api.Content} file @param {api.Options & { name?: string | null }} options @returns {Promise<Subject>} */
@@ -148,16 +149,17 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
 /** @type {typeof api.withdrawAll} */
 export async function withdrawAll(file, reason, key, node, anchor, options = {}) {
   warnOfUnknown("withdrawAll", options);
-  const { keep, signal } = options;
+  const { keep, colleagues, signal } = options;
   const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), signal));
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
   const desk = writer.desk();
   const past = await desk.pastOf(sha256);
-  // An admin who has signed nothing about the file can only mean the federation's statements.
-  const takesAll = past.standing?.role === "admin" && !past.statements.some((one) => one.isPlain && desk.isOwn(one));
+  if (colleagues && past.ruling && past.standing?.role !== "admin") {
+    throw new Failure("attestor", "the log doesn't prove that this key is an admin's, so nothing was withdrawn");
+  }
   /** @param {Known} one */
-  const isMeant = (one) => one.isPlain && (takesAll || desk.isOwn(one));
+  const isMeant = (one) => one.isPlain && (colleagues || desk.isOwn(one));
   /** @param {Known[]} statements */
   const open = (statements) =>
     statements.filter((one) => isMeant(one) && one.withdrawn === "no").map(({ claim }) => claim.signed);
@@ -174,7 +176,8 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const gap = past.gap ?? others.gap;
   if (gap) throw unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
   if (!past.statements.some(isMeant)) {
-    const advice = "withdraw a finding or a private statement by its receipt, and a colleague's with an admin's key";
+    const advice =
+      "withdraw a finding or a private statement by its receipt, and a colleague's with the option colleagues";
     throw new Failure("subject", `the log has no plain statement by this key about the file; ${advice}`);
   }
   const left = await stillStanding(writer.desk(), [
@@ -189,7 +192,7 @@ async function stillStanding(desk, digests) {
   const { statements, gap } = await desk.pastOfAll(digests);
   const left = statements.filter((one) => stands(one) && !desk.isOwn(one)).map(saidIn);
   for (const { index, attestor } of left) {
-    const advice = "withdraw it with that key, or with an admin's";
+    const advice = "withdraw it with that key, or with an admin's and the option colleagues";
     warn(`entry ${index} by ${quoted(attestor.split("+")[0])} still vouches for the file; ${advice}`);
   }
   if (gap) warn(`can't tell whether a colleague still vouches for the file: ${gap}`);

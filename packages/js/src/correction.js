@@ -1,6 +1,6 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
-import { provenFederation } from "./account.js";
+import { captioned, provenFederation, wordsIn } from "./account.js";
 import { baseName } from "./claim.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
@@ -29,10 +29,10 @@ export function notChecked({ statements, gap }) {
 
 /** @param {Past} past @returns {Notice[]} */
 export function notEnrolled({ ruling, standing }) {
-  if (!ruling || !standing || standing.federation) return [];
+  if (!ruling || !standing || standing.role === "attestor") return [];
   const vouching = ruling.statements.filter((one) => stands(one) && !one.isFinding);
   const [owner] = vouching.flatMap(({ claim }) => provenFederation(claim.verdict) ?? []);
-  const message = `your key is not enrolled, so its words don't correct those of ${owner}; an admin can enrol it`;
+  const message = `your key is not enrolled as an attestor, so its words don't correct those of ${owner}`;
   return owner ? [{ kind: "not-enrolled", message }] : [];
 }
 
@@ -66,10 +66,24 @@ export function inherit(subject, past, desk) {
   if (!sources.every(desk.isOwn) && isRenamed(subject, offered)) offered.push(subject);
   const subjects = merge(offered, sha256);
 
-  const own = new Set(sizesOf(sources.filter(desk.isOwn)).map((size) => size.sha256));
+  const own = new Set([sha256, ...sizesOf(sources.filter(desk.isOwn)).map((size) => size.sha256)]);
   const borrowed = sizesOf(sources).filter((size) => isAmong(size, subjects) && !own.has(size.sha256));
   const taken = noticeOfSizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed);
   return { subjects, notices: [...taken, ...leftOut(subjects, photos)] };
+}
+
+/**
+ * Returns the subjects with which the key has logged a caption, if other words are current. A routine run repeats that
+ * statement: with the sizes or names that were added since, it would be a new one, and undo the correction.
+ * @param {unknown} caption
+ * @param {Past} past
+ * @param {Desk} desk
+ */
+export function outdatedSubjects(caption, { statements }, desk) {
+  const same = statements.filter(({ claim }) => wordsIn(claim.verdict).caption === caption);
+  const own = same.filter(desk.isOwn).pop();
+  const [current] = captioned(statements);
+  return own && current && !same.includes(current) ? subjectsIn(own.claim.signed.attestation) : null;
 }
 
 /** Names the standing sizes that a caption with sizes of its own doesn't reach. @param {Subject[]} subjects @param {Past} past */

@@ -430,7 +430,7 @@ export interface Notice {
     | "sizes-left-out"
     // All of the author's statements about the file were withdrawn, and this one stands.
     | "vouches-again"
-    // A federation vouches for the file, and your key is in none, so it corrects nothing.
+    // A federation vouches for the file, and your key is no federation's attestor, so it corrects nothing.
     | "not-enrolled"
     // The log didn't prove what became of the file.
     | "not-checked";
@@ -614,7 +614,7 @@ export function attest(
   options?: AttestOptions,
 ): Promise<Attested>;
 
-/** Returns the id of the federation in which a key was enrolled, or `null`. Only its keys correct each other's captions. */
+/** Returns the id of the federation whose attestor a key is, or `null`. Only its attestors correct each other's captions. */
 export function federationOf(
   vkey: string,
   node: Nodes,
@@ -634,7 +634,7 @@ export function withdraw(
 
 /**
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
- * For a photo, that includes those about its other sizes. An admin who signed none withdraws those of the federation.
+ * For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole federation.
  * Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
  */
 export function withdrawAll(
@@ -643,7 +643,7 @@ export function withdrawAll(
   key: Key,
   node: Nodes,
   anchor: Text | Anchor,
-  options?: NetworkOptions & { keep?: Text },
+  options?: NetworkOptions & { keep?: Text; colleagues?: boolean },
 ): Promise<Withdrawn[]>;
 
 /** Reads a policy, or verifies a council's history from its genesis on. Throws if it is neither. */

@@ -31,7 +31,12 @@ import { checkHistory, consult } from "./withdrawal.js";
  * @property {boolean} [isPrivate] Whether a private manifest without a receipt may list the file.
  * @property {Pack} [pack]
  */
-/** @typedef {api.Demands & { limit?: number }} Options `limit` is the number of strangers' statements to fetch. */
+/**
+ * @typedef {object} Extras
+ * @property {number} [limit] The number of strangers' statements to fetch.
+ * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
+ */
+/** @typedef {api.Demands & Extras} Options */
 /** @typedef {Omit<api.Found, "attestations" | Exclude<keyof api.Judgement, "as_of">>} List */
 /** @typedef {ReturnType<Inquiry["conclude"]>} Ruling */
 
@@ -319,11 +324,12 @@ class Inquiry {
     const type = verdict.manifest?.predicate_type ?? verdict.predicate_type;
     const isWanted = verdict.finding || (this.options.type ?? type) === type;
     const isJudged = isWanted && this.matters(signed.attestation, index);
+    const pin = this.options.arePinsProven ? this.pins.keys.get(verdict.fingerprint ?? "") : undefined;
     const byWhom = claim.isWithdrawnBySuspect ? "by-suspect" : "yes";
     return {
       claim,
       index,
-      author: authorOf(verdict),
+      author: pin?.standing?.federation?.id ?? authorOf(verdict),
       isJudged,
       isTheirs: isJudged && !this.pins.isEmpty,
       isFinding: verdict.finding,

@@ -16,7 +16,7 @@ const KNOWN = {
   verify: [...VERIFYING, "manifest"],
   verifyFolder: VERIFYING,
   withdraw: NETWORK,
-  withdrawAll: [...NETWORK, "keep"],
+  withdrawAll: [...NETWORK, "keep", "colleagues"],
 };
 
 const MAX_QUOTED_CHARACTERS = 200;

@@ -28,7 +28,7 @@ describe("corrections", { skip }, () => {
   const sign = (file, key, options) => attest(file, key, log.url, log.anchor, options);
   const publish = (file, caption, sizes) =>
     sign(file, day, { caption, photo, renditions: sizes.map((size) => ({ file: size })) });
-  const retract = (file, key) => withdrawAll(file, "staged", key, log.url, log.anchor);
+  const retract = (file, key, options) => withdrawAll(file, "staged", key, log.url, log.anchor, options);
   const ask = (file, evidence, options) =>
     trusted(file, evidence, log.anchor, { federations: ["fed:paper"], node: log.url, ...options });
 
@@ -48,7 +48,9 @@ describe("corrections", { skip }, () => {
     assert.deepEqual(await withdrawnReceipts(log.path("a"), wednesday), [log.path("a.jurat")]);
     assert.equal((await ask("a small", [monday])).account.authors[0].withdrawals[0].reason, "staged");
 
-    assert.deepEqual((await retract("a", admin))[0].still_standing, []);
+    await assert.rejects(retract("a", admin), { check: "subject" });
+    await assert.rejects(retract("a", night, { colleagues: true }), { check: "attestor" });
+    assert.deepEqual((await retract("a", admin, { colleagues: true }))[0].still_standing, []);
     await assert.rejects(sign("a", day, { photo, routine: true }), { check: "withdrawn", message: /"staged"/ });
     const refusal = await ask("a", [monday]).catch((error) => error);
     const [{ by, statements }] = refusal.account.authors[0].withdrawals;
@@ -69,6 +71,24 @@ describe("corrections", { skip }, () => {
       const { account } = await ask(file, [], { attestors: [guest.vkey] });
       assert.deepEqual(captionsOf(account.authors.map(({ current }) => current)), captions);
     }
+  });
+
+  test("an admin is told that her caption corrects nothing, and can still withdraw the desk's", async () => {
+    assert.equal(await federationOf(admin.vkey, log.url, log.anchor), null);
+    await publish("g", "ours", []);
+    assert.deepEqual(kindsOf(await sign("g", admin, { caption: "the admin's" })), ["not-enrolled"]);
+    assert.equal((await ask("g", [])).caption, "ours");
+    assert.equal((await retract("g", admin, { colleagues: true })).length, 2);
+  });
+
+  test("a routine run doesn't bring back a caption whose correction added a size", async () => {
+    const monday = await publish("h", "Sunday", ["h 640"]);
+    await sign("h", night, { caption: "Saturday", photo, renditions: [{ file: "h 500" }] });
+    const run = () => sign("h", day, { caption: "Sunday", routine: true });
+    assert.equal((await run()).status, "corrected");
+    await withdraw(monday.receipt, "wrong day", day, log.url, log.anchor);
+    assert.equal((await run()).status, "withdrawn");
+    assert.equal((await ask("h", [])).caption, "Saturday");
   });
 
   test("new sizes don't shed a finding", async () => {

@@ -2,12 +2,12 @@
 
 import { fingerprint } from "jurat";
 import { stands } from "../../js/src/outcome.js";
-import { details, element, hint, isolated, localTime, longList } from "./dom.js";
+import { details, element, hint, isolated, localTime, longList, prose, span } from "./dom.js";
 import { soleOperator } from "./explain.js";
 import { baseName } from "./files.js";
 import { listOf, say } from "./language.js";
 import { federationName, signerOf } from "./signer.js";
-import { folded, showStatement, statementOf } from "./statement.js";
+import { brief, folded, showStatement, statementOf } from "./statement.js";
 
 /** @import { Author, Logged, Retraction, Said, Size, Valid } from "jurat" */
 /** @import { Known } from "../../js/src/account.js" */
@@ -70,6 +70,28 @@ export class AccountView {
   authorOf({ author, isJudged, isFinding }) {
     if (!isJudged || isFinding) return undefined;
     return this.authors.find(({ first_logged: first }) => first && this.byIndex.get(first.index)?.author === author);
+  }
+
+  /** Returns each author's current words, for a list of files. */
+  briefCaptions() {
+    return this.authors.flatMap(({ current }) =>
+      current?.caption ? this.briefLine(current, say("words.quoted", { words: prose(brief(current.caption)) })) : [],
+    );
+  }
+
+  /** Returns each author's newest reason for a withdrawal, for a list of files. */
+  briefReasons() {
+    return this.authors.flatMap(({ withdrawals }) => {
+      const newest = withdrawals.find(({ reason }) => reason);
+      if (!newest?.reason) return [];
+      return this.briefLine(newest.statements[0], say("withdrawal.reason", { reason: prose(brief(newest.reason)) }));
+    });
+  }
+
+  /** A list names one signer for each file, and another's words must not pass for theirs. @param {Said} said @param {Child} text */
+  briefLine(said, text) {
+    const signer = say("verdict.signed", { name: nameOf(this.verdictOf(said)) });
+    return element("small", {}, text, this.authors.length > 1 && span(" \u00b7 ", signer));
   }
 
   /** Marks a further receipt's words, if they were replaced. @param {Claim} claim @returns {Partial<Story>} */

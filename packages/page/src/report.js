@@ -32,7 +32,7 @@ import {
 } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
-import { brief, gist, otherName, statementOf } from "./statement.js";
+import { gist, otherName, statementOf } from "./statement.js";
 import { council } from "./trust.js";
 
 /** @import { Redacted } from "jurat" */
@@ -251,12 +251,10 @@ function warnings(judged) {
 /** @param {Judged} judged */
 function row(judged) {
   const { path, claims, headline, ruling } = judged;
-  const authors = ruling?.account?.authors ?? [];
-  const reasons = authors.flatMap(({ withdrawals }) => withdrawals[0]?.reason || []);
   const verdict = claims[0] && signed(claims[0].verdict);
-  const own = verdict && ruling?.outcome !== "withdrawn" ? gist(statementOf(verdict)) : "";
-  const captions = verdict?.plain ? authors.flatMap(({ current }) => current?.caption ?? []) : [];
-  const said = captions.length > 0 ? captions.map((caption) => brief(caption)) : [own].filter(Boolean);
+  const account = ruling && new AccountView(ruling);
+  const captions = account && verdict?.plain ? account.briefCaptions() : [];
+  const said = verdict && captions.length === 0 && ruling?.outcome !== "withdrawn" && gist(statementOf(verdict));
   const line = span(
     named(path),
     element("small", {}, copy(headline.title)),
@@ -269,8 +267,9 @@ function row(judged) {
         element("br"),
         code(verdict.fingerprint),
       ),
-    ...said.map((words) => element("small", {}, say("words.quoted", { words: prose(words) }))),
-    ...reasons.map((reason) => element("small", {}, say("withdrawal.reason", { reason: prose(brief(reason)) }))),
+    said && element("small", {}, say("words.quoted", { words: prose(said) })),
+    ...captions,
+    ...(account?.briefReasons() ?? []),
     ...warnings(judged).map((warning) => element("small", { className: "warning" }, warning)),
   );
 

@@ -27,6 +27,7 @@ export const pins = (asksLog) => ({
   attestors: settings.attestors.map(({ key }) => key),
   standings: settings.attestors.flatMap(({ standing }) => standing ?? []),
   federations: settings.federations,
+  arePinsProven: true,
   limit: SHOWN_STATEMENTS,
 });
 

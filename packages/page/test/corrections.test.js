@@ -56,6 +56,15 @@ async function search() {
   return reader.locator(".match").innerText();
 }
 
+async function rowInPack(file) {
+  const pack = `pack-${file}`;
+  council.submit(`pack ${file} -o ${pack}.zip --council council.json`);
+  execFileSync("python3", ["-m", "zipfile", "-e", `${pack}.zip`, pack], { cwd: council.folder });
+  await reader.reload();
+  await reader.getByLabel("Choose a folder").setInputFiles(council.path(pack));
+  return reader.locator(`[data-path$="/${file}"]`).innerText();
+}
+
 async function useKey(key) {
   await editor.reload();
   await goTo(editor, "Attest");
@@ -63,10 +72,10 @@ async function useKey(key) {
   await editor.locator("#own-key code").first().waitFor();
 }
 
-async function checkAs(key) {
+async function checkAs(key, files = ["harbour-480.png"]) {
   await useKey(key);
   await goTo(editor, "Check");
-  await editor.locator("#file").setInputFiles(council.path("harbour-480.png"));
+  await editor.locator("#file").setInputFiles(files.map(council.path));
 }
 
 async function correct(caption) {
@@ -101,7 +110,7 @@ test("the night desk corrects the original, and readers of any size get the word
   await editor.getByText("Write the new caption first").waitFor();
   await picture(editor, "week-form");
   await correct("On Saturday");
-  await editor.getByText("takes these sizes from a colleague: harbour-480.png, harbour-360.png").waitFor();
+  await editor.getByText("takes these sizes from a colleague: harbour-360.png").waitFor();
 
   await read();
   const account = /Corrected.*On Saturday.*Replaced caption\s+On Sunday.*first on record.*Sizes of this photo: 2/s;
@@ -114,11 +123,18 @@ test("the night desk corrects the original, and readers of any size get the word
   assert.match(await search(), account);
 });
 
+test("a pack gives the colleague's correction without the log", async () => {
+  const row = await rowInPack("harbour-360.png");
+  assert.match(row, /On Saturday/);
+  assert.doesNotMatch(row, /On Sunday/);
+});
+
 test("the day desk can't repeat its words, and learns what its withdrawal leaves standing", async () => {
   await checkAs("day");
   await editor.getByText("Correct the caption").click();
   await correct("On Sunday");
   await editor.getByText("the later caption stays").waitFor();
+  assert.equal(await editor.getByText("Go back to the earlier caption").count(), 0);
   await withdraw("Wrong day");
   assert.match(await editor.locator("#found").innerText(), /still vouches: entry \d+ by night/);
   await picture(editor, "week-left");
@@ -155,6 +171,29 @@ test("one author doesn't correct another", async () => {
   const text = await expectVerdict(reader, "good", /On Sunday.*Words of Agency, on record by.*A ferry/s);
   assert.doesNotMatch(text, /Corrected|Replaced/);
   await picture(reader, "week-authors");
+  assert.match(await rowInPack("ship-360.png"), /On Sunday.*Signed by Post.*\n.*A ferry.*Signed by Agency/);
+  await picture(reader, "week-authors-row");
+});
+
+test("an editor goes back to her earlier caption", async () => {
+  council.write("report.txt", "report");
+  for (const caption of ["Right", "Wrong"]) council.submit(`attest report.txt --caption ${caption} --key day.key`);
+  await checkAs("day", ["report.txt"]);
+  await editor.getByText("Go back to the earlier caption").click();
+  await editor.getByLabel("Why you go back").fill("Too hasty");
+  await picture(editor, "week-back");
+  await press(editor, "Take back the current caption");
+  await leading(editor).getByText("Too hasty").waitFor();
+  await expectVerdict(editor, "good", /words\s+Right.*Too hasty\s+Words taken back\s+Wrong/s);
+});
+
+test("an admin who retracts a file leaves a colleague's statement about its folder", async () => {
+  for (const name of ["one", "two"]) council.write(`box/${name}.txt`, name);
+  council.submit("attest box --manifest --key day.key");
+  council.submit("attest box/one.txt -o one.jurat --key day.key");
+  await checkAs("admin", ["box/one.txt", "box.jurat.json", "box.jurat.json.jurat"]);
+  assert.match(await editor.getByText("Withdraw your").innerText(), /organisation's 1 statement/);
+  assert.match(await editor.locator("#found").innerText(), /1 more receipt/);
 });
 
 test("new sizes don't shed a finding, in the log's answer or in a pack", async () => {
@@ -168,10 +207,6 @@ test("new sizes don't shed a finding, in the log's answer or in a pack", async (
   await expectVerdict(reader, "unchecked", /a withdrawn statement called another size/, /A ship was added/);
   await picture(reader, "week-doubtful");
 
-  council.submit("pack ship-300.png -o pack.zip --council council.json");
-  execFileSync("python3", ["-m", "zipfile", "-e", "pack.zip", "pack"], { cwd: council.folder });
-  await reader.getByLabel("Choose a folder").setInputFiles(council.path("pack"));
-  const row = reader.locator('[data-path$="/ship-300.png"]');
-  assert.match(await row.innerText(), /A finding about this file may still hold/);
+  assert.match(await rowInPack("ship-300.png"), /A finding about this file may still hold/);
   await picture(reader, "week-pack");
 });

@@ -49,8 +49,8 @@ class Corrections(unittest.TestCase):
     def publish(self, file, caption, *sizes):
         return self.sign(file, DAY, caption=caption, photo=PHOTO, renditions=list(map(jurat.Rendition, sizes)))
 
-    def retract(self, file, key):
-        return jurat.withdraw_all(file, "staged", key, self.log.url, self.log.anchor)
+    def retract(self, file, key, **options):
+        return jurat.withdraw_all(file, "staged", key, self.log.url, self.log.anchor, **options)
 
     def ask(self, file, evidence=(), **options):
         return jurat.trusted(file, evidence, self.log.anchor, federations=["fed:paper"], node=self.log.url, **options)
@@ -73,7 +73,9 @@ class Corrections(unittest.TestCase):
         self.assertEqual(jurat.withdrawn_receipts(path, wednesday), saved[:1])
         self.assertEqual(self.ask(b"a small", monday.receipt).account.authors[0].withdrawals[0].reason, "staged")
 
-        self.assertEqual(self.retract(b"a", ADMIN)[0].still_standing, ())
+        self.assertRaisesRegex(jurat.Failure, "no plain statement by this key", self.retract, b"a", ADMIN)
+        self.assertRaisesRegex(jurat.Failure, "nothing was withdrawn", self.retract, b"a", NIGHT, colleagues=True)
+        self.assertEqual(self.retract(b"a", ADMIN, colleagues=True)[0].still_standing, ())
         with self.assertRaisesRegex(jurat.Failure, '"staged", so it was skipped'):
             self.sign(b"a", DAY, photo=PHOTO, routine=True)
         with self.assertRaisesRegex(jurat.NotTrusted, "^withdrawn") as caught:
@@ -94,6 +96,21 @@ class Corrections(unittest.TestCase):
         for file, captions in ((b"b", ["ours", "theirs"]), (b"b small", ["ours"])):
             authors = self.ask(file, attestors=[GUEST.vkey]).account.authors
             self.assertEqual(captions_of(author.current for author in authors), captions)
+
+    def test_an_admin_is_told_that_her_caption_corrects_nothing_and_can_still_withdraw_the_desks(self):
+        self.assertIsNone(jurat.federation_of(ADMIN.vkey, self.log.url, self.log.anchor))
+        self.publish(b"g", "ours")
+        self.assertEqual(kinds_of(self.sign(b"g", ADMIN, caption="the admin's")), ["not-enrolled"])
+        self.assertEqual(self.ask(b"g").caption, "ours")
+        self.assertEqual(len(self.retract(b"g", ADMIN, colleagues=True)), 2)
+
+    def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
+        monday = self.publish(b"h", "Sunday", b"h 640")
+        self.sign(b"h", NIGHT, caption="Saturday", photo=PHOTO, renditions=[jurat.Rendition(b"h 500")])
+        self.assertEqual(self.sign(b"h", DAY, caption="Sunday", routine=True).status, "corrected")
+        jurat.withdraw(monday.receipt, "wrong day", DAY, self.log.url, self.log.anchor)
+        self.assertEqual(self.sign(b"h", DAY, caption="Sunday", routine=True).status, "withdrawn")
+        self.assertEqual(self.ask(b"h").caption, "Saturday")
 
     def test_new_sizes_do_not_shed_a_finding(self):
         first = self.publish(b"c", "Monday", b"c 640")

@@ -1,13 +1,15 @@
 // Correcting the caption of a file that you looked up.
 
-import { attest } from "jurat";
-import { lastWord, provenFederation, wordsIn } from "../../../js/src/account.js";
+import { attest, withdraw } from "jurat";
+import { captioned, lastWord, provenFederation, wordsIn } from "../../../js/src/account.js";
 import { stands } from "../../../js/src/outcome.js";
-import { details, element, hint, problem } from "../dom.js";
+import { details, element, hint, lines, paragraph, problem } from "../dom.js";
 import { anchor } from "../trust.js";
 import { enrolmentNotice } from "./enrolment.js";
+import { reasonForm } from "./withdrawal.js";
 
 /** @import { Attested, Status, Verdict } from "jurat" */
+/** @import { Known } from "../../../js/src/account.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Editor } from "./editor.js" */
 
@@ -16,7 +18,8 @@ const TITLE = "Correct the caption";
 /** @type {Record<Exclude<Status, "stands">, string>} */
 const STATUSES = {
   withdrawn: "This very statement was withdrawn, which is final. Word the caption differently.",
-  corrected: "This very statement was logged before, and the later caption stays. To go back, word it differently.",
+  corrected:
+    "This very statement was logged before, and the later caption stays. Word yours differently, or go back with that caption's key or an admin's.",
   unknown: "The statement is logged, but the node doesn't prove that it stands. Check the file again.",
 };
 
@@ -26,13 +29,17 @@ export const remarksOn = ({ status, notices }) => [
   ...notices.map(({ message }) => `${message[0].toUpperCase()}${message.slice(1)}.`),
 ];
 
+/** Returns the standing public statements that have at most a caption. @param {Result} result */
+function vouchingIn({ ruling }) {
+  if (!ruling?.list || ruling.outcome === "invalid") return [];
+  return ruling.statements.filter((one) => one.isPlain && stands(one) && !one.claim.verdict.manifest?.private);
+}
+
 /** Returns a form if the editor or a colleague vouches for the file. @param {Result} result @param {Editor} editor */
-export function offerCorrection({ ruling }, editor) {
-  if (!ruling?.list || ruling.outcome === "invalid") return null;
-  const { sha256 } = ruling.list;
-  const vouching = ruling.statements.filter(
-    (one) => one.isPlain && stands(one) && !one.claim.verdict.manifest?.private,
-  );
+export function offerCorrection(result, editor) {
+  const sha256 = result.ruling?.list?.sha256;
+  if (!sha256) return null;
+  const vouching = vouchingIn(result);
   const ours = vouching.filter(({ claim }) => editor.isOurs(claim.verdict));
 
   const obstacle = enrolmentNotice(editor.standing);
@@ -43,6 +50,29 @@ export function offerCorrection({ ruling }, editor) {
 
   const { verdict } = lastWord(ours[ours.length - 1], ours).claim;
   return details(TITLE, obstacle, formFor(sha256, verdict, editor));
+}
+
+/** Returns a form that withdraws only the current caption, if an earlier one stands. @param {Result} result @param {Editor} editor */
+export function offerGoingBack(result, { key, standing, isOwn, isOurs, askAgain }) {
+  /** @param {Known} statement */
+  const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
+  /** @param {Known} statement */
+  const filesOf = ({ claim }) => claim.signed.attestation.statement.subjects.map(({ sha256 }) => sha256);
+
+  const captions = captioned(vouchingIn(result).filter(({ claim }) => isOurs(claim.verdict)));
+  const earlier = captions.find((one) => captionOf(one) !== captionOf(captions[0]));
+  if (!earlier) return null;
+  const later = captions.slice(0, captions.indexOf(earlier));
+  if (standing?.role !== "admin" && !later.every(({ claim }) => isOwn(claim.verdict))) return null;
+  // A size that only the later caption names would be left withdrawn.
+  if (!later.flatMap(filesOf).every((file) => filesOf(earlier).includes(file))) return null;
+
+  const form = reasonForm("Why you go back, which becomes public", "Take back the current caption", async (reason) => {
+    for (const { claim } of later) await withdraw(claim.receipt, reason, key, ".", anchor());
+    askAgain([]);
+  });
+  const effect = hint("This withdraws the current caption for good. Readers who ask the log then get:");
+  return details("Go back to the earlier caption", effect, paragraph(lines(captionOf(earlier))), form);
 }
 
 /** @param {string} sha256 @param {Verdict} current @param {Editor} editor */

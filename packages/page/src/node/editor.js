@@ -3,7 +3,7 @@
 import { fingerprint } from "jurat";
 import { provenFederation } from "../../../js/src/account.js";
 import { element, hint } from "../dom.js";
-import { offerCorrection } from "./correction.js";
+import { offerCorrection, offerGoingBack } from "./correction.js";
 import { standingOf } from "./enrolment.js";
 import { isKeyLocked, ownKey } from "./key.js";
 import { offerWithdrawal } from "./withdrawal.js";
@@ -33,7 +33,7 @@ export async function editorsTools(askAgain) {
 
   const editor = { key, standing, isOwn, isOurs, askAgain };
   return {
-    forFile: (result) => offerCorrection(result, editor),
+    forFile: (result) => element("div", {}, offerCorrection(result, editor), offerGoingBack(result, editor)),
     forAll: (results) => offerWithdrawal(results, editor),
   };
 }

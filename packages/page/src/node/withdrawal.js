@@ -29,12 +29,16 @@ function remarksOn(withdrawals, taken) {
 /** Returns a form if the editor can withdraw statements among the results. @param {Result[]} results @param {Editor} editor */
 export function offerWithdrawal(results, { key, standing, isOwn, isOurs, askAgain }) {
   const isAdmin = standing?.role === "admin";
-  const claims = results
-    .flatMap(({ ruling }) => ruling?.statements ?? [])
-    .map(({ claim }) => claim)
-    .filter(({ verdict }) => verdict.failed !== "withdrawn")
-    // An admin who retracts a file doesn't mean to clear a colleague's finding against it.
-    .filter(({ verdict }) => isOwn(verdict) || (isAdmin && verdict.plain && isOurs(verdict)));
+  /** @param {Result} result */
+  const claimsIn = ({ path, ruling }) =>
+    (ruling?.statements ?? [])
+      .map(({ claim }) => claim)
+      .filter(({ verdict }) => {
+        // An admin who retracts a file means neither a colleague's finding against it, nor the folder that lists it.
+        const isMeant = verdict.plain && (path.endsWith("/") || !verdict.manifest?.folder);
+        return verdict.failed !== "withdrawn" && (isOwn(verdict) || (isAdmin && isMeant && isOurs(verdict)));
+      });
+  const claims = results.flatMap(claimsIn);
   const own = [...new Map(claims.map((claim) => [claim.signed.id, claim])).values()];
   if (own.length === 0) return null;
   const photos = new Set(
@@ -43,26 +47,35 @@ export function offerWithdrawal(results, { key, standing, isOwn, isOurs, askAgai
     ),
   );
 
+  const colleagues = own.some(({ verdict }) => !isOwn(verdict));
+
+  const form = reasonForm("Reason, which becomes public", "Withdraw for good", async (reason) => {
+    // This also reaches earlier statements about a photo's other sizes.
+    for (const sha256 of photos) await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues });
+    const withdrawals = [];
+    for (const { receipt } of own) withdrawals.push(await withdraw(receipt, reason, key, ".", anchor()));
+    const taken = own.map(({ signed }) => signed.index);
+    askAgain(remarksOn(withdrawals, taken));
+  });
+  return details(`Withdraw your ${colleagues ? "organisation's " : ""}${count(own.length, "statement")}`, form);
+}
+
+/** @param {string} label @param {string} action The button's text. @param {(reason: string) => Promise<void>} act */
+export function reasonForm(label, action, act) {
   const reason = element("input", { type: "text", required: true, dir: "auto" });
-  const submit = element("button", {}, "Withdraw for good");
+  const submit = element("button", {}, action);
   const message = element("div");
-  const form = element("form", {}, element("label", {}, "Reason, which becomes public", reason), submit, message);
+  const form = element("form", {}, element("label", {}, label, reason), submit, message);
 
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     submit.disabled = true;
-    const text = reason.value;
     try {
-      // This also reaches the key's earlier statements about a photo's other sizes.
-      for (const sha256 of photos) await withdrawAll({ sha256 }, text, key, ".", anchor());
-      const withdrawals = [];
-      for (const { receipt } of own) withdrawals.push(await withdraw(receipt, text, key, ".", anchor()));
-      const taken = own.map(({ signed }) => signed.index);
-      askAgain(remarksOn(withdrawals, taken));
+      await act(reason.value);
     } catch (error) {
       message.replaceChildren(problem(error));
       submit.disabled = false;
     }
   });
-  return details(`Withdraw your ${isAdmin ? "organisation's " : ""}${count(own.length, "statement")}`, form);
+  return form;
 }

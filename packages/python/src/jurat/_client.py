@@ -15,7 +15,7 @@ from ._account import Said
 from ._anchor import Anchor, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
-from ._correction import Notice, inherit, not_checked, not_enrolled, retraction_in, unreached
+from ._correction import Notice, inherit, not_checked, not_enrolled, outdated_subjects, retraction_in, unreached
 from ._desk import Desk, Past
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
@@ -165,8 +165,14 @@ def attest(
 
     notices = not_checked(past)
     if type == PLAIN_TYPE and words.keys() == {"caption"}:
-        subjects, of_sizes = (subjects, unreached(subjects, past)) if photo else inherit(subjects[0], past, desk)
-        notices += not_enrolled(past) + of_sizes
+        notices += not_enrolled(past)
+        if photo:
+            notices += unreached(subjects, past)
+        elif routine and (outdated := outdated_subjects(words["caption"], past, desk)):
+            subjects = outdated
+        else:
+            subjects, of_sizes = inherit(subjects[0], past, desk)
+            notices += of_sizes
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
 
@@ -181,11 +187,11 @@ def attest(
 
 
 def federation_of(vkey: str, node: Urls, anchor: Content | Anchor) -> str | None:
-    """The id of the federation in which a key was enrolled. Only its keys correct each other's captions."""
+    """The id of the federation whose attestor a key is. Only its attestors correct each other's captions."""
     standing = Desk(vkey, Nodes(node, requiring(read_anchor(anchor), None))).standing()
     if not standing:
         raise unusable("the log doesn't say whose key this is")
-    return standing.federation.id if standing.federation else None
+    return standing.federation.id if standing.federation and standing.role == "attestor" else None
 
 
 def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Content | Anchor) -> Attested:
@@ -211,13 +217,20 @@ def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Conten
 
 
 def withdraw_all(
-    file: Content, reason: str, key: Key, node: Urls, anchor: Content | Anchor, *, keep: Content | None = None
+    file: Content,
+    reason: str,
+    key: Key,
+    node: Urls,
+    anchor: Content | Anchor,
+    *,
+    keep: Content | None = None,
+    colleagues: bool = False,
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
-    For a photo, that includes those about its other sizes. An admin who signed none withdraws those of the federation.
-    Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node doesn't prove its
-    list.
+    For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole
+    federation. Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node
+    doesn't prove its list.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
@@ -225,12 +238,11 @@ def withdraw_all(
     nodes = WriterNodes(node, checker.anchor)
     desk = Desk(key.vkey, nodes)
     past = desk.past_of(sha256)
-    # An admin who has signed nothing about the file can only mean the federation's statements.
-    is_admin = past.standing is not None and past.standing.role == "admin"
-    takes_all = is_admin and not any(each.is_plain and desk.is_own(each) for each in past.statements)
+    if colleagues and past.conclusion and not (past.standing and past.standing.role == "admin"):
+        raise Failure("attestor", "the log doesn't prove that this key is an admin's, so nothing was withdrawn")
 
     def is_meant(statement: Known) -> bool:
-        return statement.is_plain and (takes_all or desk.is_own(statement))
+        return statement.is_plain and (colleagues or desk.is_own(statement))
 
     direct = {each.id: each for each in past.statements if is_meant(each) and each.withdrawn == "no"}
     sizes = {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
@@ -246,7 +258,7 @@ def withdraw_all(
     if gap := past.gap or others.gap:
         raise unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
     if not any(map(is_meant, past.statements)):
-        advice = "withdraw a finding or a private statement by its receipt, and a colleague's with an admin's key"
+        advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     left = _still_standing(desk, [sha256, *(size for each in taken for size in each.digests)])
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
@@ -258,7 +270,7 @@ def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | No
     left = tuple(each.said for each in past.statements if each.stands and not desk.is_own(each))
     for said in left:
         signer = quoted(said.attestor.partition("+")[0])
-        advice = "withdraw it with that key, or with an admin's"
+        advice = "withdraw it with that key, or with an admin's and colleagues=True"
         warnings.warn(f"entry {said.index} by {signer} still vouches for the file; {advice}", stacklevel=3)
     if past.gap:
         warnings.warn(f"can't tell whether a colleague still vouches for the file: {past.gap}", stacklevel=3)

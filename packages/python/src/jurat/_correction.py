@@ -9,6 +9,7 @@ from ._claim import base_name
 from ._desk import Desk, Past
 from ._json import fields_of, text_of
 from ._known import Known
+from ._last_word import captioned
 from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
 from ._text import quoted
@@ -23,7 +24,7 @@ class Notice:
     - `colleagues-sizes`: the caption inherits sizes that only a colleague had signed.
     - `sizes-left-out`: the photo has sizes that the caption doesn't reach.
     - `vouches-again`: all of the author's statements about the file were withdrawn, and this one stands.
-    - `not-enrolled`: a federation vouches for the file, and your key is in none, so it corrects nothing.
+    - `not-enrolled`: a federation vouches for the file, and your key is nobody's attestor, so it corrects nothing.
     - `not-checked`: the log didn't prove what became of the file.
     """
 
@@ -51,11 +52,11 @@ def not_checked(past: Past) -> list[Notice]:
 
 
 def not_enrolled(past: Past) -> list[Notice]:
-    if not past.conclusion or not past.standing or past.standing.federation:
+    if not past.conclusion or not past.standing or past.standing.role == "attestor":
         return []
     owners = (each.federation for each in past.conclusion.statements if each.stands and not each.is_finding)
     owner = next(filter(None, owners), None)
-    message = f"your key is not enrolled, so its words don't correct those of {owner}; an admin can enrol it"
+    message = f"your key is not enrolled as an attestor, so its words don't correct those of {owner}"
     return [Notice("not-enrolled", message)] if owner else []
 
 
@@ -77,12 +78,22 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
         offered.append(subject)
     subjects = _merge(offered, _digest_of(subject))
 
-    foreign = set(map(_digest_of, subjects)) - {
-        digest for each in filter(desk.is_own, sources) for digest in each.digests
-    }
+    own = {digest for each in filter(desk.is_own, sources) for digest in each.digests}
+    foreign = set(map(_digest_of, subjects)) - own - {_digest_of(subject)}
     borrowed = [size for size in sizes_of(map(Link, sources)) if size.sha256 in foreign]
     taken = _notice_of_sizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed)
     return subjects, taken + _left_out(subjects, photos)
+
+
+def outdated_subjects(caption: object, past: Past, desk: Desk) -> list[Subject]:
+    """The subjects with which the key has logged a caption, if other words are current.
+
+    A routine run repeats that statement: with the sizes or names that were added since, it would be a new one, and undo
+    the correction.
+    """
+    own = [each for each in past.statements if desk.is_own(each) and each.said.caption == caption]
+    current = next(iter(captioned(past.statements)), None)
+    return list(subjects_in(own[-1].claim.attestation)) if own and current and current.said.caption != caption else []
 
 
 def unreached(subjects: Sequence[Subject], past: Past) -> list[Notice]:

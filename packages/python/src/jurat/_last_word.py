@@ -17,7 +17,7 @@ def last_word(chosen: Known, statements: Iterable[Known]) -> Known:
         return chosen
     renamed = chosen.claim.verdict.renamed
     equals = (each for each in statements if each.author == chosen.author and each.claim.verdict.renamed == renamed)
-    return next(iter(_captioned(equals)), chosen)
+    return next(iter(captioned(equals)), chosen)
 
 
 def account_of(statements: Sequence[Known], links: Sequence[Link], is_asked: bool) -> Account:
@@ -44,7 +44,7 @@ def _words_of(statements: Iterable[Known]) -> tuple[Said, ...]:
     return tuple(each.said for each in newest_first(statements))
 
 
-def _captioned(own: Iterable[Known]) -> list[Known]:
+def captioned(own: Iterable[Known]) -> list[Known]:
     """One author's standing statements that have a caption, the current one first."""
     standing = newest_first(each for each in own if each.stands and each.said.caption)
     # The caption of a whole folder doesn't correct that of one file.
@@ -53,7 +53,7 @@ def _captioned(own: Iterable[Known]) -> list[Known]:
 
 
 def _author_in(own: list[Known], links: Sequence[Link]) -> Author:
-    captions = _words_of(_captioned(own))
+    captions = _words_of(captioned(own))
     return Author(
         federation=own[0].federation,
         trusted=own[0].is_theirs,
