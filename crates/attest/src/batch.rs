@@ -122,6 +122,17 @@ impl<'a> Batch<'a> {
 
     /// Has the statements logged, and saves their receipts. After a failure, the same batch can be submitted again.
     pub fn submit(self, council: &Council) -> Result<(), Failure> {
+        self.submit_if(council, |_| Ok(()))
+    }
+
+    /// Like [`submit`](Self::submit), but sends nothing if `agree` fails. It is called after the warnings that the key is
+    /// [not enrolled](Warning::NotEnrolled), or that a lone file [was withdrawn](Warning::VouchesAgain) or
+    /// [may have been](Warning::NotChecked), and gets them too.
+    pub fn submit_if(
+        self,
+        council: &Council,
+        agree: impl FnOnce(&[Warning]) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
 
         // No node is asked until there is something to send, or a photo whose earlier statement matters.
@@ -142,6 +153,9 @@ impl<'a> Batch<'a> {
             reporter.warn(Warning::PublicOutlines);
         }
         let log = council.check(signer)?;
+        let warnings = rounds.revival().forewarnings(council, &log, &first);
+        reporter.warn_of(warnings.iter().cloned());
+        agree(&warnings)?;
         Pipeline::run(council, &log, &reporter, &pause, first, rounds)?;
         reporter.finish()
     }

@@ -53,12 +53,17 @@ impl Desk {
         ])
     }
 
+    /// Runs a command on a terminal, where any question gets its default answer.
+    fn on_terminal(&self, line: &str) -> Option<Finished> {
+        let mut jurat = command();
+        jurat.args(line.split(' ')).current_dir(self.dir.path());
+        jurat.env("JURAT_CONFIG", self.at("settings/config.toml"));
+        on_terminal(&jurat)
+    }
+
     #[track_caller]
     fn tells_reader(&self, lines: &[&str]) {
-        let mut verify = command();
-        verify.args(["verify", "reader/a-s.png", "--online"]).current_dir(self.dir.path());
-        verify.env("JURAT_CONFIG", self.at("settings/config.toml"));
-        let Some(shown) = on_terminal(&verify) else { return };
+        let Some(shown) = self.on_terminal("verify reader/a-s.png --online") else { return };
         assert!(lines.iter().all(|line| shown.stdout.contains(line)), "{}", shown.stdout);
     }
 }
@@ -141,6 +146,46 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
             .stderr
             .contains("can't look up")
     });
+}
+
+#[test]
+fn an_editor_who_is_not_enrolled_can_stop_before_anything_is_logged() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.run("attest a.png --caption Sunday --key day.key").success();
+    desk.run("keygen --name new -o new.key").success();
+    let size = desk.size();
+    let stops = |files: &str| {
+        let Some(run) = desk.on_terminal(&format!("attest {files} --caption Friday --key new.key")) else {
+            return;
+        };
+        assert!(run.stdout.contains("not enrolled") && run.stdout.contains("not confirmed"), "{run:?}");
+        assert_eq!(desk.size(), size);
+    };
+    stops("a.png");
+    stops("a-s.png a.png");
+    desk.run("federation enrol fed:lab --key new.key").success();
+    stops("a-s.png");
+
+    for flags in ["--key new.key --yes", "--key night.key"] {
+        let Some(run) = desk.on_terminal(&format!("attest a.png --caption Friday {flags}")) else { return };
+        assert!(!run.success().stdout.contains("Continue?"), "{run:?}");
+    }
+}
+
+#[test]
+fn routine_statements_hide_nothing_from_an_admin_or_a_reader() {
+    let desk = Desk::newsroom();
+    desk.draw("reader/a", 1);
+    let first = desk.size();
+    for flags in ["--caption Sunday --key day.key", "--key day.key", "--key night.key"] {
+        desk.run(&format!("attest reader/a-s.png {flags}")).success();
+    }
+    let left = desk.run("withdraw reader/a-s.png.jurat --reason staged --key lab --json").success().json();
+    assert_eq!(each(&left["still_standing"], "index"), [first + 1, first + 2]);
+
+    desk.run("withdraw reader/a-s.png --reason staged --key lab").success();
+    desk.tells_reader(&["WITHDRAWN", "took back    \"Sunday\""]);
 }
 
 #[test]

@@ -23,6 +23,8 @@ const ENTRIES_PER_QUESTION: u64 = 64;
 const MAX_ASKERS: usize = 16;
 /// Number of files for which another thread is worth the requests that open the log.
 const FILES_PER_ASKER: usize = 16;
+/// Maximum number of a batch's files that are searched for a federation that has not enrolled the signer.
+const MAX_SAMPLES: usize = 16;
 
 /// The way in which a batch treats retracted files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +37,32 @@ pub(crate) enum Revival {
     Prevented,
 }
 
-/// Applies a [`Revival`] to the rounds of a batch.
+impl Revival {
+    /// Returns the warnings that the attestor should get before the first round of a batch is sent.
+    pub(crate) fn forewarnings(
+        self,
+        council: &Council,
+        log: &CheckedLog,
+        first: &[Prepared],
+    ) -> Vec<Warning> {
+        let Some(Prepared { file, attestation, .. }) = first.first().filter(|_| log.had(0)) else {
+            return Vec::new();
+        };
+        let open = || LogView::open(council, log.anchor.as_ref());
+        match self {
+            Self::Announced => forewarnings(open().as_ref(), file, attestation),
+            Self::Prevented if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
+                // The sieve reports a log that can't be asked.
+                let view = open().ok().filter(|view| view.federation_of(attestation.attestor()) == Ok(None));
+                let mut samples = first.iter().take(MAX_SAMPLES);
+                Vec::from_iter(samples.find_map(|it| view.as_ref()?.not_enrolled(&it.file, &it.attestation)))
+            }
+            Self::Prevented | Self::Unasked => Vec::new(),
+        }
+    }
+}
+
+/// Keeps retracted files out of the rounds of a batch, if their revival is [prevented](Revival::Prevented).
 pub(crate) struct Sieve<'a> {
     council: &'a Council,
     log: &'a CheckedLog,
@@ -60,18 +87,9 @@ impl<'a> Sieve<'a> {
 
     /// Returns the statements of a round that are to be sent, and reports the others.
     pub(crate) fn sift(&self, mut round: Vec<Prepared>, reporter: &Reporter<'_>) -> Vec<Prepared> {
-        match self.revival {
-            Revival::Unasked => {}
-            Revival::Announced => {
-                let view = LogView::open(self.council, self.log.anchor.as_ref());
-                for Prepared { file, attestation, .. } in &round {
-                    reporter.warn_of(forewarnings(view.as_ref(), file, attestation));
-                }
-            }
-            Revival::Prevented => {
-                let skipped = self.retracted_in(&round, reporter);
-                round.retain(|prepared| !skipped.contains(&prepared.file));
-            }
+        if self.revival == Revival::Prevented {
+            let skipped = self.retracted_in(&round, reporter);
+            round.retain(|prepared| !skipped.contains(&prepared.file));
         }
         round
     }
@@ -148,16 +166,18 @@ pub(crate) fn forewarnings(
     {
         warnings.push(Warning::VouchesAgain { file: file.into(), reason: view.last_reason(&retracted) });
     }
-    if let Some(Plain { digests, caption: Some(_) }) = Plain::of(attestation)
-        && let Some(federation) =
-            digests.first().and_then(|it| view.federation_beside(it, attestation.attestor()))
-    {
-        warnings.push(Warning::NotEnrolled { file: file.into(), federation });
-    }
+    warnings.extend(view.not_enrolled(file, attestation));
     warnings
 }
 
 impl LogView {
+    /// Returns a warning if a new caption can't replace a federation's, because its key is in none.
+    fn not_enrolled(&self, file: &Path, new: &Attestation) -> Option<Warning> {
+        let plain = Plain::of(new).filter(|plain| plain.caption.is_some())?;
+        let federation = self.federation_beside(plain.digests.first()?, new.attestor())?;
+        Some(Warning::NotEnrolled { file: file.into(), federation })
+    }
+
     /// Returns the author's statements about a file in a new statement, if that file is retracted.
     fn retracted(&self, new: &Attestation) -> Result<Option<Authorship>, Failure> {
         for digest in digests_in(new) {

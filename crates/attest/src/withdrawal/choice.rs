@@ -145,7 +145,9 @@ impl Chooser<'_> {
                 for Authored { found: Found { index, attestation, caption }, state, is_own, .. } in
                     authorship.all
                 {
-                    let vouches = !is_own && !matches!(state, State::Withdrawn | State::Suspect);
+                    // For an admin, the target's signer is a colleague too.
+                    let is_mine = is_own && signer.key() == self.own.key();
+                    let vouches = !is_mine && !matches!(state, State::Withdrawn | State::Suspect);
                     if vouches && seen.insert(withdrawal_subject(&attestation)) {
                         let attestor = attestation.attestor().clone().into();
                         choice.warnings.push(Warning::StillStands { index, attestor, caption });

@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(crate) use jurat_attest::internal::add_signatures;
-use jurat_attest::{Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer};
+use jurat_attest::{Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Warning};
 
 use crate::{
     Failure,
     shared::{
         client::{council_at, warn_of_other_log},
+        confirmation::confirm,
         files,
         keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
         output::Output,
@@ -266,12 +267,15 @@ fn submit(
     };
 
     let signer;
+    let mut awaits_enrolment = false;
     let batch = if let Some(path) = &arguments.dsse {
         let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
         Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
     } else {
         signer = arguments.signer()?;
-        output.complain_of(open_enrolment(arguments, &signer, council));
+        let warning = open_enrolment(arguments, &signer, council);
+        awaits_enrolment = warning.is_some();
+        output.complain_of(warning);
         Batch::of_files(&signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
     };
 
@@ -279,7 +283,13 @@ fn submit(
     if batch.count() > 1 {
         interruption::watch(&runtime, &batch.pause());
     }
-    batch.submit(council)
+    batch.submit_if(council, |warnings| {
+        let corrects_nothing = warnings.iter().any(|warning| matches!(warning, Warning::NotEnrolled { .. }));
+        if arguments.caption.is_some() && (awaits_enrolment || corrects_nothing) {
+            confirm("The caption will be logged as yours alone, and a later enrolment won't change that.")?;
+        }
+        Ok(())
+    })
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.

@@ -12,6 +12,7 @@ use crate::{Failure, names::printable_lines};
 
 /// Commands that may call [`confirm`].
 const ASKING: &[&str] = &[
+    "attest",
     "council rejoin",
     "council submit",
     "dm erase",

@@ -33,7 +33,10 @@ impl Retraction {
         };
         let by = self.by.iter().map(name).collect::<Vec<_>>().join(", and earlier by ");
         let mut lines = vec![("withdrawn", format!("{reason} (entry {} by {by})", self.index))];
-        lines.extend(self.statements.iter().take(MAX_QUOTED).map(|it| ("took back", it.quotation())));
+        // Routine runs add statements without a caption, which must not hide the words that were taken back.
+        let mut quoted: Vec<_> = self.statements.iter().collect();
+        quoted.sort_by_cached_key(|it| it.words().is_none());
+        lines.extend(quoted.iter().take(MAX_QUOTED).map(|it| ("took back", it.quotation())));
         if let Some(more @ 1..) = self.statements.len().checked_sub(MAX_QUOTED) {
             lines.push(("took back", format!("{more} more")));
         }
