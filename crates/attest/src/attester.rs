@@ -48,14 +48,14 @@ impl Attester {
         Self { signer, council }
     }
 
-    /// Asks the log which federation has enrolled the key. Readers of a federation count only what a key logs after its
-    /// enrolment, so check this before a new editor's first statement.
+    /// Asks the log which federation has enrolled the key as an attestor. Its readers count only what a key logs after
+    /// its enrolment, so check this before a new editor's first statement.
     pub fn federation(&self) -> Result<Option<FederationId>, Failure> {
         let log = self.council.check(Some(&self.signer))?;
         if !log.had(0) {
             return Ok(None);
         }
-        LogView::open(&self.council, log.anchor.as_ref())?.federation_of(self.signer.vkey()?)
+        LogView::open(&self.council, log.anchor.as_ref())?.enrolment_of(self.signer.vkey()?)
     }
 
     /// Attests a file, or a folder if the claim has a manifest, and saves the evidence beside it. No other receipt or

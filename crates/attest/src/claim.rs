@@ -145,7 +145,12 @@ impl Claim {
 
     /// Returns true if the claim is plain, and has a caption.
     pub(crate) fn has_caption(&self) -> bool {
-        self.nature() == Nature::Plain && self.predicate.as_deref().and_then(caption_in).is_some()
+        self.words().is_some()
+    }
+
+    /// Returns the caption of a plain claim.
+    pub(crate) fn words(&self) -> Option<String> {
+        self.predicate.as_deref().and_then(caption_in).filter(|_| self.nature() == Nature::Plain)
     }
 
     /// Returns true if the claim publishes a file's digest, and can make the file trusted.

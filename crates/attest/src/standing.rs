@@ -192,9 +192,7 @@ impl LogView {
         let Some(Plain { digests, caption }) = Plain::of(attestation) else { return Ok(None) };
         let Some(digest) = digests.first() else { return Ok(None) };
         let authorship = self.authorship(digest, attestation.attestor());
-        let has_words = |other: &&Found| other.caption.as_ref().is_some_and(|words| !words.trim().is_empty());
-        let current = authorship.standing().rfind(has_words);
-        match current {
+        match authorship.current() {
             Some(current) if current.index > index && current.caption != caption => Ok(Some(current.index)),
             _ => authorship.gap.map_or(Ok(None), Err),
         }

@@ -247,10 +247,10 @@ pub enum Warning {
         /// The first failure.
         reason: String,
     },
-    /// A federation vouches for a file, and the signer's key is in none, so its caption corrects nothing.
+    /// A federation vouches for a file, and the signer's key is no attestor of any, so its caption corrects nothing.
     #[error(
-        "{}: your key is not enrolled in {federation}, so this caption doesn't replace theirs; if you are a colleague, \
-         run 'jurat federation enrol {federation}'",
+        "{}: your key is not enrolled in {federation} as an attestor, so this caption doesn't replace theirs; if you are \
+         a colleague, run 'jurat federation enrol {federation}' with a key that has no other role",
         shown(file)
     )]
     #[non_exhaustive]

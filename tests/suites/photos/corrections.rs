@@ -153,6 +153,7 @@ fn an_editor_who_is_not_enrolled_can_stop_before_anything_is_logged() {
     let desk = Desk::newsroom();
     desk.draw("a", 1);
     desk.run("attest a.png --caption Sunday --key day.key").success();
+    desk.refuses("attest a.png --caption Monday --key lab", 0, "not enrolled in fed:lab as an attestor");
     desk.run("keygen --name new -o new.key").success();
     let size = desk.size();
     let stops = |files: &str| {
@@ -230,8 +231,10 @@ fn a_colleagues_copy_under_another_name_keeps_both_names() {
     let desk = Desk::newsroom();
     desk.draw("camera", 1);
     desk.write("harbour.png", fs::read(desk.at("camera.png")).unwrap());
-    desk.run("attest --photo camera.png --key day.key").success();
+    desk.run("attest --photo camera.png --caption first --key day.key").success();
     desk.run("attest --photo harbour.png --caption later --key night.key").success();
+    // A routine run must not take the new name for a reason to log its old words again.
+    desk.refuses("attest camera.png day.pub --caption first --key day.key", 0, "stays corrected");
     let lines = desk.run("verify camera.png harbour.png --strict --online --json").success().json_lines();
     assert!(lines.iter().all(|line| line["decisive"]["predicate"]["caption"] == "later"), "{lines:?}");
 }

@@ -22,6 +22,7 @@ use crate::{
         format_of,
     },
     place::Place,
+    standing::retractions::Revival,
 };
 
 /// Number of photos in a round. Each takes far longer than a file that is only hashed.
@@ -73,9 +74,10 @@ pub(super) struct Photos {
 }
 
 impl Photos {
-    pub(super) fn new(request: &Files, is_alone: bool) -> Self {
+    pub(super) fn new(request: &Files, is_alone: bool, revival: Revival) -> Self {
         let named = request.paths.iter().cloned().collect();
-        Self { earlier: EarlierPhotos::default(), named, is_alone, is_stored: request.out.is_some() }
+        let earlier = EarlierPhotos::new(revival == Revival::Prevented);
+        Self { earlier, named, is_alone, is_stored: request.out.is_some() }
     }
 
     /// Returns the subjects for a file that has passed the guard, if its statement is that of a photo.

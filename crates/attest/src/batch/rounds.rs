@@ -122,7 +122,7 @@ impl<'a> Rounds<'a> {
             reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
         }
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
-        let photos = Photos::new(request, !reporter.has_several_files);
+        let photos = Photos::new(request, !reporter.has_several_files, revival);
         Ok(Self::Files(
             Unsigned { signer, claim, guard, photos, revival, has_signed: false, placed: placed.into_iter() }
                 .into(),

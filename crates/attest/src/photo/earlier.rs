@@ -21,14 +21,19 @@ use crate::{
 };
 
 /// Finds earlier photo statements.
-#[derive(Default)]
 pub(crate) struct EarlierPhotos {
     pub(crate) council: Option<Council>,
+    /// True for a run over a folder or several files, which must undo no correction.
+    is_routine: bool,
     /// The log, once a picture has needed it.
     log: OnceLock<Option<Mutex<LogView>>>,
 }
 
 impl EarlierPhotos {
+    pub(crate) const fn new(is_routine: bool) -> Self {
+        Self { council: None, is_routine, log: OnceLock::new() }
+    }
+
     /// Returns the subjects that a claim about a file takes over.
     ///
     /// Unless `asks_always`, the log is asked only if a receipt at hand has renditions.
@@ -51,7 +56,8 @@ impl EarlierPhotos {
         let needs_log = has_renditions || (asks_always && may_be_photo());
 
         if needs_log && let Some(lineage) = self.lineage(signer, file, digest) {
-            let inherited = lineage.inherit(claim);
+            let repeated = lineage.repeat(claim).filter(|_| self.is_routine);
+            let inherited = repeated.unwrap_or_else(|| lineage.inherit(claim));
             if lineage.gap.is_none() || !inherited.files.is_empty() {
                 return Ok(inherited);
             }

@@ -1,6 +1,9 @@
 //! The sizes, hash and addresses that a new statement takes over from its author's earlier ones.
 
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use jurat_log::Attestation;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
@@ -23,6 +26,8 @@ pub(crate) struct Lineage<'a> {
     all: Vec<(Authored, PhotoStatement)>,
     /// The original and the hash of the photo that the file stands for today.
     photo: Option<(Digest, [u8; 32])>,
+    /// The signer's last statement about the file with each caption that other words have replaced.
+    outdated: BTreeMap<String, Attestation>,
     /// The reason why a statement or a withdrawal may be missing.
     pub(crate) gap: Option<Failure>,
 }
@@ -38,7 +43,14 @@ pub(crate) struct Inherited {
 impl<'a> Lineage<'a> {
     /// Asks the log, which learns the digest.
     pub(crate) fn of(log: &LogView, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
-        let mut lineage = Self { file, digest: *digest, all: Vec::new(), photo: None, gap: None };
+        let mut lineage = Self {
+            file,
+            digest: *digest,
+            all: Vec::new(),
+            photo: None,
+            outdated: BTreeMap::new(),
+            gap: None,
+        };
         lineage.read(log, signer, digest);
 
         // A run over an archive logs each size as a photo of its own, which must not part it from the others.
@@ -54,6 +66,12 @@ impl<'a> Lineage<'a> {
 
     fn read(&mut self, log: &LogView, signer: &Vkey, about: &Digest) {
         let authorship = log.authorship(about, signer);
+        if *about == self.digest {
+            self.outdated = authorship
+                .outdated()
+                .filter_map(|it| Some((it.caption.clone()?, it.attestation.clone())))
+                .collect();
+        }
         self.gap = self.gap.take().or(authorship.gap);
         for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
             if let Some(photo) = PhotoStatement::parse(statement.found.attestation.payload())
@@ -68,6 +86,12 @@ impl<'a> Lineage<'a> {
 
     fn standing(&self) -> impl Iterator<Item = &(Authored, PhotoStatement)> {
         self.all.iter().filter(|(statement, _)| statement.state == State::Stands)
+    }
+
+    /// Returns the subjects with which the signer has logged a claim's caption, if other words are current. With the sizes
+    /// or names that were added since, the statement would be new, and would undo the correction.
+    pub(crate) fn repeat(&self, claim: &Claim) -> Option<Inherited> {
+        self.outdated.get(&claim.words()?).map(Inherited::of)
     }
 
     /// Returns the subjects for a claim that names no sizes. There are none if no statement stands.

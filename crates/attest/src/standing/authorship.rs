@@ -2,7 +2,7 @@
 
 use jurat_verify::{
     FederationId,
-    internal::{Status, statement::Nature},
+    internal::{KeyRole, Status, statement::Nature},
 };
 
 use super::{Found, LogView};
@@ -44,6 +44,18 @@ impl Authorship {
         self.all.iter().filter(|it| matches!(it.state, State::Stands | State::Unproven)).map(|it| &it.found)
     }
 
+    /// Returns the last standing statement that has words.
+    pub(crate) fn current(&self) -> Option<&Found> {
+        self.standing().rfind(|it| it.caption.as_ref().is_some_and(|words| !words.trim().is_empty()))
+    }
+
+    /// Returns the key's own statements whose captions are not the current one, if there is one.
+    pub(crate) fn outdated(&self) -> impl Iterator<Item = &Found> {
+        let current = self.current();
+        let own = self.all.iter().filter(|it| it.is_own).map(|it| &it.found);
+        own.filter(move |it| current.is_some_and(|current| current.caption != it.caption))
+    }
+
     pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
         self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
     }
@@ -61,6 +73,12 @@ impl LogView {
         let record =
             record.ok_or_else(|| Failure::unreachable("the node can't say whose a key is: ask a member"))?;
         Ok(record.answer.federation.map(|federation| federation.id))
+    }
+
+    /// Like [`federation_of`](Self::federation_of), for an attestor. A federation's readers trust no other of its keys.
+    pub(crate) fn enrolment_of(&self, key: &Vkey) -> Result<Option<FederationId>, Failure> {
+        let role = || self.lookup.key(key.key())?.answer.role;
+        Ok(self.federation_of(key)?.filter(|_| role() == Some(KeyRole::Attestor)))
     }
 
     /// Returns the statements about a digest by a key's author. The node learns the digest.
@@ -86,13 +104,13 @@ impl LogView {
         authorship
     }
 
-    /// Returns a federation that vouches for a digest, if the key is in none, so that it can't correct that one's words.
+    /// Returns a federation that vouches for a digest, if none has enrolled the key, so that it can't correct that one's words.
     pub(crate) fn federation_beside(&self, digest: &Digest, key: &Vkey) -> Option<FederationId> {
         let mut others = self.statements(digest, key).0;
         others.retain(|found| {
             found.attestation.attestor().key() != key.key() && found.nature() == Nature::Plain
         });
-        if others.is_empty() || self.federation_of(key) != Ok(None) {
+        if others.is_empty() || self.enrolment_of(key) != Ok(None) {
             return None;
         }
         others.iter().find_map(|found| {

@@ -53,7 +53,7 @@ impl Revival {
             Self::Announced => forewarnings(open().as_ref(), file, attestation),
             Self::Prevented if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
                 // The sieve reports a log that can't be asked.
-                let view = open().ok().filter(|view| view.federation_of(attestation.attestor()) == Ok(None));
+                let view = open().ok().filter(|view| view.enrolment_of(attestation.attestor()) == Ok(None));
                 let mut samples = first.iter().take(MAX_SAMPLES);
                 Vec::from_iter(samples.find_map(|it| view.as_ref()?.not_enrolled(&it.file, &it.attestation)))
             }
@@ -171,7 +171,7 @@ pub(crate) fn forewarnings(
 }
 
 impl LogView {
-    /// Returns a warning if a new caption can't replace a federation's, because its key is in none.
+    /// Returns a warning if a new caption can't replace a federation's, because none has enrolled its key.
     fn not_enrolled(&self, file: &Path, new: &Attestation) -> Option<Warning> {
         let plain = Plain::of(new).filter(|plain| plain.caption.is_some())?;
         let federation = self.federation_beside(plain.digests.first()?, new.attestor())?;
