@@ -161,6 +161,7 @@ fn a_file_leads_to_your_own_statements_or_its_only_receipt() {
     // A plain statement may be in a list that can't be read, so the finding is not what was meant.
     fs::write(room.path("fake"), "fake").unwrap();
     room.submit("attest fake --finding staged --key desk.key");
+    room.submit("attest fake --key desk.key -o elsewhere/");
     let without_list = liar(room.council.http(0), "attestations?", "nothing?".into());
     let refused = room.run(&format!("withdraw fake --reason x --key desk.key --node {without_list}"));
     assert!(
