@@ -10,13 +10,14 @@ import { after, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { attest, judge, readKey, withdrawAll } from "../js/src/index.js";
+import { attest, fetchFederation, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
 const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
 const isQuestion = (path) => path.startsWith("/api/") && path !== "/api/v1/council";
+const REFUSE = Symbol();
 
 const log = new Log();
 const servers = [];
@@ -27,12 +28,13 @@ after(async () => {
   await log.remove();
 });
 
-/** Starts a server that sends each request to the node that `route` names, or never answers it. */
+/** Starts a server that sends each request to the node that `route` names. It may also refuse it, or never answer. */
 async function front(route, change = (body) => body) {
   const server = createServer(async (request, response) => {
     const { url, method } = request;
     const node = route(url);
     if (!node) return;
+    if (node === REFUSE) return response.writeHead(403, { connection: "close" }).end('{"detail":"not today"}');
     const answer = await get(node + url, { method, body: method === "POST" ? await buffer(request) : undefined });
     const body = Buffer.from(await answer.arrayBuffer());
     response.writeHead(answer.status, { connection: "close" }).end(change(body, url));
@@ -71,6 +73,7 @@ const clients = {
     const anchor = log.read("council.json");
     if (action === "attest") return (await attest(file, key, node, anchor)).verdict.index;
     if (action === "withdraw") return (await withdrawAll(file, "staged", key, node, anchor)).length;
+    if (action === "keys") return (await fetchFederation(text, node)).keys.length;
     return (await judge(file, [], anchor, { attestors: [key.vkey], node })).outcome;
   },
   async python(action, text, nodes) {
@@ -82,11 +85,16 @@ const clients = {
 
 for (const file of ["kept", "retracted", "early"]) await clients.js("attest", file, [log.url]);
 await clients.js("withdraw", "early", [log.url]);
+for (const name of ["admin", "staff"]) log.run(`keygen --name ${name}.example -o ${name}.key`);
+const vkeyOf = async (name) => (await readKey(log.read(`${name}.key`))).vkey;
+const asAdmin = (line) => log.run(`federation ${line} --key admin.key --node ${log.url}`);
+asAdmin(`register fed:paper --name Paper --admin ${await vkeyOf("admin")}`);
 await log.stop();
 cpSync(log.path("log"), log.path("copy"), { recursive: true, filter: (path) => !path.endsWith("socket") });
 await log.start();
 const copy = await run("copy", await freeAddress(), await freeAddress());
 await clients.js("withdraw", "retracted", [log.url]);
+asAdmin(`add-attestors ${await vkeyOf("staff")} --as fed:paper --key staff.key`);
 
 const altering = (part, change) =>
   front(
@@ -101,6 +109,7 @@ const bad = {
   stalling: await front((path) => !isQuestion(path) && log.url),
   boasting: await altering("/checkpoint", (body) => String(body).replace("\n", "\n9")),
   twoFaced: await front((path) => (isQuestion(path) ? copy : log.url)),
+  refusing: await front((path) => (path.includes("wait=receipt") ? REFUSE : log.url)),
   falseProofs: await altering("/proof", () => "{}"),
   falseLists: await altering("/attestations", () => "{}"),
 };
@@ -121,6 +130,11 @@ for (const [language, client] of Object.entries(clients)) {
       assert.equal(await client("withdraw", language + name, lists[0]), 1, name);
       assert.equal(await clients.js("judge", language + name, [log.url]), "withdrawn", name);
     }
+  });
+
+  test(`${language}: a federation's keys come from the newest state`, async () => {
+    assert.equal(await client("keys", "fed:paper", [copy]), 0);
+    assert.equal(await client("keys", "fed:paper", [bad.frozen, bad.gone, copy, log.url]), 1);
   });
 
   test(`${language}: an older state proves bad news, but no good news`, async () => {

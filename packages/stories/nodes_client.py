@@ -12,6 +12,8 @@ def call(action: str, content: bytes, nodes: list[str]) -> object:
         return jurat.attest(content, key, nodes, "council.json").verdict.index
     if action == "withdraw":
         return len(jurat.withdraw_all(content, "staged", key, nodes, "council.json"))
+    if action == "keys":
+        return len(jurat.fetch_federation(content.decode(), nodes).keys)
     return jurat.judge(content, [], "council.json", attestors=[key.vkey], node=nodes).outcome
 
 

@@ -274,6 +274,7 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
     steps.extend([
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
+        Step::new("several nodes", in_both_packages("nodes")),
         // A step on one core waits for the background, and so for the altered receipts.
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
         with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
@@ -295,8 +296,13 @@ pub(crate) fn install_packages() -> Vec<Step> {
 
 /// Creates the line that plays generated stories, and compares all verifiers with a model.
 pub(crate) fn stories() -> CommandLine {
+    in_both_packages("stories")
+}
+
+/// Creates the line for a test that drives the packages for JavaScript and Python.
+fn in_both_packages(test: &str) -> CommandLine {
     let python = root().join("target/interop/bin/python");
-    with_binary("node --test packages/stories/stories.test.js")
+    with_binary(&format!("node --test packages/stories/{test}.test.js"))
         .env("JURAT_PYTHON", python.display().to_string())
 }
 

@@ -55,6 +55,12 @@ impl Council {
         Self::new(anchor, first)
     }
 
+    /// Like [`new`](Self::new), for an anchor that the user may not have meant for these nodes. Its members get nothing.
+    #[doc(hidden)]
+    pub fn without_spares(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
+        Self::of(Client::new(nodes, TIMEOUT)?, Some(anchor.without_witnesses()))
+    }
+
     /// Takes any log that these nodes serve. Receipts are checked, except for the signatures of their checkpoints.
     pub fn unpinned(nodes: &str) -> Result<Self, Failure> {
         Self::of(Client::new(nodes, TIMEOUT)?, None)

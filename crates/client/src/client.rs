@@ -10,7 +10,7 @@ use std::{fmt, net::SocketAddr, time::Duration};
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request, Response, StatusCode, body::Bytes, body::Incoming, header};
 use jurat_log::Attestation;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     internal::{Line, Next, Role, SendError, Servers, without_passwords},
@@ -28,6 +28,8 @@ pub use receipt::{LoggedReceipt, ReceiptChecker};
 const MAX_ANSWER: usize = 256 << 20;
 /// Number of bytes of a long answer that must arrive within each further time limit.
 const LEAST_PROGRESS: usize = 64 << 10;
+/// Bytes per second below which an answer is given up, as long as an equal node is left.
+const LEAST_SPEED: usize = 256;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of a node over HTTP. Clones share their connections.
@@ -49,6 +51,10 @@ pub struct Answer {
     /// The whole body.
     pub body: Bytes,
 }
+
+/// Marks an answer that another node could give too, with the time that it may take on top of the [`LEAST_SPEED`].
+#[derive(Clone, Copy)]
+struct Hurried(Duration);
 
 /// A request that can be sent to any node.
 #[derive(Clone)]
@@ -89,6 +95,9 @@ impl<'a> Question<'a> {
             Next::Down
         } else if answer.status.is_success() && !(self.is_complete)(&answer.body) {
             Next::Elsewhere
+        } else if answer.status == StatusCode::NOT_FOUND && answer.problem().title == "no such path" {
+            // A follower can have the largest checkpoint, but only members serve the registry.
+            Next::Missing
         } else if answer.price().is_some() || self.path == "/readyz" {
             // A higher price, or "not ready", is the news that the caller asked for.
             Next::Done
@@ -230,6 +239,37 @@ impl Client {
 
     async fn ask(&self, question: Question<'_>) -> Result<Answer, ClientError> {
         let question = &question;
+        let request = Box::pin(self.ask_in_turn(question));
+        let bytes = match &question.body {
+            Some((_, body)) if question.may_be_repeated() => body.len(),
+            _ => return request.await,
+        };
+        let submit = |node| async move {
+            let answer = Box::pin(self.among(node).ask_in_turn(question)).await.ok()?;
+            let is_taken = answer.status.is_success() && (question.is_complete)(&answer.body);
+            (is_taken || answer.price().is_some()).then_some(answer)
+        };
+        let patience = self.nodes.overdue_after(bytes);
+        let elsewhere = self.nodes.hand_over(patience, submit);
+        let when_overdue = async {
+            sleep(patience).await;
+            elsewhere.await
+        };
+
+        // The first request stays open, since a busy council looks like a node that holds the entry back.
+        let answer = tokio::select! {
+            biased;
+            answer = request => answer?,
+            Some(answer) = when_overdue => answer,
+        };
+        // Nothing proves a refusal, so one member could otherwise block a withdrawal.
+        if answer.status.is_client_error() && answer.price().is_none() {
+            return Ok(self.nodes.hand_over(patience, submit).await.unwrap_or(answer));
+        }
+        Ok(answer)
+    }
+
+    async fn ask_in_turn(&self, question: &Question<'_>) -> Result<Answer, ClientError> {
         let read = |answer: Response<Incoming>, start| async move {
             let by_status = Next::after(&answer);
             let answer = self.whole(answer, start, question.is_patient).await?;
@@ -263,6 +303,9 @@ impl Client {
                 let mut answer =
                     timeout(limit, self.outgoing.send(request)).await.map_err(|_| late(limit))??;
                 answer.extensions_mut().insert(line);
+                if limit < self.timeout {
+                    answer.extensions_mut().insert(Hurried(start.elapsed() + limit));
+                }
                 read(answer, start).await
             };
             match Box::pin(exchange).await {
@@ -286,11 +329,16 @@ impl Client {
     ) -> Result<Answer, SendError> {
         let line = answer.extensions().get().copied().unwrap_or(Line::Internet);
         let is_patient = is_patient || line == Line::Radio;
+        let hurried: Option<Hurried> = answer.extensions().get().copied();
         let left = |since: Instant, received: usize| {
-            line.extend(self.timeout, received % LEAST_PROGRESS).saturating_sub(since.elapsed())
+            let mut limit = line.extend(self.timeout, received % LEAST_PROGRESS);
+            if let Some(Hurried(patience)) = hurried {
+                limit = limit.min(patience + Duration::from_secs((received / LEAST_SPEED) as u64));
+            }
+            limit.saturating_sub(since.elapsed())
         };
         let late = |_| {
-            if is_patient {
+            if is_patient || hurried.is_some() {
                 SendError::down("its answer began, but then came too slowly")
             } else {
                 late(self.timeout)

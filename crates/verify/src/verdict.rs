@@ -112,7 +112,7 @@ impl Verifier {
     /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
     #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        log.best_verdict(&self.anchor, |log| self.confirm_at_one_node(verdict.clone(), log, now))
+        log.best_verdict(&self.anchor, now, |log| self.confirm_at_one_node(verdict.clone(), log, now))
     }
 
     fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {

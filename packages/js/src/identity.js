@@ -2,15 +2,14 @@
 
 import { hash, hex, parseHexHash } from "./bytes.js";
 import { Failure } from "./failure.js";
-import { fieldsOf, itemsOf, textOf } from "./json.js";
-import { Source, unusable } from "./source.js";
+import { fieldsOf, textOf } from "./json.js";
+import { unusable } from "./source.js";
 import { LOG, parseVkey } from "./vkey.js";
 
 /** @import * as api from "./index.js" */
 /** @import { Vkey } from "./vkey.js" */
 
 const STANDINGS = ["unknown", "in-use", "in-grace", "revoked"];
-const MAX_PAGES = 1000;
 
 /** The text is not quoted, because it may be a private key. @param {string} text */
 export function publicKey(text) {
@@ -176,7 +175,7 @@ export function readStanding(value) {
 }
 
 /** @param {unknown} value */
-function readVoucher(value) {
+export function readVoucher(value) {
   const { id, name, status, on_council, admitted } = fieldsOf(value);
   return {
     id: textOf(id),
@@ -192,19 +191,3 @@ export const dateOf = ({ time, log_size }) => ({
   as_of: textOf(time) || null,
   log_size: typeof log_size === "number" ? log_size : null,
 });
-
-/** @type {typeof api.fetchFederation} */
-export async function fetchFederation(id, node, { signal } = {}) {
-  const source = new Source(node, signal);
-  const keys = [];
-  for (let pages = 0; pages < MAX_PAGES; pages += 1) {
-    const page = await source.json(`api/v1/federations/${encodeURIComponent(id)}/attestors?skip=${keys.length}`);
-    const federation = readVoucher(page.federation);
-    if (federation.id !== id) throw unusable("the node's answer is not about this federation");
-    if (federation.status !== "active")
-      throw unusable(`${id} has ended, and a list can't say when: pin its id instead`);
-    for (const key of itemsOf(page.attestors)) keys.push(readStanding(key));
-    if (!page.next) return { ...federation, ...dateOf(page), keys };
-  }
-  throw unusable(`the federation's keys fill more than ${MAX_PAGES} pages`);
-}

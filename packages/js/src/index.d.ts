@@ -659,8 +659,8 @@ export function requireWitnesses(history: Text | Anchor, policy: Text | Anchor):
 /** Returns the longer of two histories. Throws if they are of different networks, or conflict. */
 export function updateAnchor(anchor: Text | Anchor, history: Text | Anchor): Anchor;
 
-/** Gets a federation's attestors, to pin them. The list is the node's word, so ask a node that you trust. */
-export function fetchFederation(id: string, node: string | URL, options?: Options): Promise<Federation>;
+/** Gets a federation's attestors, to pin them. The list is the node's word, so name only nodes that you trust. */
+export function fetchFederation(id: string, node: Nodes, options?: Options): Promise<Federation>;
 
 export function generateKey(name: string): Key;
 

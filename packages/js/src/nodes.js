@@ -86,6 +86,8 @@ export class Nodes {
     this.contacts = [];
     /** The nodes that showed no checkpoint in time. @type {string[]} */
     this.silent = [];
+    /** The nodes that showed the target. @type {string[]} */
+    this.current = [];
     /** The size that the log is known to have. An answer about fewer entries is incomplete. */
     this.target = 0n;
     /** @type {Promise<void> | undefined} */
@@ -102,10 +104,10 @@ export class Nodes {
   async poll() {
     const poll = new Poll(this.trust, Number(this.now ?? Date.now()));
     const stop = () => poll.control.abort();
-    const { order, silent, target } = await this.unlessStopped(stop, () => poll.choose(this.own, this.spares)).finally(
-      stop,
-    );
+    const choose = () => poll.choose(this.own, this.spares);
+    const { order, current, silent, target } = await this.unlessStopped(stop, choose).finally(stop);
     this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency));
+    this.current = current;
     this.silent = silent;
     this.target = target;
   }
@@ -154,11 +156,13 @@ export class Nodes {
     const refusal = () => errors.find((error) => error instanceof Refusal);
     const isSettled = () => {
       const grade = bestOf(answers)?.grade;
-      return this.signal?.aborted || refusal() || (grade?.isProven && grade.isFresh);
+      return this.signal?.aborted || (grade?.isProven && grade.isFresh);
     };
 
     for (const contact of this.contacts) {
       if (isSettled()) break;
+      // Nothing proves a refusal, but only a node that knows as much may overrule it.
+      if (refusal() && !this.current.includes(contact.url)) continue;
       if (this.silent.includes(contact.url) && answers.some(({ grade }) => grade.isUsable)) continue;
       const attempt = contact.ask(question, this.trust.anchor(), this.target).then(
         (result) => {
@@ -168,7 +172,10 @@ export class Nodes {
           if (grade.isUsable && grade.reach >= this.target) usable.raise();
           if (isSettled()) settled.raise();
         },
-        (error) => errors.push(error),
+        (error) => {
+          errors.push(error);
+          if (error instanceof Refusal) usable.raise();
+        },
       );
       attempts.push(attempt);
       // A silent source goes on working, since the reader's own connection may be the slow part.

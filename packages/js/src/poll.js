@@ -79,7 +79,8 @@ export class Poll {
   }
 
   /**
-   * Returns the nodes in the order in which to ask them, and those that are silent. Throws if two histories conflict.
+   * Returns the nodes in the order in which to ask them, those that have the target, and those that are silent.
+   * Throws if two histories conflict.
    * @param {string[]} own
    * @param {string[]} spares They are asked only if the others fail or are stale.
    */
@@ -92,7 +93,7 @@ export class Poll {
 
     const target = this.best();
     // The question itself says best what is wrong with these nodes.
-    if (!target) return { order: own, silent: [], target: 0n };
+    if (!target) return { order: own, current: [], silent: [], target: 0n };
     /** @param {string} url */
     const lag = (url) => Math.max(0, compare(this.heads.get(url) ?? target, target));
     const [preferred] = asked.filter((url) => this.heads.get(url));
@@ -106,7 +107,8 @@ export class Poll {
 
     const working = asked.filter((url) => this.heads.get(url)).sort((one, other) => lag(one) - lag(other));
     const silent = asked.filter((url) => !this.notes.has(url));
-    return { order: [...working, ...silent, ...(needsSpares ? [] : spares)], silent, target: target.size };
+    const current = working.filter((url) => lag(url) === 0);
+    return { order: [...working, ...silent, ...(needsSpares ? [] : spares)], current, silent, target: target.size };
   }
 
   /** @returns {Head | undefined} */
@@ -121,8 +123,11 @@ export class Poll {
     const all = Promise.all(this.requests);
     const first = Promise.race([all, this.answered.raised]);
     await (hasSpares ? atMost(PATIENCE_MS, first) : first);
-    this.latency = performance.now() - start;
-    if (this.best()) await atMost(GRACE_MS, all);
+    if (!this.best()) return;
+    // After a stale answer, the spares need the time of the line too.
+    const grace = GRACE_MS + this.latency;
+    this.latency = Math.max(this.latency, performance.now() - start);
+    await atMost(grace, all);
   }
 
   /** @param {string} url */

@@ -18,7 +18,7 @@ const MISSING = [403, 404, 451];
 /** The log gave no usable answer, which says nothing about a file. @param {string} reason */
 export const unusable = (reason) => new Unreadable("registry", reason);
 
-/** A node has refused an entry, as every other would. */
+/** A node has refused an entry. */
 export class Refusal extends Unreadable {}
 
 /** Returns each URL once, with a final slash. @param {import("./index.js").Nodes} nodes */

@@ -22,6 +22,12 @@ pub(super) enum Conduct {
     Altering(&'static str),
     /// It claims a larger log than was signed.
     Boasting,
+    /// It refuses every submission.
+    Refusing,
+    /// It begins its answers to questions, and never ends them.
+    Faltering,
+    /// It finds nothing in any search.
+    Hiding,
 }
 
 pub(super) struct Front {
@@ -71,6 +77,14 @@ fn serve(
 
     let node = match (conduct, is_question(path)) {
         (Conduct::Frozen, _) | (Conduct::Stalling, true) => return reader.read_to_end(&mut body).map(drop),
+        (Conduct::Faltering, true) => {
+            client.write_all(b"HTTP/1.1 200 -\r\n\r\n{")?;
+            return reader.read_to_end(&mut body).map(drop);
+        }
+        (Conduct::Refusing, _) if !body.is_empty() => {
+            let problem = r#"{"title":"refused","detail":"not today","status":403}"#;
+            return write!(client, "HTTP/1.1 403 -\r\nConnection: close\r\n\r\n{problem}");
+        }
         (Conduct::Diverting(other), true) => other,
         _ => node,
     };
@@ -78,6 +92,9 @@ fn serve(
         field("content-type: ").map_or_else(|| node.get(path), |kind| node.post(path, kind, &body))?;
     match conduct {
         Conduct::Altering(part) if path.contains(part) => answer.body[3] ^= 1,
+        Conduct::Hiding if path.contains("?subject=") => {
+            answer = node.get(&format!("/api/v1/attestations?subject={:064}", 0))?;
+        }
         Conduct::Boasting if path.starts_with("/checkpoint") => {
             answer.body = answer.text().replacen('\n', "\n9", 1).into();
         }

@@ -72,7 +72,10 @@ impl Scene {
         let dir = self.dir.path().join(name);
         let [http, peer] = [0, 1].map(|offset| format!("127.0.0.1:{}", self.port(place) + offset));
         self.running.push(Node::start(&[], &dir, &dir.with_extension("log"), |node| {
-            node.args(["--http-listen", &http, "--peer-listen", &peer]);
+            node.args(["--http-listen", &http]);
+            if name != "follower" {
+                node.args(["--peer-listen", &peer]);
+            }
         }));
         until_true("the node", || self.http(place).get("/status").is_ok_and(|answer| answer.status == 200));
     }
@@ -128,6 +131,8 @@ fn one_bad_node_in_any_position_changes_no_answer() {
         ("false-proofs", front(Conduct::Altering("/proof"))),
         ("false-lists", front(Conduct::Altering("/attestations"))),
         ("false-entries", front(Conduct::Altering("/tile/entries"))),
+        ("refusing", front(Conduct::Refusing)),
+        ("faltering", front(Conduct::Faltering)),
     ];
     let play = |name: &str, bad: &str, position: usize| {
         let user = &format!("{name}-{position}");
@@ -147,8 +152,8 @@ fn one_bad_node_in_any_position_changes_no_answer() {
         );
         scene.run(user, &format!("pack late retracted -o {user}.zip")).success();
         scene.assert_outcomes(user, &format!("--pack {user}.zip"), &["trusted", "withdrawn"]);
-        // The copy has the only key of a solo log, and a node that shows signs of life may take a minute for a receipt.
-        if !matches!(name, "two-faced" | "stalling") {
+        // The copy has the only key of a solo log.
+        if name != "two-faced" {
             scene.attest(user, user).success();
             scene.run(user, &format!("withdraw {user} --reason staged")).success();
             scene.assert_outcomes("desk", &format!("{user} --online"), &["withdrawn"]);
@@ -168,10 +173,15 @@ fn one_bad_node_in_any_position_changes_no_answer() {
     // An older state proves bad news, but no good news.
     scene.pin("unlucky", &[&front(Conduct::Altering("/tile/")), &scene.url(COPY)]);
     scene.assert_outcomes("unlucky", "early retracted --online", &["withdrawn", "unchecked"]);
+    scene.pin("unlucky", &[&front(Conduct::Hiding), &scene.url(COPY)]);
+    assert!(scene.run("unlucky", "find early").stdout.contains("WITHDRAWN"));
 
+    assert!(scene.run("frozen-0", "verify kept --online").success().stderr.contains("was not compared"));
     assert_eq!(scene.run("gone-0", "status").code, Some(3));
     let behind = scene.http(COPY).get("/status").unwrap().json();
     assert_eq!(scene.run("lagging-0", "status --json").json()["log_size"], behind["log_size"]);
+    let both = format!("status --json --node {} --node {}", scene.url(COPY), scene.url(FOUNDER));
+    assert_eq!(scene.run("desk", &both).json()["log_size"], behind["log_size"]);
 
     let mut leftover = scene.command("desk", "use");
     leftover.env("JURAT_NODE", scene.url(COPY));
@@ -196,6 +206,25 @@ fn only_the_chosen_node_learns_of_a_folder(scene: &Scene) {
     // Each file takes two proofs, and the threads share all other answers.
     assert!((280..290).contains(&chosen.questions().len()), "{:?}", chosen.questions());
     assert_eq!([behind.questions(), other.questions()].concat(), [""; 0]);
+}
+
+#[test]
+fn a_follower_that_is_ahead_leaves_the_registry_to_a_member() {
+    let mut scene = Scene::new();
+    scene.attest("desk", "late").success();
+    let founder = scene.url(FOUNDER);
+    scene
+        .run("desk", &format!("init follower --name press --follow {founder} --council {founder}"))
+        .success();
+    scene.start("follower", PRESS);
+    let find = format!("find late --node {}", scene.url(PRESS));
+    until_true("the follower's copy", || scene.run("desk", &find).code == Some(0));
+
+    scene.pin("reader", &[&scene.url(COPY), &scene.url(PRESS), &founder]);
+    let registry = |user| scene.run(user, "registry show --json").success().json();
+    assert_eq!(registry("reader"), registry("desk"));
+    scene.run("reader", "revoke --key desk.key").success();
+    scene.assert_outcomes("desk", "late --online", &["stolen"]);
 }
 
 #[test]
@@ -226,6 +255,11 @@ fn after_growth_only_the_council_confirms_an_entry_and_its_members_are_spares() 
     fs::remove_file(&receipt).unwrap();
     scene.attest("desk", "kept").success();
     assert_eq!(fs::read(&receipt).unwrap(), first);
+
+    // A node that is down may keep another log, so the pinned council gets nothing that was meant for it.
+    for line in ["attest kept --caption secret", "withdraw kept --reason secret"] {
+        assert_eq!(scene.run("desk", &format!("{line} --node {}", scene.url(GONE))).code, Some(3));
+    }
 
     let copy = scene.url(COPY);
     let two_faced = Front::start(scene.http(FOUNDER), Conduct::Diverting(scene.http(COPY))).url;

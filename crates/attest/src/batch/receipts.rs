@@ -97,7 +97,9 @@ fn draft(
     let answer = match LoggedReceipt::of_line(line) {
         Ok(line) => Ok(line),
         Err(error) => match serde_json::from_str(line) {
-            Ok(Refused { error }) => return Err(Failure::from(error).about(&file)),
+            // The other nodes have had their turn at an entry that may pass later.
+            Ok(Refused { error }) if error.may_pass() => return Err(Failure::from(error).about(&file)),
+            Ok(Refused { error }) => Err(error.into()),
             Err(_) => Err(Failure::Unreachable(format!("the node's answer makes no sense: {error}"))),
         },
     };

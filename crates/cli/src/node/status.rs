@@ -37,6 +37,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let url = arguments.place.as_deref().map(url_of).transpose()?.or_else(|| arguments.node.clone());
     let client = Client::new(&url.unwrap_or_default(), TIMEOUT)?;
+    // Other commands ask a lagging node last, but here its lag is what the user wants to see.
+    let later: Vec<usize> = (1..client.servers().count()).collect();
+    let client = client.among(client.servers().select(0, &later));
     crate::runtime()?.block_on(async {
         loop {
             let status = fetch_whole(&client).await?;

@@ -48,7 +48,8 @@ pub(crate) fn pinned_anchor(nodes: &str) -> Option<Anchor> {
 /// Returns the council at some nodes, with its [pinned history](pinned_anchor) if there is one.
 pub(crate) fn council_at(nodes: &str) -> Result<Council, Failure> {
     match pinned_anchor(nodes) {
-        Some(anchor) => Council::new(anchor, nodes),
+        // A node that is down may keep another log. Pinned nodes get their spares from `use_known_nodes`.
+        Some(anchor) => Council::without_spares(anchor, nodes),
         None => Council::unpinned(nodes),
     }
 }

@@ -164,7 +164,9 @@ pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults, ask
         spares.extend(defaults.pins.iter().filter_map(|pin| Some((pin.node.clone()?, members_of(pin)))));
     }
     let on_stand_in = |node: &str| tell_once(&format!("{node} answers in place of the node that you named"));
-    Surroundings { nodes, spares, on_wait: tell_wait, on_stand_in }.use_for_process();
+    let on_left_out =
+        |node: &str| tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"));
+    Surroundings { nodes, spares, on_wait: tell_wait, on_stand_in, on_left_out }.use_for_process();
 }
 
 /// Returns the URLs in a file if it is a policy, and not a history.

@@ -13,14 +13,14 @@ use std::{
 use hyper::{HeaderMap, Response, Uri, header};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout},
 };
 
 use super::{
     Outgoing,
     password::without_passwords,
     proxy::Routes,
-    reticulum::base_url,
+    reticulum::{Line, base_url},
     silence::{Lapse, Lapses, Probe, until_silent},
     surroundings::{Surroundings, explaining_delay},
 };
@@ -35,6 +35,10 @@ const THROTTLED_ATTEMPTS: u32 = 4;
 /// Delay before the second attempt. It doubles with each further one, up to [`LONGEST_REST`].
 const FIRST_REST: Duration = Duration::from_millis(200);
 const LONGEST_REST: Duration = Duration::from_secs(2);
+/// Bytes per second at which a submission is not overdue yet. A second copy would only compete for a slow line.
+const SLOW_UPLOAD: usize = 16 << 10;
+/// Number of turns that the last server gets for a submission that was handed over, in case the council is busy.
+const LAST_TURNS: u32 = 5;
 /// Longest delay that a server can ask for.
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
@@ -237,7 +241,7 @@ impl Servers {
         }
     }
 
-    /// Lets the first `count` servers take over each other's reading if an answer hasn't begun within `patience`.
+    /// Lets the first `count` servers take over each other's requests if an answer hasn't begun within `patience`.
     #[must_use]
     pub fn with_equals(self, count: usize, patience: Duration) -> Self {
         Self { equals: (count, patience), ..self }
@@ -245,9 +249,42 @@ impl Servers {
 
     /// Shortens the time in which a server has to begin its answer to a reader, as long as an equal one is left.
     pub(crate) fn time_limit(&self, url: &str, usual: Duration) -> Duration {
-        let (count, patience) = self.equals;
-        let has_equal = (0..count).any(|other| self.urls[other] != url && self.lapse(other).is_none());
-        if has_equal { usual.min(patience) } else { usual }
+        let has_equal = self.position(url).is_some_and(|server| !self.equals_after(server).is_empty());
+        if has_equal { usual.min(self.equals.1) } else { usual }
+    }
+
+    /// Returns the later servers that work and have the same checkpoint. The last one has none, and so is never hurried.
+    fn equals_after(&self, server: usize) -> Vec<usize> {
+        (server + 1..self.equals.0).filter(|other| self.lapse(*other).is_none()).collect()
+    }
+
+    /// Returns the time after which the answer to a submission of some `bytes` is overdue.
+    pub(crate) fn overdue_after(&self, bytes: usize) -> Duration {
+        let upload = Duration::from_secs((bytes / SLOW_UPLOAD) as u64);
+        Line::to(self.preferred()).extend(self.equals.1 + upload, bytes)
+    }
+
+    /// Offers a submission to the equals of the server that is preferred now, until one takes it. Each has `patience`, and the
+    /// last one several times as much.
+    pub(crate) fn hand_over<T, F>(
+        &self,
+        patience: Duration,
+        submit: impl Fn(Self) -> F,
+    ) -> impl Future<Output = Option<T>>
+    where
+        F: Future<Output = Option<T>>,
+    {
+        let equals = self.equals_after(self.in_order()[0]);
+        async move {
+            for server in &equals {
+                let limit = if Some(server) == equals.last() { LAST_TURNS * patience } else { patience };
+                if let Ok(Some(answer)) = timeout(limit, submit(self.only(*server))).await {
+                    self.prefer(*server);
+                    return Some(answer);
+                }
+            }
+            None
+        }
     }
 
     /// Returns one server, as if the user had named only that.
@@ -270,6 +307,16 @@ impl Servers {
     /// Records the state of a server, for all clients of a command.
     pub fn set_lapse(&self, server: usize, lapse: Option<Lapse>) {
         self.lapses.set(&self.urls[server], lapse);
+    }
+
+    /// Records that a server has shown no checkpoint in time. A user who named it is told, since it may know more.
+    pub fn leave_out(&self, server: usize) {
+        self.set_lapse(server, Some(Lapse::Silent(Instant::now())));
+        if self.roles[server] == Role::Own
+            && let Some(surroundings) = Surroundings::of_process()
+        {
+            (surroundings.on_left_out)(&without_passwords(&self.urls[server]));
+        }
     }
 
     /// Returns the URLs with their passwords, in the order in which they are asked and as [`parse`](Self::parse) reads them.
@@ -344,6 +391,8 @@ impl Servers {
                 sleep(rest).await;
             }
 
+            let began = Instant::now();
+            let is_hurried = !turn.was_silent && !self.equals_after(turn.server).is_empty();
             let request = attempt(self.urls[turn.server].clone());
             let probe = probe.filter(|_| !turn.was_silent);
             let Some((result, next)) = self.unless_silent(turn.server, probe, request).await else {
@@ -358,6 +407,10 @@ impl Servers {
 
             if next == Next::Down && self.is_chosen {
                 self.set_lapse(turn.server, Some(Lapse::Failed));
+                // A server that was only slow gets the whole time limit if its equals fail.
+                if is_hurried && (self.equals.1..patience).contains(&began.elapsed()) {
+                    waiting.insert(Turn { due: start.elapsed(), was_silent: true, ..turn });
+                }
             }
             has_answer |= matches!(next, Next::Busy(_) | Next::Elsewhere | Next::Missing);
             let last_role = match next {
@@ -515,6 +568,37 @@ mod tests {
             });
         }
         readers.join_all().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_server_is_awaited_if_its_equal_is_gone() {
+        let usual = Duration::from_secs(30);
+        let chosen = Servers::parse("http://a,http://b").unwrap().select(0, &[1]);
+        let servers = &chosen.with_equals(2, Duration::from_secs(2));
+        assert_eq!(servers.time_limit("http://b", usual), usual);
+        let attempt = |url: String| async move {
+            let answer = timeout(servers.time_limit(&url, usual), sleep(Duration::from_secs(5)));
+            if url == "http://a" && answer.await.is_ok() { (true, Next::Done) } else { (false, Next::Down) }
+        };
+        assert!(servers.ask(usual, attempt).await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_overdue_submission_goes_only_to_equal_servers() {
+        for (equals, bytes, expected) in [(3, 500, Some(2)), (3, 10 * SLOW_UPLOAD, Some(12)), (2, 500, None)]
+        {
+            let chosen = Servers::parse("http://a,http://b,http://c").unwrap().select(0, &[1, 2]);
+            let servers = chosen.with_equals(equals, Duration::from_secs(2));
+            let start = Instant::now();
+            let submit = |server: Servers| async move {
+                if server.preferred() == "http://c" {
+                    Some(start.elapsed().as_secs())
+                } else {
+                    std::future::pending().await
+                }
+            };
+            assert_eq!(servers.hand_over(servers.overdue_after(bytes), submit).await, expected);
+        }
     }
 
     /// The seconds that `a` and `b` take to answer a probe.

@@ -23,6 +23,8 @@ pub struct Surroundings {
     pub on_wait: fn(&str),
     /// Is told the URL of a node that has answered without being named.
     pub on_stand_in: fn(&str),
+    /// Is told the URL of a named node whose checkpoint came too late to be compared.
+    pub on_left_out: fn(&str),
 }
 
 impl Surroundings {

@@ -26,6 +26,7 @@ struct Opinion {
     size: u64,
     has_gaps: bool,
     lacks_keys: bool,
+    is_stale: bool,
 }
 
 impl Fallback {
@@ -42,7 +43,7 @@ impl Fallback {
 }
 
 impl Opinion {
-    fn of(log: &Log, judge: impl Fn(&Log) -> Verdict) -> Self {
+    fn of(log: &Log, now: SystemTime, judge: impl Fn(&Log) -> Verdict) -> Self {
         let lookup = log.lookup.as_ref().ok();
         let gaps = || lookup.map(Lookup::gaps);
         let unproven = || lookup.and_then(Lookup::keys).map(Keys::unproven);
@@ -53,6 +54,7 @@ impl Opinion {
             size: lookup.map_or(0, Lookup::size),
             has_gaps: lookup.is_none() || gaps() != gaps_before,
             lacks_keys: unproven() != unproven_before,
+            is_stale: log.staleness(now).is_some(),
         }
     }
 
@@ -73,16 +75,24 @@ impl Opinion {
 
 impl Log {
     /// Has one node after the other judge a file, until a verdict is final.
-    pub(crate) fn best_verdict(&self, anchor: &Anchor, judge: impl Fn(&Self) -> Verdict) -> Verdict {
-        let mut best = Opinion::of(self, &judge);
+    pub(crate) fn best_verdict(
+        &self,
+        anchor: &Anchor,
+        now: SystemTime,
+        judge: impl Fn(&Self) -> Verdict,
+    ) -> Verdict {
+        let mut best = Opinion::of(self, now, &judge);
         for fallback in self.fallbacks.iter().flat_map(|all| all.iter()) {
-            if best.is_final() {
+            if best.is_final() && !best.is_stale {
                 break;
             }
             let Some(lookup) = fallback.open(anchor) else { continue };
             // Under earlier rules no node proves a key's standing, so the others needn't learn of the file.
-            if best.has_gaps || lookup.keys().is_some_and(Keys::has_records) {
-                let next = Opinion::of(&Self::new(Ok(lookup), false), &judge);
+            let may_know_more =
+                best.has_gaps || (best.lacks_keys && lookup.keys().is_some_and(Keys::has_records));
+            let log = Self::new(Ok(lookup), false);
+            if may_know_more || (best.is_stale && log.staleness(now).is_none()) {
+                let next = Opinion::of(&log, now, &judge);
                 if next.overrules(&best) {
                     best = next;
                 }

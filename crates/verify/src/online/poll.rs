@@ -151,17 +151,19 @@ impl Poll<'_> {
         }
 
         let answered = Instant::now();
+        // After a stale answer, the spares need the time of the line too.
+        let grace = GRACE + self.latency;
         self.latency = self.latency.max(answered - start);
         loop {
             let is_awaited =
                 self.offers.iter().any(|(node, offer)| offer.is_none() && !self.was_silent(*node));
-            if self.receive(Some(answered + if is_awaited { GRACE } else { PAUSE })).await.is_none() {
+            if self.receive(Some(answered + if is_awaited { grace } else { PAUSE })).await.is_none() {
                 break;
             }
         }
         for (node, offer) in &self.offers {
             if offer.is_none() && !self.was_silent(*node) {
-                self.client.servers().set_lapse(*node, Some(Lapse::Silent(Instant::now())));
+                self.client.servers().leave_out(*node);
             }
         }
     }

@@ -33,7 +33,7 @@ struct Uses {
     redacted: BTreeMap<u64, Redaction>,
 }
 
-/// Reports the results of the first node that proves them.
+/// Reports the results of the first node that proves them, or else of the one that shows the most.
 pub(super) fn search(
     query: &Query,
     choice: &Choice<SharedSource>,
@@ -42,11 +42,17 @@ pub(super) fn search(
     if choice.others.is_empty() {
         return Ok(search_at(query, choice, choice.first.clone(), report)?.0);
     }
+    let mut fullest: Option<(Vec<Found>, Extent)> = None;
     let collect = |node: &SharedSource| {
         let mut results = Vec::new();
-        search_at(query, choice, node.clone(), &mut |found| results.push(found)).map(|end| (results, end))
+        let (extent, is_proven) = search_at(query, choice, node.clone(), &mut |found| results.push(found))?;
+        if is_proven || fullest.as_ref().is_none_or(|(_, best)| extent.count > best.count) {
+            fullest = Some((results, extent));
+        }
+        Ok::<_, Failure>(is_proven)
     };
-    let (results, (extent, _)) = choice.ask(collect, |(_, (_, is_proven))| *is_proven)?;
+    choice.ask(collect, |is_proven| *is_proven)?;
+    let (results, extent) = fullest.ok_or_else(|| Failure::unreachable("no node has answered"))?;
     results.into_iter().for_each(report);
     Ok(extent)
 }

@@ -5,7 +5,8 @@ from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
 from ._client import Attested, Found, Status, attest, federation_of, find, withdraw, withdraw_all
 from ._content import Digest
 from ._correction import Notice
-from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
+from ._federation import fetch_federation
+from ._identity import Federation, Standing, Voucher, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
 from ._outcome import Doubt, Outcome, Question

@@ -1,17 +1,15 @@
 """Who signed: fingerprints, the keys that a caller has pinned, and a key's standing in the registry."""
 
-import urllib.parse
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ._json import fields_of, items_of, text_of
-from ._source import Source, unusable
+from ._json import fields_of, text_of
+from ._source import unusable
 from ._text import Failure, parse_hex_hash, sha256
 from ._time import is_before
 from ._vkey import LOG, Vkey, parse_vkey
 
 STANDINGS = ("unknown", "in-use", "in-grace", "revoked")
-MAX_PAGES = 1000
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -184,7 +182,7 @@ def read_standing(fields: dict[str, object]) -> Standing:
     return Standing(
         key=texts["key"],
         standing=texts["standing"],
-        federation=_read_voucher(fields["federation"]) if "federation" in fields else None,
+        federation=read_voucher(fields["federation"]) if "federation" in fields else None,
         role=texts.get("role"),
         revoked_at=texts.get("revoked_at"),
         grace_until=texts.get("grace_until"),
@@ -196,7 +194,7 @@ def read_standing(fields: dict[str, object]) -> Standing:
     )
 
 
-def _read_voucher(value: object) -> Voucher:
+def read_voucher(value: object) -> Voucher:
     fields = fields_of(value)
     return Voucher(
         id=text_of(fields.get("id")),
@@ -205,20 +203,3 @@ def _read_voucher(value: object) -> Voucher:
         on_council=fields.get("on_council") is True,
         admitted=fields.get("admitted") is True,
     )
-
-
-def fetch_federation(id: str, node: str) -> Federation:
-    """Gets a federation's attestors, to pin them. The list is the node's word, so ask a node that you trust."""
-    keys: list[Standing] = []
-    for _ in range(MAX_PAGES):
-        page = Source(node).json(f"api/v1/federations/{urllib.parse.quote(id, safe='')}/attestors?skip={len(keys)}")
-        federation = _read_voucher(page.get("federation"))
-        if federation.id != id:
-            raise unusable("the node's answer is not about this federation")
-        if federation.status != "active":
-            raise unusable(f"{id} has ended, and a list can't say when: pin its id instead")
-        date = {name: page[name] for name in ("time", "log_size") if name in page}
-        keys += (read_standing(fields_of(key) | date) for key in items_of(page.get("attestors")))
-        if "next" not in page:
-            return Federation(id, tuple(keys))
-    raise unusable(f"the federation's keys fill more than {MAX_PAGES} pages")

@@ -63,7 +63,7 @@ class Nodes:
         haste = PATIENCE_SECONDS + ROUND_TRIPS * self._poll.latency if len(self._order) > 1 else None
         turns = [(url, haste) for url in self._order] + [(url, None) for url in self._poll.silent]
         best: _Answer[T] | None = None
-        failures = []
+        failures: list[Failure] = []
         has_current_answer = False
 
         while turns and not (best and best.grade.is_proven):
@@ -77,8 +77,11 @@ class Nodes:
                 result = question(lookup)
                 answer = _Answer(result, grade_of(result), url, lookup.sizes)
                 best = answer if not best or answer.overrules(best) else best
-            except Refusal:
-                raise
+            except Refusal as refusal:
+                # Nothing proves a refusal, but only a node that knows as much may overrule it.
+                failures.insert(0, refusal)
+                turns = [turn for turn in turns if self._poll.has_target(turn[0])]
+                has_current_answer = True
             except Failure as failure:
                 failures.append(failure)
             if lookup.source.is_given_up:

@@ -8,8 +8,9 @@ import contextlib
 import queue
 import threading
 import time
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from typing import NamedTuple, TypeVar
 
 from ._anchor import Anchor, rule_for, update_anchor
 from ._checkpoint import parse_checkpoint
@@ -25,6 +26,8 @@ PATIENCE_SECONDS = 2.0
 # Time that a preferred node gets to reach the target. The members of a busy council are always a little apart.
 MOMENT_SECONDS = 0.4
 PAUSE_SECONDS = 0.05
+
+T = TypeVar("T")
 
 
 class Head(NamedTuple):
@@ -79,6 +82,9 @@ class Poll:
         working = [url for url in own + spares if url in self._heads]
         return sorted(working, key=lambda url: min(self._heads[url], self.target), reverse=True) + unasked
 
+    def has_target(self, url: str) -> bool:
+        return url in self._heads and self._heads[url] >= self.target
+
     def _ask(self, urls: Sequence[str], patience: float | None) -> None:
         """`patience` limits the wait for the first good answer, which a slow line may delay."""
         start = time.monotonic()
@@ -89,7 +95,8 @@ class Poll:
             if not self.silent or not self._receive(None if patience is None else start + patience):
                 return
 
-        self.latency = time.monotonic() - start
+        # After a stale answer, the spares need the time of the line too.
+        self.latency = max(self.latency, time.monotonic() - start)
         while self.silent and self._receive(start + self.latency + GRACE_SECONDS):
             pass
 
@@ -102,8 +109,7 @@ class Poll:
             finally:
                 self._offers.put(offer)
 
-        # A silent node must not keep the program from ending.
-        threading.Thread(target=run, daemon=True).start()
+        in_background(run)
 
     def _receive(self, deadline: float | None) -> bool:
         """Notes the next answer, and returns whether one came in time."""
@@ -126,6 +132,20 @@ class Poll:
         return True
 
 
+def in_background(work: Callable[[], T]) -> Future[T]:
+    """Unlike a pool's thread, this one lets the program end while a node is silent."""
+    future: Future[T] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(work())
+        except Exception as error:
+            future.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return future
+
+
 def history_at(source: Source, anchor: Anchor) -> bytes | None:
     """If a node shows none, the known history still holds, and a verdict that needs a newer one says so."""
     try:
@@ -146,8 +166,9 @@ def extend(anchor: Anchor, history: bytes | None) -> Anchor | None:
 
 def _fetch(url: str, anchor: Anchor) -> Offer:
     source = Source(url)
+    offered = in_background(lambda: history_at(source, anchor))
     checkpoint = source.file("checkpoint?certified")
-    history = history_at(source, anchor)
+    history = offered.result()
     with contextlib.suppress(Failure):
         # Only the other checkpoint has the cosignatures of outside witnesses, and a published copy may have no other.
         if not _head_of(checkpoint, extend(anchor, history) or anchor):

@@ -15,6 +15,8 @@ from ._text import Unreadable, parse_decimal, to_base64
 TIMEOUT_SECONDS = 45
 # A bundle has up to 256 entries, each after its length.
 MAX_ANSWER_BYTES = 256 * (2 + 65535)
+# Bytes per second below which an answer is given up, once the patience is over.
+LEAST_SPEED = 256
 MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
@@ -31,7 +33,7 @@ def unusable(reason: str) -> Unreadable:
 
 
 class Refusal(Unreadable):
-    """A node has refused an entry, as every other would."""
+    """A node has refused an entry."""
 
 
 @dataclass(frozen=True)
@@ -111,9 +113,12 @@ def _exchange(address: str, body: bytes | None, patience: float) -> Answer:
         response = refusal
 
     data = bytearray()
+    begun = time.monotonic()
     with response:
         while piece := response.read1(1 << 16):
             data += piece
             if len(data) > MAX_ANSWER_BYTES or time.monotonic() > deadline:
                 raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
+            if time.monotonic() - begun > patience + len(data) / LEAST_SPEED:
+                raise TimeoutError
     return Answer(response.status, parse_decimal(response.headers.get("retry-after", "")) or 0, bytes(data))

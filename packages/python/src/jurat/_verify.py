@@ -150,7 +150,7 @@ def _grade_of(inquiry: Inquiry) -> Grade:
     judgement = inquiry.conclude().judgement
     answer = inquiry.answer
     has_whole_list = answer is None or (isinstance(answer, Listing) and answer.is_complete)
-    has_gaps = not has_whole_list or judgement.doubt in ("incomplete", "key-unproven")
+    has_gaps = not has_whole_list or judgement.doubt in ("incomplete", "key-unproven", "stale")
     return Grade(
         is_proven=not has_gaps or judgement.outcome in ("invalid", "trusted"),
         is_bad_news=judgement.outcome in ("invalid", "disputed", "withdrawn", "stolen"),

@@ -12,7 +12,7 @@ use crate::{
     shared::{
         client::Client,
         defaults::Defaults,
-        history::{TypedNetwork, read_pinned_history},
+        history::{TypedNetwork, check_network, read_pinned_history},
         node_dir::NodeDir,
     },
 };
@@ -79,11 +79,15 @@ fn read_side_by_side(
     let (sender, answers) = mpsc::channel();
     let mut results = Vec::new();
     for (number, place) in typed.iter().cloned().enumerate() {
-        if url_in(&place).is_none() {
+        if let Some(known) = Source::in_files(Path::new(&place)) {
+            check_network(&known.history, Path::new(&place), network)?;
+            results.push(Ok(known));
+        } else if url_in(&place).is_some() {
+            results.push(Err(Failure::unreachable("it didn't answer in time")));
+        } else {
             results.push(Source::read(&place, network, config));
             continue;
         }
-        results.push(Err(Failure::unreachable("it didn't answer in time")));
         let sender = sender.clone();
         let config = config.to_owned();
         thread::spawn(move || {
@@ -96,17 +100,17 @@ fn read_side_by_side(
     }
     drop(sender);
 
-    let mut deadline = None;
+    let mut deadline: Option<Instant> = None;
     loop {
-        if results.iter().flatten().any(|source| source.url.is_some()) {
-            deadline.get_or_insert_with(|| Instant::now() + GRACE);
-        }
         let answer = match deadline {
             Some(deadline) => answers.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok(),
             None => answers.recv().ok(),
         };
         let Some((number, result)) = answer else { return Ok(results) };
         results[number] = result?;
+        if results[number].is_ok() {
+            deadline.get_or_insert_with(|| Instant::now() + GRACE);
+        }
     }
 }
 
@@ -118,6 +122,12 @@ pub(super) struct Source {
 }
 
 impl Source {
+    /// Reads a member's directory without asking its node, which may be frozen.
+    fn in_files(path: &Path) -> Option<Self> {
+        let dir = NodeDir::at(path)?;
+        Some(Self { history: dir.history()?, url: Some(dir.url()), federation: dir.federation(None) })
+    }
+
     fn read(typed: &OsString, network: Option<TypedNetwork>, config: &Path) -> Result<Self, Failure> {
         let Some(dir) = NodeDir::at(Path::new(typed)) else {
             let url = url_in(typed).map(Into::into);

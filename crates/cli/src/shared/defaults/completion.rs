@@ -22,8 +22,6 @@ const ASK_WITNESSED_NODE: &[&str] = &["find", "pack"];
 const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
 /// Commands whose only argument is a history.
 const SHOW_HISTORY: &[&str] = &["council show", "council policy"];
-/// Commands that examine one node. They get only the first default node, since another's health would mislead.
-const EXAMINE_NODE: &[&str] = &["status", "log fsck"];
 
 const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
     but needs one for anything else: docs/registry.md, \"Who votes\"";
@@ -69,7 +67,8 @@ impl Defaults {
         let remembered = self.node.clone().filter(|_| !dir.is_some_and(is_foreign));
         let is_pinned = self.node_of_environment.is_none() && remembered.is_some();
         let mut nodes = self.node_of_environment.clone().or(remembered).or_else(|| dir.map(NodeDir::url));
-        if EXAMINE_NODE.contains(&&*typed.path)
+        // Another node's health would hide that the first one is down.
+        if typed.path == "status"
             && let Some(Ok(all)) = nodes.as_deref().map(Servers::parse)
         {
             nodes = Some(all.preferred().into());
