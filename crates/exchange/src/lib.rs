@@ -1,4 +1,4 @@
-//! What members of a Jurat council exchange beside the log: bulletins, mail and private groups, without I/O.
+//! Bulletins, mail and private groups, which members of a Jurat council exchange beside the log, without I/O.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 

@@ -1,4 +1,4 @@
-//! What a Jurat node keeps on disk: journal, log, index.
+//! The journal, log and index that a Jurat node keeps on disk.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
