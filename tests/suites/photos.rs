@@ -367,7 +367,7 @@ fn mistakes_are_refused_before_anything_is_logged() {
     for (flags, code, words) in [
         ("a.png --private", 2, "outlines"),
         ("a.png --manifest", 2, "outlines"),
-        ("a.png --finding staged", 2, "reaches them all"),
+        ("a.png --finding staged --private", 2, "outlines"),
         ("a.png --url https://images.example --no-names", 2, "has its name"),
         ("a.png --url https://me:secret@images.example", 2, "without a password"),
         ("a.png b.png --rendition a-s.png", 2, "one photo"),

@@ -13,7 +13,8 @@ mod summary;
 
 pub use collusion::WholeCollusionReport;
 pub use photos::{
-    MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoSigner, PhotoSigners, PhotoStatement,
+    MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoKind, PhotoList, PhotoSigner,
+    PhotoSigners, PhotoStatement,
 };
 pub use records::{Growth, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};

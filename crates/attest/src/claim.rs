@@ -99,6 +99,8 @@ impl Claim {
 
     /// Makes the file a photo that readers can find from a copy. The statement gets its PDQ hash, which reveals its outlines,
     /// so it can't be in a manifest. JPEG, PNG and WebP are decoded; any other picture needs a rendition in one of these.
+    ///
+    /// A [finding](Self::finding) still vouches for nothing: searches list its picture as one that you dispute.
     pub fn photo(self, photo: Photo) -> Self {
         Self { photo: Some(photo), ..self }
     }
@@ -129,8 +131,6 @@ impl Claim {
     fn check_photo(&self, photo: &Photo) -> Result<(), Failure> {
         let conflict = if self.has_manifest() {
             "a photo's hash is public and reveals its outlines, so a photo can't be private or in a manifest"
-        } else if self.nature() == Nature::Finding {
-            "a finding is not a photo: log it about any one size, and it reaches them all"
         } else if photo.prefix.is_some() && !self.with_names {
             "the address of a file has its name, so the names can't be left out"
         } else {
@@ -161,7 +161,7 @@ impl Claim {
     /// Returns true if the claim takes over the hash and renditions of an earlier photo statement.
     pub(crate) fn keeps_photo(&self) -> bool {
         match &self.photo {
-            Some(photo) => photo.is_bare(),
+            Some(photo) => photo.is_bare() && self.nature() != Nature::Finding,
             None => self.predicate.is_some() && self.nature() == Nature::Plain,
         }
     }

@@ -55,7 +55,7 @@ use super::mirror::Mirrors;
 const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 53] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 54] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -73,6 +73,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 53] {
         ("/api/v1/receipts/{leaf_hash}", get(attestations::receipt)),
         ("/api/v1/redactions", get(hidden::list)),
         ("/api/v1/photos", get(photos::rows)),
+        ("/api/v1/photos/findings", get(photos::findings)),
         ("/photos/signers", get(photos::signers)),
         ("/api/v1/council", get(council::history)),
         ("/api/v1/council/changes", post(council::change)),

@@ -1,4 +1,4 @@
-//! The lists of photos: a row for each photo statement, by signing key. Nodes decode no pictures.
+//! The lists of photos: a row for each statement with a picture's hash, by kind and signing key. Nodes decode no pictures.
 //!
 //! The lists follow from the log alone. A task reads each entry once, soon after it is stored, so an upgrade, a restore
 //! or a repair needs no step of its own.
@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{PHOTO_PAGE_ROWS, PhotoSigner, PhotoSigners};
+use jurat_api::internal::{PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
 use jurat_log::LOOKUP_RUN;
 use jurat_member::internal::standing_in;
 use jurat_photo::Row;
@@ -35,8 +35,10 @@ const STEP_BYTES: usize = 2 << 20;
 const READERS_STEPS: usize = 8;
 /// Maximum number of rotations that are followed to name a key's successors.
 const MAX_ROTATIONS: usize = 16;
-/// Maximum number of signers that are named. With the most successors, they still fit a reader's limit of 16 MiB.
+/// Maximum number of signers of photos that are named.
 const MAX_SIGNERS: usize = 10_000;
+/// Maximum number of signers of findings that are named. With the most successors, all signers still fit a reader's limit of 16 MiB.
+const MAX_FINDING_SIGNERS: usize = 2_000;
 
 /// The lists of one log.
 #[derive(Debug)]
@@ -187,13 +189,14 @@ impl PhotoLists {
     /// Returns the first rows of some keys, by index, from an entry on.
     pub(crate) fn page(
         &self,
+        kind: PhotoKind,
         keys: &BTreeSet<KeyBytes>,
         from: u64,
         is_served: impl Fn(u64) -> bool,
     ) -> Vec<Row> {
         let mut page = Vec::new();
         for run in self.read().runs.range(from / LOOKUP_RUN..).map(|(_, run)| run) {
-            let rows = keys.iter().flat_map(|key| run.rows_of(key));
+            let rows = keys.iter().flat_map(|key| run.rows_of(&kind.of(*key)));
             page.extend(rows.filter(|row| row.index() >= from && is_served(row.index())));
             if page.len() >= PHOTO_PAGE_ROWS {
                 break;
@@ -204,40 +207,35 @@ impl PhotoLists {
         page
     }
 
-    /// Returns the keys that have rows from an entry to the end of its run. Each comes after the index of its first one.
-    pub(crate) fn keys_from(&self, from: u64) -> Vec<(u64, KeyBytes)> {
-        let mut keys =
-            self.read().runs.get(&(from / LOOKUP_RUN)).map(|run| run.keys_from(from)).unwrap_or_default();
-        keys.sort_unstable();
-        keys
+    /// Returns the lists that have rows from an entry to the end of its run. Each comes after the index of its first one.
+    pub(crate) fn lists_from(&self, from: u64) -> Vec<(u64, PhotoList)> {
+        let mut lists =
+            self.read().runs.get(&(from / LOOKUP_RUN)).map(|run| run.lists_from(from)).unwrap_or_default();
+        lists.sort_unstable();
+        lists
     }
 
-    /// Returns a key's rows in one run.
-    pub(crate) fn rows_in(&self, run: u64, key: &KeyBytes) -> Vec<Row> {
-        self.read().runs.get(&run).map(|run| run.rows_of(key).to_vec()).unwrap_or_default()
+    /// Returns the index of the first finding that has a row.
+    pub(crate) fn first_finding(&self) -> Option<u64> {
+        let lists = self.read();
+        let starts = lists.runs.values().flat_map(|run| run.lists_from(0));
+        starts.filter(|(_, list)| list.kind == PhotoKind::Finding).map(|(first, _)| first).min()
+    }
+
+    /// Returns a list's rows in one run.
+    pub(crate) fn rows_in(&self, run: u64, list: &PhotoList) -> Vec<Row> {
+        self.read().runs.get(&run).map(|run| run.rows_of(list).to_vec()).unwrap_or_default()
     }
 
     /// Returns the enrolled attestors that have rows. Any other key can be searched only by pinning it.
     pub(crate) fn signers(&self) -> PhotoSigners {
         let lists = self.read();
-        let has_rows = |key: &KeyBytes| lists.runs.values().any(|run| !run.rows_of(key).is_empty());
-        let next = |key: &KeyBytes| lists.attestors.get(key)?.replaced_by;
-
-        // Strangers can enrol any number of keys, but can't push out those of the council or of earlier federations.
-        let mut attestors: Vec<_> = lists.attestors.iter().collect();
-        attestors
-            .sort_by_key(|(_, attestor)| (!lists.admitted.contains(&attestor.federation), attestor.enrolled));
-        let signers = attestors.into_iter().filter(|(key, _)| has_rows(key)).take(MAX_SIGNERS);
-        let signers = signers.map(|(key, attestor)| PhotoSigner {
-            key: key.to_string(),
-            federation: attestor.federation.clone(),
-            admitted: lists.admitted.contains(&attestor.federation),
-            successors: successors(attestor.replaced_by, next)
-                .take(MAX_ROTATIONS)
-                .map(|key| key.to_string())
-                .collect(),
-        });
-        PhotoSigners { log_size: lists.size, published: false, signers: signers.collect() }
+        PhotoSigners {
+            log_size: lists.size,
+            published: false,
+            signers: lists.signers(PhotoKind::Photo, MAX_SIGNERS),
+            finding_signers: Some(lists.signers(PhotoKind::Finding, MAX_FINDING_SIGNERS)),
+        }
     }
 
     fn read(&self) -> RwLockReadGuard<'_, Lists> {
@@ -250,6 +248,27 @@ impl PhotoLists {
 }
 
 impl Lists {
+    fn signers(&self, kind: PhotoKind, limit: usize) -> Vec<PhotoSigner> {
+        let has_rows = |key: &KeyBytes| self.runs.values().any(|run| !run.rows_of(&kind.of(*key)).is_empty());
+        let next = |key: &KeyBytes| self.attestors.get(key)?.replaced_by;
+
+        // Strangers can enrol any number of keys, but can't push out those of the council or of earlier federations.
+        let mut attestors: Vec<_> = self.attestors.iter().collect();
+        attestors
+            .sort_by_key(|(_, attestor)| (!self.admitted.contains(&attestor.federation), attestor.enrolled));
+        let signers = attestors.into_iter().filter(|(key, _)| has_rows(key)).take(limit);
+        let signers = signers.map(|(key, attestor)| PhotoSigner {
+            key: key.to_string(),
+            federation: attestor.federation.clone(),
+            admitted: self.admitted.contains(&attestor.federation),
+            successors: successors(attestor.replaced_by, next)
+                .take(MAX_ROTATIONS)
+                .map(|key| key.to_string())
+                .collect(),
+        });
+        signers.collect()
+    }
+
     /// Adds the next part of a run, after which the lists cover `size` entries.
     fn add(&mut self, number: u64, part: Run, size: u64) {
         for standing in part.standings().iter().filter_map(|entry| standing_in(entry)) {

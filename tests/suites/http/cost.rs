@@ -50,6 +50,7 @@ const ROUTES: &str = "\
     get /api/v1/receipts/{leaf_hash} 200 2
     get /api/v1/redactions 200 0
     get /api/v1/photos?key={key} 200 0
+    get /api/v1/photos/findings?key={key} 200 0
     get /photos/signers 200 0
     get /api/v1/council 200 0
     get /api/v1/registry 200 0

@@ -193,6 +193,8 @@ fn what_is_described_is_what_is_answered() {
         get("/api/v1/redactions", "/api/v1/redactions"),
         get("/api/v1/photos", &format!("/api/v1/photos?key={LEAF}")),
         get("/api/v1/photos", "/api/v1/photos?after=1"),
+        get("/api/v1/photos/findings", &format!("/api/v1/photos/findings?key={LEAF}")),
+        get("/api/v1/photos/findings", "/api/v1/photos/findings?after=1"),
         get("/photos/signers", "/photos/signers"),
         get("/status", "/status"),
         get("/verify.html", "/verify.html"),

@@ -15,6 +15,61 @@ pub const MAX_PHOTO_KEYS: usize = 64;
 /// Number of rows in a node's answer, unless it is the last one.
 pub const PHOTO_PAGE_ROWS: usize = 16_384;
 
+/// The meaning of a statement that has a picture's hash. Each kind has its own lists, so neither crowds out the other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PhotoKind {
+    /// The signer vouches for the picture.
+    Photo,
+    /// The signer disputes it.
+    Finding,
+}
+
+/// The name of the list that has one key's rows of one kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PhotoList {
+    /// The kind of its statements.
+    pub kind: PhotoKind,
+    /// Their signer.
+    pub key: KeyBytes,
+}
+
+impl PhotoKind {
+    /// Both kinds.
+    pub const ALL: [Self; 2] = [Self::Photo, Self::Finding];
+
+    /// Returns a key's list of this kind.
+    pub const fn of(self, key: KeyBytes) -> PhotoList {
+        PhotoList { kind: self, key }
+    }
+
+    /// Returns the path at which a node serves rows of this kind.
+    pub const fn route(self) -> &'static str {
+        match self {
+            Self::Photo => "api/v1/photos",
+            Self::Finding => "api/v1/photos/findings",
+        }
+    }
+}
+
+impl PhotoList {
+    /// Returns the path at which a published log numbers the runs that have rows.
+    pub fn runs_path(&self) -> String {
+        format!("{}/runs", self.folder())
+    }
+
+    /// Returns the path at which a published log has the rows of one run.
+    pub fn rows_path(&self, run: u64) -> String {
+        format!("{}/{run}", self.folder())
+    }
+
+    fn folder(&self) -> String {
+        match self.kind {
+            PhotoKind::Photo => format!("photos/{}", self.key),
+            PhotoKind::Finding => format!("photos/{}/findings", self.key),
+        }
+    }
+}
+
 /// A statement about one photo in all its sizes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PhotoStatement {
@@ -42,8 +97,14 @@ pub struct PhotoFile {
 }
 
 impl PhotoStatement {
-    /// Reads the payload of an attestation. Returns `None` for any other kind of statement.
+    /// Reads the payload of an attestation. Returns `None` for any other kind of statement, such as a finding.
     pub fn parse(payload: &[u8]) -> Option<Self> {
+        let (kind, photo) = Self::parse_any(payload)?;
+        (kind == PhotoKind::Photo).then_some(photo)
+    }
+
+    /// Like [`parse`](Self::parse), but also reads the picture in a finding.
+    pub fn parse_any(payload: &[u8]) -> Option<(PhotoKind, Self)> {
         #[derive(Deserialize)]
         #[expect(clippy::zero_sized_map_values, reason = "JSON has it as an object")]
         struct Fields {
@@ -54,23 +115,25 @@ impl PhotoStatement {
 
         let Fields { subject, predicate } = serde_json::from_slice(payload).ok()?;
         let (first, others) = subject.split_first()?;
-        if others.len() > MAX_RENDITIONS || predicate.contains_key("finding") {
+        if others.len() > MAX_RENDITIONS {
             return None;
         }
         // A PDQ hash is spelt like a digest.
         let pdq: Digest = first["annotations"]["pdq"].as_str()?.parse().ok()?;
         let original = PhotoFile::of(first)?;
         let renditions = others.iter().map(PhotoFile::of).collect::<Option<_>>()?;
-        Some(Self { pdq: *pdq.as_bytes(), size: original.size?, original, renditions })
+        let kind = if predicate.contains_key("finding") { PhotoKind::Finding } else { PhotoKind::Photo };
+        Some((kind, Self { pdq: *pdq.as_bytes(), size: original.size?, original, renditions }))
     }
 
-    /// Reads an entry of the log, with its signer's key. A text search rules out most entries without parsing them.
-    pub fn of_entry(entry: &[u8]) -> Option<(KeyBytes, Self)> {
+    /// Reads an entry of the log, and names its list. A text search rules out most entries without parsing them.
+    pub fn of_entry(entry: &[u8]) -> Option<(PhotoList, Self)> {
         let (key, payload) = key_and_payload(entry)?;
         if !str::from_utf8(payload).ok()?.contains("\"pdq\"") {
             return None;
         }
-        Some((KeyBytes(*key), Self::parse(payload)?))
+        let (kind, photo) = Self::parse_any(payload)?;
+        Some((kind.of(KeyBytes(*key)), photo))
     }
 
     /// Returns the original, and then its renditions.
@@ -110,9 +173,12 @@ pub struct PhotoSigners {
     pub published: bool,
     /// The attestors, retired ones included.
     pub signers: Vec<PhotoSigner>,
+    /// The attestors whose findings have a picture's hash. It is missing if the source keeps no lists of findings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub finding_signers: Option<Vec<PhotoSigner>>,
 }
 
-/// An enrolled attestor that has photos.
+/// An enrolled attestor that has a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhotoSigner {
     /// The key, as 64 hex digits.
@@ -129,14 +195,12 @@ impl PhotoSigners {
     /// The path of this list, at a node and in a published log.
     pub const PATH: &str = "photos/signers";
 
-    /// Returns the path at which a published log numbers the runs that have photos of a key.
-    pub fn runs_path(key: &KeyBytes) -> String {
-        format!("photos/{key}/runs")
-    }
-
-    /// Returns the path at which a published log has a key's rows in one run.
-    pub fn rows_path(key: &KeyBytes, run: u64) -> String {
-        format!("photos/{key}/{run}")
+    /// Returns the attestors that have lists of one kind, if the source keeps such lists.
+    pub fn of(&self, kind: PhotoKind) -> Option<&[PhotoSigner]> {
+        match kind {
+            PhotoKind::Photo => Some(&self.signers),
+            PhotoKind::Finding => self.finding_signers.as_deref(),
+        }
     }
 }
 

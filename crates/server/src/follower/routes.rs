@@ -68,6 +68,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/api/v1/receipts/{leaf_hash}", get(receipt))
         .route("/api/v1/redactions", get(hidden::list))
         .route("/api/v1/photos", get(photos::rows))
+        .route("/api/v1/photos/findings", get(photos::findings))
         .route("/photos/signers", get(photos::signers))
         .route("/api/v1/council", get(history))
         .route("/api/v1/operations", post(operations::submit))

@@ -70,7 +70,7 @@ impl Collector for HiddenMetrics {
             ),
             (
                 "listed_photos",
-                "Photo statements in the node's lists, withheld ones included",
+                "Photos and disputed pictures in the node's lists, withheld ones included",
                 photos.count() as u64,
             ),
             ("photo_list_lag", "Entries that the lists of photos don't cover yet", photos.lag()),

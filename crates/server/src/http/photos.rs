@@ -8,7 +8,7 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::MAX_PHOTO_KEYS;
+use jurat_api::internal::{MAX_PHOTO_KEYS, PhotoKind};
 use jurat_crypto::Digest;
 use jurat_http::{
     Problem,
@@ -19,6 +19,8 @@ use jurat_trust::KeyBytes;
 
 use super::{BRIEF, LogView, OCTETS};
 
+type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
+
 /// `GET /photos/signers`: the enrolled attestors that have photos.
 pub(crate) async fn signers(State(log): State<LogView>, reads: Reads) -> Result<Response, Problem> {
     let read = move || {
@@ -28,12 +30,25 @@ pub(crate) async fn signers(State(log): State<LogView>, reads: Reads) -> Result<
     reads.run(Lane::Page, read).await
 }
 
-/// `GET /api/v1/photos?key=&key=&after=`: the rows of these keys, by index.
+/// `GET /api/v1/photos?key=&key=&after=`: the rows of these keys' photos, by index.
 pub(crate) async fn rows(
     State(log): State<LogView>,
     reads: Reads,
-    query: Result<Query<Vec<(String, String)>>, QueryRejection>,
+    query: Fields,
 ) -> Result<Response, Problem> {
+    page(PhotoKind::Photo, log, reads, query).await
+}
+
+/// `GET /api/v1/photos/findings?key=&key=&after=`: the rows of the pictures that these keys dispute, by index.
+pub(crate) async fn findings(
+    State(log): State<LogView>,
+    reads: Reads,
+    query: Fields,
+) -> Result<Response, Problem> {
+    page(PhotoKind::Finding, log, reads, query).await
+}
+
+async fn page(kind: PhotoKind, log: LogView, reads: Reads, query: Fields) -> Result<Response, Problem> {
     let Query(fields) =
         query.map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))?;
     let (keys, after) = parse(&fields)?;
@@ -44,7 +59,7 @@ pub(crate) async fn rows(
         let withheld = log.withheld()?;
         let is_served = |index| LeafIndex::new(index).is_ok_and(|index| !withheld.0.contains_key(&index));
         let page: Vec<u8> =
-            log.photos.page(&keys, from, is_served).iter().flat_map(|row| row.to_bytes()).collect();
+            log.photos.page(kind, &keys, from, is_served).iter().flat_map(|row| row.to_bytes()).collect();
         Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], page).into_response())
     };
     reads.run(Lane::Page, read).await

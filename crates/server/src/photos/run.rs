@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::PhotoStatement;
+use jurat_api::internal::{PhotoKind, PhotoList, PhotoStatement};
 use jurat_codec::MAX_ENCODED;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Entry, LOOKUP_RUN, TreeSize};
@@ -18,25 +18,28 @@ use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use serde_json::Value;
 
-/// The layout of a run's file after its checksum: the rows of each key, and the entries of standing.
-type Stored = (Vec<([u8; 32], Vec<u8>)>, Vec<Vec<u8>>);
+/// The layout of a run's file after its checksum: the photos, the findings, and the entries of standing.
+/// A file with another layout is not decoded, so its entries are read again.
+type Stored = (StoredLists, StoredLists, Vec<Vec<u8>>);
+/// Keys with their rows.
+type StoredLists = Vec<([u8; 32], Vec<u8>)>;
 
 /// A run, or some of its entries.
 #[derive(Debug, Default)]
 pub(super) struct Run {
-    /// The rows of each key, by index.
-    rows: BTreeMap<KeyBytes, Vec<Row>>,
+    /// The rows of each list, by index.
+    rows: BTreeMap<PhotoList, Vec<Row>>,
     /// The entries that say whose a key is.
     standings: Vec<Vec<u8>>,
 }
 
-/// Returns the signer and the row of an entry, if it is a photo statement.
-pub(crate) fn row_of(index: u64, entry: &[u8]) -> Option<(KeyBytes, Row)> {
-    let (key, PhotoStatement { pdq, size: (width, height), .. }) = PhotoStatement::of_entry(entry)?;
+/// Returns the list and the row of an entry, if it has a picture's hash.
+pub(crate) fn row_of(index: u64, entry: &[u8]) -> Option<(PhotoList, Row)> {
+    let (list, PhotoStatement { pdq, size: (width, height), .. }) = PhotoStatement::of_entry(entry)?;
     if is_renamed_copy(entry) {
         return None;
     }
-    Some((key, Row::new(Hash::from_bytes(pdq), Shape::new(width, height)?, index)?))
+    Some((list, Row::new(Hash::from_bytes(pdq), Shape::new(width, height)?, index)?))
 }
 
 /// Returns true if a statement has signed another name than its envelope has. Anyone can log such copies, which would crowd
@@ -53,9 +56,9 @@ impl Run {
     pub(super) fn of_entries(first: u64, entries: &[Arc<[u8]>]) -> Self {
         let mut run = Self::default();
         for (index, entry) in (first..).zip(entries) {
-            if let Some((key, row)) = row_of(index, entry) {
+            if let Some((list, row)) = row_of(index, entry) {
                 // Most strangers have one photo, and a list would begin with room for four.
-                run.rows.entry(key).or_insert_with(|| Vec::with_capacity(1)).push(row);
+                run.rows.entry(list).or_insert_with(|| Vec::with_capacity(1)).push(row);
             } else if standing_in(entry).is_some() {
                 run.standings.push(entry.to_vec());
             }
@@ -64,8 +67,8 @@ impl Run {
     }
 
     pub(super) fn append(&mut self, later: Self) {
-        for (key, rows) in later.rows {
-            self.rows.entry(key).and_modify(|known| known.extend(&rows)).or_insert(rows);
+        for (list, rows) in later.rows {
+            self.rows.entry(list).and_modify(|known| known.extend(&rows)).or_insert(rows);
         }
         self.standings.extend(later.standings);
     }
@@ -84,14 +87,14 @@ impl Run {
         self.rows.values().map(Vec::len).sum()
     }
 
-    pub(super) fn rows_of(&self, key: &KeyBytes) -> &[Row] {
-        self.rows.get(key).map_or(&[], Vec::as_slice)
+    pub(super) fn rows_of(&self, list: &PhotoList) -> &[Row] {
+        self.rows.get(list).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns each key that has a row from an index on, after the index of its first such row.
-    pub(super) fn keys_from(&self, from: u64) -> Vec<(u64, KeyBytes)> {
+    /// Returns each list that has a row from an index on, after the index of its first such row.
+    pub(super) fn lists_from(&self, from: u64) -> Vec<(u64, PhotoList)> {
         let first = |rows: &[Row]| Some(rows.get(rows.partition_point(|row| row.index() < from))?.index());
-        self.rows.iter().filter_map(|(key, rows)| Some((first(rows)?, *key))).collect()
+        self.rows.iter().filter_map(|(list, rows)| Some((first(rows)?, *list))).collect()
     }
 
     pub(super) fn standings(&self) -> &[Vec<u8>] {
@@ -107,17 +110,28 @@ impl Run {
             return None;
         }
 
-        let (lists, standings): Stored = jurat_codec::decode(body).ok()?;
-        let rows =
-            lists.iter().map(|(key, list)| Some((KeyBytes(*key), Rows::parse(list).ok()?.iter().collect())));
-        Some(Self { rows: rows.collect::<Option<_>>()?, standings })
+        let (photos, findings, standings): Stored = jurat_codec::decode(body).ok()?;
+        let mut rows = BTreeMap::new();
+        for (kind, lists) in [(PhotoKind::Photo, photos), (PhotoKind::Finding, findings)] {
+            for (key, bytes) in lists {
+                rows.insert(kind.of(KeyBytes(key)), Rows::parse(&bytes).ok()?.iter().collect());
+            }
+        }
+        Some(Self { rows, standings })
     }
 
     /// Writes the file of a complete run. It is not synced: after a crash, its checksum decides.
     pub(super) fn save(&self, dir: &Path, number: u64, log: &LogReader) -> io::Result<()> {
         let bytes_of = |rows: &[Row]| rows.iter().flat_map(|row| row.to_bytes()).collect();
-        let lists = self.rows.iter().map(|(key, rows)| (key.0, bytes_of(rows))).collect();
-        let body = jurat_codec::encode::<Stored>(&(lists, self.standings.clone()));
+        let stored = |kind| {
+            let lists = self.rows.iter().filter(|(list, _)| list.kind == kind);
+            lists.map(|(list, rows)| (list.key.0, bytes_of(rows))).collect()
+        };
+        let body = jurat_codec::encode::<Stored>(&(
+            stored(PhotoKind::Photo),
+            stored(PhotoKind::Finding),
+            self.standings.clone(),
+        ));
 
         fs::create_dir_all(dir)?;
         fs::write(path(dir, number), [checksum(&body, number, log)?.as_bytes().as_slice(), &body].concat())

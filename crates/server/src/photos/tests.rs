@@ -20,6 +20,10 @@ fn photo(key: KeyBytes, number: u64) -> Vec<u8> {
     [&[1, 1, 1, b'n', 1][..], &key.0, &[0; 64], &[1, b't'], payload.as_bytes()].concat()
 }
 
+fn finding(key: KeyBytes, number: u64) -> Vec<u8> {
+    [photo(key, number).strip_suffix(b"}").unwrap(), br#","predicate":{"finding":"staged"}}"#].concat()
+}
+
 fn is_desks(index: u64) -> bool {
     index < PHOTO_PAGE_ROWS as u64 + 1 || index == SIZE - 1
 }
@@ -46,7 +50,7 @@ fn built(log: &LogStore, data: &Path) -> (Arc<PhotoLists>, usize) {
 
 fn indexes(lists: &PhotoLists, keys: &[KeyBytes], from: u64) -> Vec<u64> {
     lists
-        .page(&keys.iter().copied().collect(), from, |index| index != 7)
+        .page(PhotoKind::Photo, &keys.iter().copied().collect(), from, |index| index != 7)
         .iter()
         .map(|row| row.index())
         .collect()
@@ -58,6 +62,7 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
     let log = log_of(SIZE, |index| match index {
         _ if is_desks(index) => photo(DESK, index),
         20_000 => photo(STRANGER, index),
+        20_001 => finding(DESK, index),
         _ => index.to_be_bytes().into(),
     });
     let (lists, _) = built(&log, data.path());
@@ -66,10 +71,17 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
     let rest = PHOTO_PAGE_ROWS as u64 + 1;
     assert_eq!(indexes(&lists, &[DESK], rest), [SIZE - 1]);
     assert_eq!(indexes(&lists, &[DESK, STRANGER], rest), [20_000, SIZE - 1]);
-    assert_eq!(lists.keys_from(9), [(9, DESK), (20_000, STRANGER)]);
+    let starts = [
+        (9, PhotoKind::Photo.of(DESK)),
+        (20_000, PhotoKind::Photo.of(STRANGER)),
+        (20_001, PhotoKind::Finding.of(DESK)),
+    ];
+    assert_eq!(lists.lists_from(9), starts);
 
     let (restarted, steps) = built(&log, data.path());
     assert_eq!((indexes(&restarted, &[DESK], 0), steps), (first, 2));
+    assert_eq!(restarted.lists_from(9), starts);
+    assert_eq!(restarted.first_finding(), Some(20_001));
 
     let file = data.path().join("photos/0");
     let mut content = fs::read(&file).unwrap();

@@ -1,4 +1,4 @@
-//! The published lists of photos: a file for each key and run.
+//! The published lists of photos: a file for each kind, key and run.
 //!
 //! A file is merged with the one at the place, never just replaced, so nodes that share a place lose none of each other's
 //! rows. The list of signers is written last, and says how far the others reach.
@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::PhotoSigners;
+use jurat_api::internal::{PhotoKind, PhotoList, PhotoSigners};
 use jurat_log::{LOOKUP_RUN, LeafIndex, TreeSize, internal::Redaction};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
@@ -59,17 +59,21 @@ impl Source {
         let known = self.photos.there.take().filter(|_| shown > TreeSize::EMPTY);
         let there = known.map_or_else(|| read_signers(writer), Ok)?;
         let mut reached = there.log_size;
+        // A node that keeps no lists of findings may have published the rows so far.
+        if there.finding_signers.is_none() && end >= reached {
+            reached = reached.min(lists.first_finding().unwrap_or(reached));
+        }
         let mut room = LISTS_AT_ONCE;
         while reached < end && room > 0 {
             let run = reached / LOOKUP_RUN;
-            let mut keys = lists.keys_from(reached).into_iter().filter(|(first, _)| *first < end);
-            for (_, key) in keys.by_ref().take(room) {
-                let mut rows = lists.rows_in(run, &key);
+            let mut grown = lists.lists_from(reached).into_iter().filter(|(first, _)| *first < end);
+            for (_, list) in grown.by_ref().take(room) {
+                let mut rows = lists.rows_in(run, &list);
                 rows.retain(|row| row.index() < end);
-                self.merge_photos(writer, &key, run, &rows)?;
+                self.merge_photos(writer, &list, run, &rows)?;
                 room -= 1;
             }
-            reached = keys.next().map_or(end.min((run + 1) * LOOKUP_RUN), |(first, _)| first);
+            reached = grown.next().map_or(end.min((run + 1) * LOOKUP_RUN), |(first, _)| first);
         }
         self.photos.is_behind |= reached < end;
 
@@ -101,24 +105,26 @@ impl Source {
             }
             let entry = self.log.entry(index)?;
             let run = index.value() / LOOKUP_RUN;
-            if let Some((key, row)) = row_of(index.value(), &entry) {
-                lists.entry((key, run)).or_default().push(row);
+            if let Some((list, row)) = row_of(index.value(), &entry) {
+                lists.entry((list, run)).or_default().push(row);
             } else if let Some(erased) = Redaction::decode(&entry) {
-                lists.entry((KeyBytes(erased.tombstone.signer), run)).or_default();
+                for kind in PhotoKind::ALL {
+                    lists.entry((kind.of(KeyBytes(erased.tombstone.signer)), run)).or_default();
+                }
             }
         }
-        lists.iter().try_for_each(|((key, run), rows)| self.merge_photos(writer, key, *run, rows))
+        lists.iter().try_for_each(|((list, run), rows)| self.merge_photos(writer, list, *run, rows))
     }
 
     /// Adds rows to a list, and removes those that may not be published.
     fn merge_photos(
         &self,
         writer: &mut dyn Writer,
-        key: &KeyBytes,
+        list: &PhotoList,
         run: u64,
         added: &[Row],
     ) -> Result<(), PublishError> {
-        let path = PhotoSigners::rows_path(key, run);
+        let path = list.rows_path(run);
         let old = writer.page(&path)?.unwrap_or_default();
         let kept: Vec<Row> = Rows::parse(&old).map(|rows| rows.iter().collect()).unwrap_or_default();
 
@@ -135,7 +141,7 @@ impl Source {
             return Ok(());
         }
 
-        let path = PhotoSigners::runs_path(key);
+        let path = list.runs_path();
         let listed = writer.page(&path)?.unwrap_or_default();
         let mut runs: BTreeSet<u64> =
             String::from_utf8_lossy(&listed).lines().filter_map(|line| line.parse().ok()).collect();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoSigners};
+use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoKind, PhotoSigners};
 use jurat_log::{Checkpoint, LOOKUP_RUN, MAX_NOTE_BYTES, Note};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
@@ -92,12 +92,12 @@ impl Download<'_> {
     }
 
     fn files_of(&mut self, key: &KeyBytes) -> Result<(), Failure> {
-        let listed = self.get(&PhotoSigners::runs_path(key), MAX_FILE_BYTES)?.unwrap_or_default();
+        let listed = self.get(&PhotoKind::Photo.of(*key).runs_path(), MAX_FILE_BYTES)?.unwrap_or_default();
         let runs: Result<BTreeSet<u64>, _> =
             String::from_utf8_lossy(&listed).lines().map(str::parse).collect();
         let limit = usize::try_from(LOOKUP_RUN).map_or(MAX_FILE_BYTES, |rows| rows * Row::BYTES);
         for run in runs.map_err(nonsense)? {
-            let list = self.get(&PhotoSigners::rows_path(key, run), limit)?.unwrap_or_default();
+            let list = self.get(&PhotoKind::Photo.of(*key).rows_path(run), limit)?.unwrap_or_default();
             self.show(&list)?;
         }
         Ok(())
