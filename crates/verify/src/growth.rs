@@ -41,7 +41,7 @@ impl Lookup {
         let receipt =
             self.log.entry(first).ok().and_then(|entry| self.dated_receipt(&leaf_hash(&entry), anchor));
         let of_council = receipt.filter(|(checkpoint, _)| checkpoint.size().value() > first);
-        Some(of_council.map_or(latest, |(_, time)| time.min(latest)))
+        Some(of_council.map_or(latest, |(_, date)| date.time.min(latest)))
     }
 }
 

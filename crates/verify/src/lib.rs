@@ -8,6 +8,7 @@ mod account;
 mod advice;
 mod anchor;
 mod checksums;
+mod dated_by;
 mod failure;
 mod files;
 mod growth;
@@ -65,6 +66,7 @@ mod withdrawal;
 
 pub use account::{Account, Author, Retraction, Size};
 pub use anchor::Anchor;
+pub use dated_by::{DatedBy, WitnessDate};
 pub use failure::Failure;
 pub use log::Log;
 pub use matching::survey::{Selection, Survey};
@@ -95,6 +97,7 @@ pub mod internal {
         advice::Advice,
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
+        dated_by::dated_by,
         lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Node, by_attestor, describe_federation},
         nodes::Choice,
         replay::{Refusal, Replayed},

@@ -25,15 +25,15 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
     Attestation, Checkpoint, Entry, Note, ReadError, Receipt, TILE_WIDTH, UnixMillis, Verified,
-    internal::{CosignedTimes, Redaction},
-    verify_leaf,
+    internal::Redaction, verify_leaf,
 };
 use jurat_trust::FederationId;
 
 use crate::{
-    Anchor, Failure, Statement,
+    Anchor, DatedBy, Failure, Statement,
     advice::Advice,
     anchor::checkpoint,
+    dated_by::Date,
     replay::Replayed,
     search::Search,
     source::SharedSource,
@@ -52,6 +52,8 @@ pub(crate) use snapshot::Snapshot;
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
 const STALE_AFTER: Duration = Duration::from_hours(1);
+/// Time by which a fresh checkpoint may be dated ahead. It allows for a reader whose clock is set to another time zone.
+const MAX_AHEAD: Duration = Duration::from_hours(24);
 
 /// The entries of a bundle. A failure is kept too, so that it is not repeated for each of them.
 type Bundle = Result<Vec<Vec<u8>>, Failure>;
@@ -186,13 +188,18 @@ impl Lookup {
         self.as_of.map(|time| rfc3339_seconds(time.0 / 1000))
     }
 
-    /// Returns a warning if the checkpoint is so old that its source may be holding entries back.
+    /// Returns a warning if the checkpoint's date doesn't show that it is recent.
     pub fn staleness(&self, now: UnixMillis) -> Option<String> {
         let is_stale = is_stale(self.as_of?, now);
         let as_of = self.as_of().filter(|_| is_stale)?;
+        let fault = if self.as_of > Some(now) {
+            format!("may be stale: it is dated over a day ahead, at {as_of}")
+        } else {
+            format!("is stale: nothing after {as_of} is known")
+        };
         Some(format!(
-            "the checkpoint is stale: nothing after {as_of} is known, and this computer's clock says {}; check the \
-             clock, or try another node or a newer copy",
+            "the checkpoint {fault}, and this computer's clock says {}; check the clock, or try another node or a \
+             newer copy",
             rfc3339_seconds(now.0 / 1000)
         ))
     }
@@ -325,7 +332,7 @@ impl Lookup {
     }
 
     /// Returns the checkpoint of a node's receipt for an entry, with the time by which it proves the entry to be logged.
-    pub(crate) fn dated_receipt(&self, leaf: &Digest, anchor: &Anchor) -> Option<(Checkpoint, UnixMillis)> {
+    pub(crate) fn dated_receipt(&self, leaf: &Digest, anchor: &Anchor) -> Option<(Checkpoint, Date)> {
         let receipt = self.log.source.receipt(leaf).ok()??;
         let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
         if self.has_in_history(&checkpoint) != Ok(true) {
@@ -335,7 +342,7 @@ impl Lookup {
         // The reader's witnesses have cosigned the log that extends this checkpoint, so it needs none of its own.
         let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
         let verified = verify_leaf(receipt.as_bytes(), leaf, &policy).ok()?;
-        Some((checkpoint, CosignedTimes::of(&verified.endorsement, &policy)?.no_later_than))
+        Some((checkpoint, Date::of(&verified.endorsement, &policy)?))
     }
 }
 
@@ -400,9 +407,15 @@ impl Answers for Lookup {
         Self::erased_by(self, receipt)
     }
 
-    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis> {
+    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<Date> {
         let leaf = Entry::Attestation(statement.attestation.clone()).leaf_hash();
-        Some(self.dated_receipt(&leaf, anchor)?.1)
+        let (_, mut date) = self.dated_receipt(&leaf, anchor)?;
+        if anchor.witness_policy().is_some() {
+            // A node's receipt has no witnesses. They vouch for the entry only since they cosigned the whole log.
+            let (endorsement, times) = anchor.endorse(&self.log.note).ok()?;
+            date.by.witnesses = DatedBy::of(&endorsement, times).witnesses;
+        }
+        Some(date)
     }
 
     fn council_since(&self, anchor: &Anchor) -> Option<UnixMillis> {
@@ -410,9 +423,11 @@ impl Answers for Lookup {
     }
 }
 
-/// Returns true if a checkpoint is so old that its source may be holding entries back.
+/// Returns true if a checkpoint is so old that its source may be holding entries back. One that is dated far ahead
+/// may be of any age.
 pub(crate) fn is_stale(as_of: UnixMillis, now: UnixMillis) -> bool {
     Duration::from_millis(now.0.saturating_sub(as_of.0)) > STALE_AFTER
+        || Duration::from_millis(as_of.0.saturating_sub(now.0)) > MAX_AHEAD
 }
 
 fn no_attestation(index: u64) -> Failure {

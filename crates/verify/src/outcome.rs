@@ -46,7 +46,7 @@ pub enum Doubt {
     VoidedFinding,
     /// Their last word about the file was erased.
     Erased,
-    /// The source's answer is undated, or over an hour old.
+    /// The source's answer is undated, over an hour old, or dated over a day ahead.
     Stale,
     /// Nothing proves whose a key is, or that it was not reported stolen.
     KeyUnproven,

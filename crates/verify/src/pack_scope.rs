@@ -5,7 +5,7 @@ use std::fmt;
 use jurat_api::internal::{RedactedEntry, counts};
 use serde::Serialize;
 
-use crate::{Failure, manifest::NOT_DISCOVERED, names};
+use crate::{DatedBy, Failure, manifest::NOT_DISCOVERED, names};
 
 /// Width of the column of labels, in characters.
 pub(crate) const LABEL_WIDTH: usize = 13;
@@ -24,6 +24,8 @@ pub struct PackScope {
     pub log_size: u64,
     /// The time at which the log had this size.
     pub as_of: Option<String>,
+    /// Those who vouch for that time.
+    pub dated_by: DatedBy,
     /// True if the pack has the records of its keys. Without them, it can't show a theft, or who is in a federation.
     pub has_keys: bool,
     /// The erased and withheld entries, if there are any. A withheld one makes the pack incomplete.
@@ -62,6 +64,9 @@ impl fmt::Display for PackScope {
         let extent = if self.is_complete() { "complete" } else { "INCOMPLETE" };
         let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
         write(extent, &format!("{as_of}when {} had {}", self.origin, counts::entries(self.log_size)))?;
+        for (label, value) in self.dated_by.lines() {
+            write(label, &value)?;
+        }
         if !self.has_keys {
             write("NOT SHOWN", "whether a key was stolen, or whose it is: the pack has no records of keys")?;
         }

@@ -14,10 +14,11 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::{
-    Doubt, Outcome, PackScope, Question, Statement,
+    DatedBy, Doubt, Outcome, PackScope, Question, Statement,
     account::json::AccountShown,
     anchor::Rule,
     assessment::Holds,
+    dated_by::dated_by,
     lookup::AttestorKey,
     manifest::ManifestReport,
     names,
@@ -77,6 +78,8 @@ pub struct Report {
     pub batch_time: Option<String>,
     /// The [time](formats.md#times) by which the entry was logged, or null.
     pub no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    pub dated_by: DatedBy,
     /// The witnesses with valid cosignatures, by their names in the policy.
     pub cosigners: Vec<String>,
     /// Only with `--council`: the epoch whose members had to sign.
@@ -204,6 +207,7 @@ impl Report {
             subject_name: signed_name.map(Into::into),
             renamed: signed_name.is_some_and(|name| is_renamed(name, file)),
             no_later_than: no_later_than(&verified.endorsement, policy),
+            dated_by: dated_by(&verified.endorsement, policy),
             index: Some(verified.index.value()),
             log_size: Some(checkpoint.size().value()),
             origin: Some(checkpoint.origin().to_string()),
@@ -269,6 +273,7 @@ impl Report {
             subject_name: None,
             renamed: false,
             no_later_than: None,
+            dated_by: DatedBy::default(),
             withdrawal: None,
             erased_by: None,
             predicate_type: None,

@@ -20,7 +20,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, UnixMillis};
 
 use crate::{
-    Account, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
+    Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
     growth::{BEFORE_COUNCIL, Early},
@@ -48,6 +48,7 @@ pub struct Verdict {
     /// True if the answers are those of the file's pack.
     is_by_pack: bool,
     as_of: Option<UnixMillis>,
+    answer_dated_by: DatedBy,
     /// The backers of the deciding statement, if it dates from before a solo log grew and has no receipt at hand.
     early: Option<Early>,
 }
@@ -72,6 +73,8 @@ struct Asked<'a> {
     way: Way,
     /// The reason why the answers may be out of date.
     staleness: Option<&'a str>,
+    /// Those who vouch for the time of the answers.
+    dated_by: &'a DatedBy,
 }
 
 /// The way in which a log is asked.
@@ -117,7 +120,14 @@ impl Verifier {
 
     fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
-        let lookup = lookup.and_then(|lookup| self.check_source(lookup, &verdict.case).map(|()| lookup));
+        let mut dated_by = DatedBy::default();
+        let lookup = lookup.and_then(|lookup| {
+            // The log may have been opened for a reader who relies on another council.
+            let (endorsement, times) = self.anchor.endorse(&lookup.log.note)?;
+            Self::check_source(lookup, &verdict.case)?;
+            dated_by = DatedBy::of(&endorsement, times);
+            Ok(lookup)
+        });
         let staleness = lookup.as_ref().ok().and_then(|lookup| match lookup.as_of {
             _ if self.anchor.sole_operator(&lookup.log.checkpoint).is_some() => Some(BEFORE_COUNCIL.into()),
             Some(_) => lookup.staleness(unix_millis(now)),
@@ -127,6 +137,7 @@ impl Verifier {
             answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),
             way: if log.is_replay { Way::Replay } else { Way::Node },
             staleness: staleness.as_deref(),
+            dated_by: &dated_by,
         };
 
         let is_bad_news =
@@ -142,10 +153,7 @@ impl Verifier {
     }
 
     /// Refuses a log that can't speak about a case.
-    fn check_source(&self, lookup: &Lookup, case: &Case) -> Result<(), Failure> {
-        // The log may have been opened for a reader who relies on another council.
-        self.anchor.endorse(&lookup.log.note)?;
-
+    fn check_source(lookup: &Lookup, case: &Case) -> Result<(), Failure> {
         let Some(pack) = &case.pack else { return Ok(()) };
         if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
             return Err(Failure::Unreachable(format!(
@@ -189,6 +197,7 @@ impl Verifier {
         assessments: Vec<Assessment>,
         unread_manifests: Vec<Digest>,
         pack: &dyn Answers,
+        dated_by: &DatedBy,
     ) -> Verdict {
         let checkpoint = Some(pack.checkpoint().clone());
         let case = Case {
@@ -199,7 +208,7 @@ impl Verifier {
             pack: checkpoint,
             unread_manifests,
         };
-        case.judge(Some(Asked { answers: Ok(pack), way: Way::Pack, staleness: None }))
+        case.judge(Some(Asked { answers: Ok(pack), way: Way::Pack, staleness: None, dated_by }))
     }
 }
 
@@ -245,6 +254,7 @@ impl Case {
             log_asked: asked.is_some() && !is_by_pack,
             is_by_pack,
             as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
+            answer_dated_by: asked.map(|asked| asked.dated_by.clone()).unwrap_or_default(),
         }
     }
 
@@ -339,6 +349,11 @@ impl Verdict {
     /// The time up to which the log is known, if the log or a pack has proven one.
     pub fn as_of(&self) -> Option<SystemTime> {
         self.as_of.and_then(system_time)
+    }
+
+    /// Those who vouch for [`as_of`](Self::as_of).
+    pub const fn answer_dated_by(&self) -> &DatedBy {
+        &self.answer_dated_by
     }
 }
 

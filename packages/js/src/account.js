@@ -32,6 +32,7 @@ export const saidIn = ({ index, claim: { verdict } }) => ({
   index,
   attestor: String(verdict.attestor),
   no_later_than: verdict.no_later_than,
+  dated_by: verdict.dated_by,
   ...wordsIn(verdict),
 });
 
@@ -106,7 +107,9 @@ function firstLogged(own) {
   const timeOf = ({ claim }) => Date.parse(claim.verdict.no_later_than ?? "") || Number.MAX_VALUE;
   const shown = own.filter((one) => stands(one) || one.withdrawn !== "no");
   const [first] = shown.sort((one, other) => timeOf(one) - timeOf(other));
-  return first ? { index: first.index, no_later_than: first.claim.verdict.no_later_than } : null;
+  if (!first) return null;
+  const { no_later_than, dated_by } = first.claim.verdict;
+  return { index: first.index, no_later_than, dated_by };
 }
 
 /** @param {Known[]} own @returns {api.Retraction[]} */

@@ -6,7 +6,7 @@ import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory, soleO
 import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
 import { parseSaved } from "./saved.js";
-import { formatMilliseconds, formatSeconds, provenTimes } from "./time.js";
+import { datedBy, formatMilliseconds, formatSeconds, provenTimes } from "./time.js";
 import { Witnesses } from "./witnesses.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
@@ -152,17 +152,20 @@ function endorse(note, { origin, size, batch }, policy, hint = "", required = nu
 
   const isAgreed = membersAgree(policy, origin, logs, cosigned);
   const lines = Array.from(cosigned, ([{ label }, time]) => ({ name: label, time }));
-  for (const [{ name, text }, time] of required?.check(note, origin) ?? []) {
+  const witnessed = required?.check(note, origin) ?? [];
+  for (const [{ name, text }, time] of witnessed) {
     if (!policy.witnesses.some((member) => member.text === text)) lines.push({ name, time });
   }
+  const times = provenTimes(policy, origin, [...cosigned], isAgreed);
   const fields = {
     origin,
     log_size: Number(size),
     batch_time: batch && isAgreed ? formatMilliseconds(batch.time) : null,
+    dated_by: datedBy(origin, [...cosigned, ...witnessed], times.noLaterThan !== null),
     cosigners: lines.map(({ name }) => name),
     cosignatures: lines.map(({ name, time }) => ({ name, time: time ? formatSeconds(time) : null })),
   };
-  return { fields, isAgreed, ...provenTimes(policy, origin, [...cosigned], isAgreed) };
+  return { fields, isAgreed, ...times };
 }
 
 /** @param {string} check @returns {(key: { text: string }) => Failure} */

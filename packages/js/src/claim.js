@@ -11,6 +11,7 @@ import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";
 import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, ownSubjects, parseManifest, unedited } from "./manifest.js";
 import { natureOf } from "./nature.js";
+import { parseNote } from "./note.js";
 import { QUESTIONS } from "./outcome.js";
 import { readReceipt } from "./receipt.js";
 import { leafHash, parseAttestation, signedMessage, withdrawalSubject } from "./statement.js";
@@ -109,8 +110,14 @@ export async function checkLogged(lookup, search, entry, options) {
   // The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
   const council = lookup.anchor.requiring(null);
   /** @param {string} receipt */
-  const check = async (receipt) =>
-    withType(await checkReceipt({ sha256: search.sha256 }, receipt, council, options), options);
+  async function check(receipt) {
+    const claim = await checkReceipt({ sha256: search.sha256 }, receipt, council, options);
+    if (lookup.anchor.required) {
+      const { fields } = lookup.anchor.ruleFor(search.checkpoint)(parseNote(search.note));
+      claim.verdict.dated_by.witnesses = fields.dated_by.witnesses;
+    }
+    return withType(claim, options);
+  }
   try {
     const claim = search.proof && (await check(await lookup.receipt(entry)));
     if (claim && claim.signed.index === Number(entry.index)) return claim;
@@ -162,6 +169,7 @@ export const refused = (error) => ({
   log_size: null,
   batch_time: null,
   no_later_than: null,
+  dated_by: { operator: null, witnesses: [] },
   cosigners: [],
 });
 

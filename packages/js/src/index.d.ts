@@ -104,11 +104,20 @@ export interface Author {
   sizes: Size[];
 }
 
+/** Those who vouch for a date. Show it wherever you show the date. */
+export interface DatedBy {
+  /** The operator who alone gives the date, and could have chosen any; `null` for a council's date, or without a date. */
+  operator: string | null;
+  /** The outside witnesses that you demand, by their keys' names, each with its own date if it gives one. */
+  witnesses: { name: string; time: string | null }[];
+}
+
 export interface Logged {
   /** The entry at which the statement was first logged. */
   index: number;
   /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
   no_later_than: string | null;
+  dated_by: DatedBy;
 }
 
 /** The words of one statement, with their own date and signer. */
@@ -177,6 +186,7 @@ interface Result extends Judgement {
   renamed: boolean;
   /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
   no_later_than: string | null;
+  dated_by: DatedBy;
   /** The epoch whose members signed, if the anchor is a history. */
   epoch?: number;
   network?: string;
@@ -476,6 +486,7 @@ export interface Statement {
   predicate: Predicate;
   /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
   no_later_than: string | null;
+  dated_by: DatedBy;
   /** What else became of the file: earlier words, withdrawals and other authors. */
   account: Account;
   /** The verdict on its receipt, which also says what the log was asked. */

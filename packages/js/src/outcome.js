@@ -27,6 +27,8 @@
 export const QUESTIONS = ["findings", "withdrawals", "keys"];
 
 const STALE_MS = 60 * 60 * 1000;
+/** This allows for a reader whose clock is set to another time zone. */
+const MAX_AHEAD_MS = 24 * 60 * 60 * 1000;
 
 /** The gravest comes first. @type {Record<Doubt, string>} */
 const DOUBTS = {
@@ -34,7 +36,7 @@ const DOUBTS = {
   incomplete: "a statement or a withdrawal may be missing",
   "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
   erased: "a trusted key's last statement was erased",
-  stale: "the log's answer is over an hour old, or this device's clock is ahead",
+  stale: "the log's answer is over an hour old or dated over a day ahead, or this device's clock is wrong",
   "key-unproven": "the standing of the signer's key is not proven",
 };
 
@@ -48,8 +50,11 @@ const REASONS = {
   "unknown-signer": "the evidence holds, but it is not a statement that you trust",
 };
 
-/** An answer without a time may be of any age. @param {string | null} time @param {number} now */
-export const isStale = (time, now) => !(now - Date.parse(time ?? "") <= STALE_MS);
+/** An answer without a time, or dated far ahead, may be of any age. @param {string | null} time @param {number} now */
+export function isStale(time, now) {
+  const age = now - Date.parse(time ?? "");
+  return !(age >= -MAX_AHEAD_MS && age <= STALE_MS);
+}
 
 /** @param {Statement} statement */
 export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;

@@ -38,3 +38,20 @@ export function provenTimes(policy, origin, lines, isAgreed) {
   // A cosignature's time is rounded down to the second.
   return { noLaterThan: format(times[faulty] + 1n), asOf: format(times[times.length - 1 - faulty]) };
 }
+
+/**
+ * Says whose word a checkpoint's times are.
+ * @param {string} origin
+ * @param {[Witness, bigint][]} lines all verified cosignatures
+ * @param {boolean} isDated whether they prove a time
+ * @returns {import("./index.js").DatedBy}
+ */
+export function datedBy(origin, lines, isDated) {
+  const members = new Set(lines.filter(([key, time]) => time > 0n && isMemberOf(origin, key)).map(([key]) => key.name));
+  const outside = lines.filter(([key]) => !isMemberOf(origin, key));
+  return {
+    // A council's date takes the clocks of at least two members.
+    operator: isDated && members.size === 1 ? [...members][0].slice(origin.length + 1) : null,
+    witnesses: outside.map(([{ name }, time]) => ({ name, time: time ? formatSeconds(time) : null })),
+  };
+}

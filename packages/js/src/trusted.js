@@ -77,10 +77,10 @@ async function ruleOn(file, evidence, anchor, options) {
 
 /** With a manifest, the signer's words are in it, and not in the logged entry. @param {api.Valid} verdict */
 function statementIn(verdict) {
-  const { attestor, no_later_than, manifest } = verdict;
+  const { attestor, no_later_than, dated_by, manifest } = verdict;
   const { predicate_type, predicate } = manifest ?? verdict;
   const name = manifest ? manifest.name : verdict.subject_name;
   const caption = textOf(fieldsOf(predicate).caption) || null;
   const account = /** @type {api.Account} */ (verdict.account);
-  return { attestor, name, caption, predicate_type, predicate, no_later_than, account, verdict };
+  return { attestor, name, caption, predicate_type, predicate, no_later_than, dated_by, account, verdict };
 }

@@ -18,7 +18,7 @@ import { Log, skip } from "./log.js";
 
 const sample = (name) => JSON.parse(readFileSync(new URL(`../../receipts/${name}.json`, import.meta.url)));
 const { history, receipts } = sample("changed-council");
-const { parts, lines, policies } = sample("witnessed");
+const { parts, lines, date, policies } = sample("witnessed");
 const whole = readAnchor(JSON.stringify(history));
 
 for (const { name, text, expected } of policies) {
@@ -35,6 +35,8 @@ for (const { name, text, expected } of policies) {
       assert.equal(without.failed, expected === "adds nothing" ? plain.failed : "quorum");
       assert.equal(cosigned.valid, expected !== "is never met");
       if (cosigned.valid) assert.equal(cosigned.no_later_than, plain.no_later_than);
+      assert.deepEqual(plain.dated_by, { operator: null, witnesses: [] });
+      if (expected === "needs the witness") assert.deepEqual(cosigned.dated_by.witnesses, [date]);
     }
   });
 }
@@ -63,6 +65,8 @@ test("a witnessed log of one member proves times and absence", { skip }, async (
 
   const found = await find("deed", log.url, anchor);
   assert.equal(found.attestations[0].verdict.no_later_than, verdict.no_later_than);
+  const { operator, witnesses } = found.attestations[0].verdict.dated_by;
+  assert.deepEqual([operator, witnesses.map(({ name }) => name)], [verdict.cosigners[0], ["log.example/ben/ben"]]);
   const { proof } = await find("draft", log.url, anchor);
   assert.equal((await verifyProof("draft", proof, anchor)).absent, true);
   assert.equal((await verifyProof("draft", proof, policy)).failed, "policy");

@@ -3,7 +3,7 @@
 import { fingerprint } from "jurat";
 import { stands } from "../../js/src/outcome.js";
 import { details, element, hint, isolated, localTime, longList, prose, span } from "./dom.js";
-import { soleOperator } from "./explain.js";
+import { backers } from "./explain.js";
 import { baseName } from "./files.js";
 import { listOf, say } from "./language.js";
 import { federationName, signerOf } from "./signer.js";
@@ -40,7 +40,7 @@ function styledWords(verdict, title, style) {
 export function datedWords(verdict, title, style) {
   const shown = styledWords(verdict, title, style);
   const time = verdict.no_later_than;
-  if (time) shown?.append(hint(say("time.recorded", { time: localTime(time) })));
+  if (time) shown?.append(hint(say("time.recorded", { time: localTime(time) })), ...backers(verdict));
   return shown;
 }
 
@@ -164,7 +164,7 @@ export class AccountView {
       "div",
       { className: "first" },
       date,
-      first.index !== leading?.index && soleOperator(this.verdictOf(first)),
+      ...(first.index === leading?.index ? [] : backers(this.verdictOf(first))),
     );
   }
 
@@ -180,7 +180,9 @@ export class AccountView {
     const verdict = this.verdictOf(said);
     const name = nameOf(verdict);
     const time = said.no_later_than && localTime(said.no_later_than);
-    return showStatement(statementOf(verdict), say(time ? "words.dated" : "verdict.signed", { name, time }));
+    const shown = showStatement(statementOf(verdict), say(time ? "words.dated" : "verdict.signed", { name, time }));
+    shown?.append(...backers(verdict));
+    return shown;
   }
 
   /** @param {Said} said */

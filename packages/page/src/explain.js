@@ -71,8 +71,8 @@ export const card = ({ tone, title, advice, notes = [] }, ...children) =>
 /** The time up to which a proof holds. A node could replay an old one. @param {string | null} time */
 export function asOf(time) {
   if (time === null) return say("asOf.unknown");
-  const isOld = isStale(time, Date.now());
-  return sentences(say("asOf.time", { time: localTime(time) }), isOld && stressed("asOf.old"));
+  const doubt = Date.parse(time) < Date.now() ? "asOf.old" : "asOf.ahead";
+  return sentences(say("asOf.time", { time: localTime(time) }), isStale(time, Date.now()) && stressed(doubt));
 }
 
 /** @param {Claim} claim @param {Headline} headline @param {string} path @param {Context} context */
@@ -110,11 +110,25 @@ function differences(manifest) {
 }
 
 /** Says who vouches for a receipt from before a solo log grew. @param {Valid} verdict */
-export function soleOperator({ sole_operator: name, council_since: since }) {
+function soleOperator({ sole_operator: name, council_since: since }) {
   if (!name) return undefined;
   const operator = named(name);
   if (!since) return notice(say("time.soleOperator", { operator }));
   return hint(say("time.councilSince", { operator, time: localTime(since) }));
+}
+
+/** Says who vouches for one statement's date, beyond the log's present keepers. @param {Valid} verdict */
+export function backers(verdict) {
+  const witnesses = verdict.dated_by.witnesses.map(({ name, time }) =>
+    hint(say(time ? "time.witnessed" : "time.witnessUndated", { name: named(name), time: time && localTime(time) })),
+  );
+  return [soleOperator(verdict) ?? [], witnesses].flat();
+}
+
+/** Says whose word the dates on a statement's card are. @param {Valid} verdict */
+export function whoseDates(verdict) {
+  const operator = !verdict.council_since && verdict.dated_by.operator;
+  return [operator && hint(say("time.alone", { operator: named(operator) })), ...backers(verdict)];
 }
 
 /** @param {Valid} verdict @returns {Key} */
@@ -146,7 +160,7 @@ function confirmation(verdict, path, sha256, { reported, photo, story, tools }) 
     date,
     fate,
     revocation(verdict, signer),
-    soleOperator(verdict),
+    ...whoseDates(verdict),
     outsideTerm(signer),
     words,
     rest,

@@ -53,6 +53,7 @@ async function search() {
   await reader.locator("#document").setInputFiles(council.path("harbour-300.png"));
   await press(reader, "Search for similar photos");
   await reader.locator(".resemblance .summary").waitFor();
+  assert.match(await reader.locator(".match").innerText(), /One keeper alone, .+, gives the log's dates/);
   return reader.locator(".match").innerText();
 }
 

@@ -204,7 +204,7 @@ test("a large file is read in pieces, with progress", async () => {
 
 test("a history and a policy with a witness count together, brought along or built in", async () => {
   const council = JSON.parse(read("../../receipts/changed-council.json"));
-  const { parts, lines, policies: samples } = JSON.parse(read("../../receipts/witnessed.json"));
+  const { parts, lines, date, policies: samples } = JSON.parse(read("../../receipts/witnessed.json"));
   const history = JSON.stringify(council.history);
   const witnesses = samples[0].text.replace(/\{\w+\}/g, (part) => parts[part]);
   const settings = Buffer.from(JSON.stringify({ history, witnesses })).toString("base64");
@@ -229,5 +229,8 @@ test("a history and a policy with a witness count together, brought along or bui
       ["late.txt.jurat", council.receipts[file] + lines[file]],
     ]);
     await page.getByText("is unchanged since").waitFor();
+    const witnessed = page.getByText(`The outside witness ${date.name}`).locator("time");
+    assert.equal(await witnessed.getAttribute("datetime"), date.time);
+    assert.equal(await page.getByText("One keeper alone").count(), 0);
   }
 });

@@ -36,6 +36,9 @@ class Witnesses(unittest.TestCase):
                     self.assertEqual(cosigned.valid, sample["expected"] != "is never met")
                     if cosigned.valid:
                         self.assertEqual(cosigned.no_later_than, plain.no_later_than)
+                    self.assertEqual(plain.dated_by, jurat.DatedBy())
+                    if sample["expected"] == "needs the witness":
+                        self.assertEqual(cosigned.dated_by.witnesses, (jurat.WitnessDate(**WITNESSED["date"]),))
 
     @unittest.skipUnless("JURAT_BIN" in os.environ or "JURAT_NO_SKIPPING" in os.environ, "JURAT_BIN names no program")
     def test_a_witnessed_log_of_one_member_proves_times_and_absence(self):
@@ -62,6 +65,9 @@ class Witnesses(unittest.TestCase):
 
         found = jurat.find(b"deed", log.url, anchor)
         self.assertEqual(found.attestations[0].verdict.no_later_than, attested.verdict.no_later_than)
+        dated_by = found.attestations[0].verdict.dated_by
+        self.assertEqual(dated_by.operator, attested.verdict.cosigners[0])
+        self.assertEqual([witness.name for witness in dated_by.witnesses], ["log.example/ben/ben"])
         proof = jurat.find(b"draft", log.url, anchor).proof
         self.assertTrue(jurat.verify_proof(b"draft", proof, anchor).absent)
         self.assertEqual(jurat.verify_proof(b"draft", proof, policy).failed, "policy")

@@ -19,6 +19,10 @@ type Bag = BTreeMap<String, Vec<u8>>;
 
 fn pack(solo: &Solo, files: &str, out: &str) -> Bag {
     solo.run(&format!("pack {files} --node {{node}} -o {out}")).success();
+    unzip(solo, out)
+}
+
+pub(super) fn unzip(solo: &Solo, out: &str) -> Bag {
     let mut zip = ZipArchive::new(File::open(solo.path().join(out)).unwrap()).unwrap();
     let mut bag = Bag::new();
     for place in 0..zip.len() {

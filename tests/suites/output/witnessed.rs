@@ -4,7 +4,7 @@ use jurat_tests::{Finished, Node, Ports, finish, until_true};
 use jurat_verify::{Anchor, Digest, Outcome, Verifier};
 use serde_json::Value;
 
-use super::{Solo, assert_says};
+use super::{Solo, assert_says, packs::unzip};
 
 /// The JavaScript and Python packages play the same policies.
 #[test]
@@ -37,6 +37,30 @@ fn a_policy_adds_its_witnesses_in_every_epoch_or_is_refused() {
             assert_eq!(holds(&anchor, &(receipt + &text(line))), expected != "is never met", "{sample}");
         }
     }
+}
+
+/// Checks each place in which a reader who demands the witness gets the date of `report.txt`.
+fn assert_dates_name_their_backers(solo: &Solo, run: &dyn Fn(&str) -> Finished) {
+    const ALONE: &str = "dated by     one operator alone, node-1";
+    const WITNESS: &str = "ben.example/log/node-1";
+
+    let offline = run("verify report.txt --json").success().json();
+    assert_eq!(offline["dated_by"]["operator"], "node-1");
+    assert_eq!(offline["sole_operator"], Value::Null, "the log has not grown");
+    let time = offline["dated_by"]["witnesses"][0]["time"].as_str().unwrap();
+    assert_says(&run("verify report.txt"), 0, &format!("{ALONE}\n  witnessed    at {time} by {WITNESS}"));
+
+    // A file without a receipt gets its date from the node, whose receipts have no witnesses.
+    solo.write("bare/report.txt", solo.read("report.txt"));
+    let online = run("verify bare/report.txt --online --json").json();
+    assert_eq!(online["outcome"], "trusted");
+    let dated_by = &online["account"]["authors"][0]["first_logged"]["dated_by"];
+    assert_eq!([&dated_by["operator"], &dated_by["witnesses"][0]["name"]], ["node-1", WITNESS]);
+
+    let both = format!("{ALONE}\n  witnessed    at 2");
+    assert_says(&run("verify ana.pub --proof absent.proof --absent"), 0, &both);
+    let summary = String::from_utf8(unzip(solo, "witnessed.zip")["data/SUMMARY.txt"].clone()).unwrap();
+    assert_eq!(summary.matches(&both).count(), 2, "the pack's date and the statement's: {summary}");
 }
 
 #[test]
@@ -115,6 +139,7 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
     ] {
         remembering(line).success();
     }
+    assert_dates_name_their_backers(&solo, &remembering);
     assert_says(&remembering("verify both.policy"), 1, "your witnesses");
     assert_says(
         &solo.run("verify ana.pub --proof absent.proof --absent --policy both.policy"),

@@ -131,7 +131,7 @@ impl Run {
     fn source(&self) -> Option<(Recording, u64)> {
         let source = Recording(self.row["source"].as_str().or(self.is_replay.then_some("node"))?);
         let time = source.inherited(|source| &source["time"]).as_u64().unwrap();
-        Some((source, time + self.row["age"].as_u64().unwrap_or(60)))
+        Some((source, time.saturating_add_signed(self.row["age"].as_i64().unwrap_or(60))))
     }
 }
 

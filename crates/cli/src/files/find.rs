@@ -5,6 +5,7 @@ mod similar;
 
 use std::{
     ffi::{OsStr, OsString},
+    io::IsTerminal as _,
     path::{Path, PathBuf},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
@@ -183,6 +184,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain(&format!("the list stops at the oldest {count}; raise --limit for more"));
     }
     if count > 0 {
+        if node.is_some() && std::io::stdout().is_terminal() {
+            output.complain("these times are one node's word; 'jurat verify' says who vouches for a date");
+        }
         return Ok(());
     }
     if has_gap {

@@ -4,7 +4,7 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 
 use super::{Account, Author, Retraction, Size};
-use crate::Statement;
+use crate::{DatedBy, Statement};
 
 /// All that became of a file.
 #[derive(Debug, Clone, Serialize)]
@@ -45,6 +45,8 @@ struct FirstLogged {
     index: u64,
     /// The time by which it was logged, or null.
     no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    dated_by: DatedBy,
 }
 
 /// A statement's words, with their own date and signer.
@@ -56,6 +58,8 @@ struct WordsShown {
     attestor: String,
     /// The time by which it was logged, or null.
     no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    dated_by: DatedBy,
     /// Its caption if it is plain, or null.
     caption: Option<String>,
     /// Its finding, or null.
@@ -105,7 +109,11 @@ impl From<&Account> for AccountShown {
 
 impl From<&Author> for AuthorShown {
     fn from(author: &Author) -> Self {
-        let date = |first: &Statement| FirstLogged { index: first.index, no_later_than: first.date_text() };
+        let date = |first: &Statement| FirstLogged {
+            index: first.index,
+            no_later_than: first.date_text(),
+            dated_by: first.dated_by().clone(),
+        };
         Self {
             federation: author.federation.clone(),
             trusted: author.is_trusted,
@@ -124,6 +132,7 @@ impl From<&Statement> for WordsShown {
             index: statement.index,
             attestor: statement.attestor().to_string(),
             no_later_than: statement.date_text(),
+            dated_by: statement.dated_by().clone(),
             caption: statement.caption(),
             finding: statement.finding(),
         }

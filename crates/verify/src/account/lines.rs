@@ -16,8 +16,7 @@ impl Author {
         if let Some(first) = &self.first_logged
             && shown.map(Statement::index) != Some(first.index)
         {
-            let backer = self.sole_operator.as_ref().map(|name| format!(", on the word of {name} alone"));
-            lines.push(("first logged", first.when() + &backer.unwrap_or_default()));
+            lines.push(("first logged", first.when() + &first.dated_by().clauses()));
         }
         lines.extend(self.withdrawals.iter().flat_map(Retraction::lines));
         lines.extend(self.replaced.iter().map(|statement| ("replaced", statement.quotation())));
@@ -53,7 +52,7 @@ impl Statement {
         format!("{words} (entry {} by {})", self.index, name(self.attestor()))
     }
 
-    /// Says for people by when it was logged, and as which entry.
+    /// Says for people by when it was logged, and as which entry. Show [`dated_by`](Self::dated_by) beside it.
     pub fn when(&self) -> String {
         match self.date_text() {
             Some(time) => format!("no later than {time}, as entry {}", self.index),

@@ -13,6 +13,7 @@ use super::Keys;
 use crate::{
     Anchor, Failure, Statement,
     advice::Advice,
+    dated_by::Date,
     withdrawal::{Claim, Status, Withdrawal},
 };
 
@@ -58,7 +59,7 @@ pub(crate) trait Answers {
     fn erased_by(&self, receipt: &Verified) -> Option<u64>;
 
     /// Returns the time by which a statement was logged, if the source has a receipt that proves one.
-    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<UnixMillis>;
+    fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<Date>;
 
     /// Returns the time since which a council vouches for the solo log from which it grew, if the source proves one.
     fn council_since(&self, _: &Anchor) -> Option<UnixMillis> {

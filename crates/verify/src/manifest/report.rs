@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::folder::Differences;
-use crate::names;
+use crate::{DatedBy, names};
 
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
@@ -49,6 +49,9 @@ pub struct Earlier {
     pub index: u64,
     /// The [time](formats.md#times) by which that entry was logged, or null.
     pub no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    #[serde(skip)]
+    pub dated_by: DatedBy,
     /// The unchanged files that it is the first to list.
     pub files: Vec<String>,
 }

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     Anchor, Failure, PackScope,
     anchor::{checkpoint, has_only_members},
+    dated_by::{Date, dated_by},
     evidence::MAX_CANDIDATES,
     lookup::Keys,
     report::as_of,
@@ -110,7 +111,7 @@ impl Recording {
         for subject in subjects {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
-        let logged_by = CosignedTimes::of(&verified.endorsement, &policy).map(|times| times.no_later_than);
+        let logged_by = Date::of(&verified.endorsement, &policy);
         let is_finding = Nature::of(statement.predicate_type(), statement.predicate()) == Nature::Finding;
         self.entries.insert(index, Recorded { attestation, logged_by, is_finding });
         Ok(())
@@ -170,6 +171,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
         as_of: as_of(&verified.endorsement, &policy).filter(|_| is_dated),
+        dated_by: dated_by(&verified.endorsement, &policy),
         has_keys: !contents.records.is_empty(),
         redacted: Vec::new(),
     };

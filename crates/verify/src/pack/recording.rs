@@ -10,6 +10,7 @@ use jurat_log::{
 
 use crate::{
     Anchor, Failure, PackScope, Statement,
+    dated_by::Date,
     lookup::{Answers, Keys},
     tiles::redactions::withheld_warning,
 };
@@ -34,7 +35,7 @@ pub(super) struct Recording {
 /// An entry whose receipt holds.
 pub(super) struct Recorded {
     pub(super) attestation: Attestation,
-    pub(super) logged_by: Option<UnixMillis>,
+    pub(super) logged_by: Option<Date>,
     pub(super) is_finding: bool,
 }
 
@@ -110,7 +111,7 @@ impl Answers for Recording {
         None
     }
 
-    fn logged_by(&self, statement: &Statement, _anchor: &Anchor) -> Option<UnixMillis> {
-        self.entries.get(&statement.index)?.logged_by
+    fn logged_by(&self, statement: &Statement, _anchor: &Anchor) -> Option<Date> {
+        self.entries.get(&statement.index)?.logged_by.clone()
     }
 }

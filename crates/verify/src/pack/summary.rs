@@ -60,7 +60,7 @@ fn changes(verdict: &Verdict) -> String {
         }
         if let Some(current) = &author.current {
             text += &line("last words", &current.quotation());
-            text += &line("logged", &current.when());
+            text += &line("logged", &(current.when() + &current.dated_by().clauses()));
         }
         text.extend(author.history(author.current.as_ref()).iter().map(|(label, value)| line(label, value)));
     }
@@ -122,8 +122,10 @@ fn genuine(report: &Report, statement: &Statement) -> String {
         None => {}
     }
     if let Some(time) = &report.no_later_than {
-        text += &line("ordered", &format!("no later than {time}, by the members' clocks"));
+        let clocks = if report.dated_by.operator.is_some() { "" } else { ", by the members' clocks" };
+        text += &line("ordered", &format!("no later than {time}{clocks}"));
     }
+    text.extend(report.dated_by.lines().iter().map(|(label, value)| line(label, value)));
     text += &line(
         "log",
         &format!("{}, entry {}", report.origin.as_deref().unwrap_or_default(), statement.index()),
@@ -137,10 +139,13 @@ fn manifest(report: &ManifestReport) -> String {
     let mut text = line("manifest", &names::shown(&report.path));
     for earlier in &report.earlier {
         let time = earlier.no_later_than.as_deref().unwrap_or("an unproven time");
+        let backers = earlier.dated_by.clauses();
         for file in &earlier.files {
             let file = names::shown(file.as_ref());
-            text +=
-                &line("first logged", &format!("{file}, no later than {time}, in entry {}", earlier.index));
+            text += &line(
+                "first logged",
+                &format!("{file}, no later than {time}, in entry {}{backers}", earlier.index),
+            );
         }
     }
     text

@@ -293,7 +293,15 @@ impl<'a> Sorter<'a> {
         for Assessment { report, source, .. } in &mut assessments {
             report.receipt = (*source != file).then(|| source.clone());
         }
-        self.pack.verifier.conclude_by_pack(&file, digest, assessments, unread, &self.pack.recording)
+        let recording = &self.pack.recording;
+        self.pack.verifier.conclude_by_pack(
+            &file,
+            digest,
+            assessments,
+            unread,
+            recording,
+            &recording.scope.dated_by,
+        )
     }
 
     /// Marks a statement as unwanted if the pack's records show that its signer is in none of the reader's federations.
@@ -370,13 +378,15 @@ fn add_earlier_dates(assessment: &mut Assessment, current: &Loaded, all: &[Endor
         let (Some(first), Some(index)) = (files.first(), receipt.report.index) else { continue };
 
         let no_later_than = receipt.report.no_later_than.clone();
-        let time = no_later_than.as_ref().map(|time| format!(", no later than {time}")).unwrap_or_default();
+        let dated_by = receipt.report.dated_by.clone();
+        let time = no_later_than.as_ref().map(|time| format!(", no later than {time}")).unwrap_or_default()
+            + &dated_by.clauses();
         let others = if files.len() > 1 { format!(" and {} more", files.len() - 1) } else { String::new() };
         notes.push((
             "earlier",
             format!("entry {index} already listed {}{others}{time}", names::shown(first.as_ref())),
         ));
-        report.earlier.push(Earlier { path: manifest.path.clone(), index, no_later_than, files });
+        report.earlier.push(Earlier { path: manifest.path.clone(), index, no_later_than, dated_by, files });
     }
 }
 

@@ -13,7 +13,11 @@ use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
 use serde_json::value::RawValue;
 
 use super::{Nature, PLAIN_TYPE, claim, compact, is_renamed, shortened, signed_name};
-use crate::assessment::Assessment;
+use crate::{
+    DatedBy,
+    assessment::Assessment,
+    dated_by::{Date, dated_by},
+};
 
 /// Something that a key said about a file, and that the log contains. If a manifest lists the file, the name and the
 /// predicate are those in the manifest.
@@ -28,6 +32,7 @@ pub struct Statement {
     /// True if it endorses the manifest of a folder.
     pub(crate) is_of_folder: bool,
     pub(crate) logged_by: Option<UnixMillis>,
+    dated_by: DatedBy,
     name: Option<String>,
     predicate_type: String,
     predicate: Option<String>,
@@ -83,9 +88,14 @@ impl Statement {
     }
 
     /// The time by which it was logged, if a receipt proves one. A faulty minority of the council, the primary included,
-    /// can't make it too early.
+    /// can't make it too early, but a sole operator can: see [`dated_by`](Self::dated_by).
     pub fn no_later_than(&self) -> Option<SystemTime> {
         self.logged_by.and_then(system_time)
+    }
+
+    /// Those who vouch for the time by which it was logged.
+    pub const fn dated_by(&self) -> &DatedBy {
+        &self.dated_by
     }
 
     /// The signed envelope. [`validate_attestation`] lists all of its subjects.
@@ -106,6 +116,7 @@ impl Statement {
             is_private: false,
             is_of_folder: false,
             logged_by: None,
+            dated_by: DatedBy::default(),
             name: content
                 .and_then(|content| content.subjects().first())
                 .and_then(Subject::name)
@@ -148,6 +159,7 @@ impl Statement {
             is_private: report.manifest.as_ref().is_some_and(|manifest| manifest.private),
             is_of_folder: report.manifest.as_ref().is_some_and(|manifest| manifest.folder),
             logged_by: holds.logged_by(),
+            dated_by: dated_by(&holds.verified.endorsement, &holds.rule.policy),
             name: name.clone(),
             predicate_type: predicate_type.into(),
             predicate: predicate.map(Into::into),
@@ -156,7 +168,13 @@ impl Statement {
 
     /// Returns the same claim as made by another entry, which endorses the same manifest.
     pub(crate) fn repeated_by(&self, other: Self) -> Self {
-        Self { index: other.index, attestation: other.attestation, logged_by: None, ..self.clone() }
+        Self {
+            index: other.index,
+            attestation: other.attestation,
+            logged_by: None,
+            dated_by: DatedBy::default(),
+            ..self.clone()
+        }
     }
 
     /// Returns the time by which it was logged, in RFC 3339.
@@ -164,9 +182,18 @@ impl Statement {
         self.logged_by.map(|time| rfc3339_seconds(time.0 / 1000))
     }
 
-    /// Keeps the earlier of two proven times.
-    pub(crate) fn date(&mut self, time: Option<UnixMillis>) {
-        self.logged_by = self.logged_by.into_iter().chain(time).min();
+    pub(crate) fn proven_date(&self) -> Option<Date> {
+        Some(Date { time: self.logged_by?, by: self.dated_by.clone() })
+    }
+
+    /// Keeps the earlier of two proven dates.
+    pub(crate) fn date(&mut self, date: Option<Date>) {
+        if let Some(Date { time, by }) = date
+            && self.logged_by.is_none_or(|known| time < known)
+        {
+            self.logged_by = Some(time);
+            self.dated_by = by;
+        }
     }
 }
 
@@ -175,7 +202,7 @@ impl fmt::Display for Statement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "entry {}", self.index)?;
         if let Some(time) = self.date_text() {
-            write!(f, ", no later than {time},")?;
+            write!(f, ", no later than {time}{},", self.dated_by.clauses())?;
         }
         write!(f, " by {}", shortened(self.attestor().name().as_str()))?;
         if let Some(name) = self.name() {

@@ -142,7 +142,7 @@ impl Inquiry<'_> {
 
         // Anyone can log a statement again under another name, which must not move it past an enrolment or an erasure.
         let (known, _) = self.candidates.entry(id).or_insert_with(|| (statement.clone(), withdrawal));
-        known.date(statement.logged_by);
+        known.date(statement.proven_date());
         if statement.index < known.index {
             (known.index, known.attestation) = (statement.index, statement.attestation);
             // The receipt at hand is a copy's, and proves only the copy's date.

@@ -80,7 +80,7 @@ function entry(attestation, verdict, open = false) {
       element("strong", {}, kind === WITHDRAWAL_TYPE ? "A withdrawal" : isolated(title)),
       said?.fields.length > 0 && element("p", {}, "\u201c", prose(gist(said)), "\u201d"),
       hint(`${keyLabel(verdict)} that calls itself `, isolated(nameIn(attestor))),
-      hint(`Entry ${index} \u00b7 `, localTime(time)),
+      hint(`Entry ${index} \u00b7 `, localTime(time), ", on this node's word"),
       hint(code(fingerprint(attestor))),
     ),
     verdict && withdrawal(verdict),

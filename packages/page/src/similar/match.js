@@ -6,7 +6,7 @@ import { stands } from "../../../js/src/outcome.js";
 import { photoIn } from "../../../js/src/photo.js";
 import { AccountView, datedWords } from "../account.js";
 import { code, element, hint, isolated, paragraph, saveLink, sentences, technical } from "../dom.js";
-import { card, facts, notice, outsideTerm, revocation, storyOf, stranger } from "../explain.js";
+import { card, facts, notice, outsideTerm, revocation, storyOf, stranger, whoseDates } from "../explain.js";
 import { baseName, onDrop } from "../files.js";
 import { headlineIn, signed } from "../headline.js";
 import { say } from "../language.js";
@@ -123,6 +123,7 @@ export function showMatch(match, context) {
     story.date,
     story.fate,
     revocation(verdict, signer),
+    ...whoseDates(verdict),
     outsideTerm(signer),
     story.words,
     ...(isQuotedWhole(findings) ? [] : findings).map(showFinding),

@@ -1,6 +1,6 @@
 """Attests files in a Jurat log, finds attestations with proof, and verifies receipts offline."""
 
-from ._account import Account, Author, Logged, Retraction, Said, Size
+from ._account import Account, Author, DatedBy, Logged, Retraction, Said, Size, WitnessDate
 from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
 from ._client import Attested, Found, Status, attest, federation_of, find, withdraw, withdraw_all
 from ._content import Digest
@@ -25,6 +25,7 @@ __all__ = [
     "Attested",
     "Author",
     "Cosignature",
+    "DatedBy",
     "Digest",
     "Doubt",
     "Evidence",
@@ -53,6 +54,7 @@ __all__ = [
     "Verdict",
     "Voucher",
     "Withdrawal",
+    "WitnessDate",
     "attest",
     "federation_of",
     "fetch_federation",

@@ -1,6 +1,26 @@
 """What became of a file, with the fields of `account` in `jurat verify --json`."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True)
+class WitnessDate:
+    """An outside witness's own date."""
+
+    name: str
+    """The name of the witness's key."""
+    time: str | None
+    """The time at which it cosigned, by its own clock (RFC 3339, UTC); `None` if it gives none."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class DatedBy:
+    """Those who vouch for a date. Show it wherever you show the date."""
+
+    operator: str | None = None
+    """The operator who alone gives the date, and could have chosen any; `None` for a council's, or without a date."""
+    witnesses: tuple[WitnessDate, ...] = ()
+    """The outside witnesses that you demand, and that have cosigned."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -11,6 +31,8 @@ class Logged:
     """The entry at which the statement was first logged."""
     no_later_than: str | None
     """The statement existed by this time (RFC 3339, UTC); `None` where the cosignatures prove no time."""
+    dated_by: DatedBy = field(default_factory=DatedBy)
+    """Those who vouch for `no_later_than`."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -4,6 +4,7 @@ import copy
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from ._account import DatedBy
 from ._checkpoint import Checkpoint
 from ._content import Content, read
 from ._history import MAX_HISTORY_BYTES, read_history
@@ -11,7 +12,7 @@ from ._note import Note, signers
 from ._policy import Policy, read_policy
 from ._saved import parse_saved
 from ._text import Failure, Unreadable, Unrelated
-from ._time import format_milliseconds, format_seconds, proven_times
+from ._time import dated_by, format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
 from ._witnesses import Witnesses
@@ -33,6 +34,7 @@ class Endorsement:
     batch_time: str | None
     no_later_than: str | None
     as_of: str | None
+    dated_by: DatedBy
     epoch: int | None = None
 
 
@@ -154,7 +156,9 @@ def _endorse(
         for key, time in lines.items()
     )
     batch_time = format_milliseconds(checkpoint.batch_time) if is_agreed and checkpoint.batch_time is not None else None
-    return Endorsement(is_agreed, cosignatures, batch_time, *proven_times(policy, origin, cosigned, is_agreed))
+    no_later_than, as_of = proven_times(policy, origin, cosigned, is_agreed)
+    backers = dated_by(origin, lines, no_later_than is not None)
+    return Endorsement(is_agreed, cosignatures, batch_time, no_later_than, as_of, backers)
 
 
 def _refusal(check: str) -> Callable[[Vkey], Failure]:

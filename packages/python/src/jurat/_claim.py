@@ -101,6 +101,14 @@ class Checker:
             return failed(failure)
 
     def logged(self, search: Search, entry: Entry, name: str | None = None) -> Genuine:
+        """Checks an entry of the log. The reader's witnesses vouch for it since they cosigned the whole log."""
+        claim = self._logged_by_council(search, entry, name)
+        if requiring(self.anchor, None) is self.anchor:
+            return claim
+        dated_by = replace(claim.verdict.dated_by, witnesses=search.dated_by().witnesses)
+        return replace(claim, verdict=replace(claim.verdict, dated_by=dated_by))
+
+    def _logged_by_council(self, search: Search, entry: Entry, name: str | None) -> Genuine:
         """A node's receipt has the earliest time, but a node that damages it hides nothing."""
         # The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
         council = replace(self, anchor=requiring(self.anchor, None))
@@ -191,6 +199,7 @@ class Checker:
             origin=checkpoint.origin,
             batch_time=endorsement.batch_time,
             no_later_than=endorsement.no_later_than,
+            dated_by=endorsement.dated_by,
             cosignatures=endorsement.cosignatures,
             epoch=endorsement.epoch,
             network=self.anchor.network,

@@ -37,6 +37,7 @@ class Known(Facts):
             index=self.index,
             attestor=self.claim.attestation.attestor.text,
             no_later_than=verdict.no_later_than,
+            dated_by=verdict.dated_by,
             caption=caption if self.is_plain and caption.strip() else None,
             finding=self._finding(),
         )

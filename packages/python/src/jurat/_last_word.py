@@ -69,7 +69,7 @@ def _first_logged(own: list[Known]) -> Logged | None:
     shown = (each.said for each in own if each.stands or each.withdrawn != "no")
     # Proven times are whole seconds in UTC, so their texts sort as they do.
     first = min(shown, key=lambda said: (said.no_later_than is None, said.no_later_than, said.index), default=None)
-    return Logged(index=first.index, no_later_than=first.no_later_than) if first else None
+    return Logged(index=first.index, no_later_than=first.no_later_than, dated_by=first.dated_by) if first else None
 
 
 def _retractions_of(own: list[Known]) -> tuple[Retraction, ...]:

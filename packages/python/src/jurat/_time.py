@@ -2,6 +2,7 @@
 
 import datetime
 
+from ._account import DatedBy, WitnessDate
 from ._policy import Policy, is_member_of
 from ._vkey import Vkey
 
@@ -10,6 +11,8 @@ LAST_DATE = 253402207200
 # The program keeps proven times as milliseconds in 64 bits.
 MAX_SECONDS = 2**64 // 1000
 STALE_AFTER = datetime.timedelta(hours=1)
+# This allows for a reader whose clock is set to another time zone.
+MAX_AHEAD = datetime.timedelta(days=1)
 
 
 def format_seconds(seconds: int) -> str:
@@ -35,9 +38,13 @@ def is_before(time: str | None, other: str | None) -> bool:
 
 
 def is_stale(time: str | None, now: datetime.datetime | None) -> bool:
-    """An answer without a time may be of any age."""
+    """An answer without a time, or dated far ahead, may be of any age."""
     present = (now or datetime.datetime.now(datetime.timezone.utc)).astimezone(datetime.timezone.utc)
-    return time is None or is_before(time, (present - STALE_AFTER).isoformat())
+    try:
+        age = present - datetime.datetime.fromisoformat((time or "").replace("Z", "+00:00"))
+    except ValueError:
+        return True
+    return not -MAX_AHEAD <= age <= STALE_AFTER
 
 
 def proven_times(
@@ -60,3 +67,14 @@ def proven_times(
 
     # A cosignature's time is rounded down to the second.
     return format_seconds(min(times[faulty] + 1, MAX_SECONDS)), format_seconds(min(times[-1 - faulty], MAX_SECONDS))
+
+
+def dated_by(origin: str, cosigned: dict[Vkey, int], is_dated: bool) -> DatedBy:
+    """Says whose word a checkpoint's times are. `is_dated` says whether the cosignatures prove any."""
+    members = {key.name for key, time in cosigned.items() if time and is_member_of(origin, key)}
+    outside = {key: time for key, time in cosigned.items() if not is_member_of(origin, key)}
+    return DatedBy(
+        # A council's date takes the clocks of at least two members.
+        operator=members.pop().removeprefix(f"{origin}/") if is_dated and len(members) == 1 else None,
+        witnesses=tuple(WitnessDate(key.name, format_seconds(time) if time else None) for key, time in outside.items()),
+    )

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
-from ._account import Account
+from ._account import Account, DatedBy
 from ._anchor import Anchor
 from ._content import Content
 from ._identity import Federation, Pins
@@ -33,6 +33,11 @@ class Statement:
     """The statement existed by this time (RFC 3339, UTC); `None` where the cosignatures prove no time."""
     verdict: Verdict = field(repr=False)
     """The verdict on its receipt, which also says what the log was asked."""
+
+    @property
+    def dated_by(self) -> DatedBy:
+        """Those who vouch for `no_later_than`."""
+        return self.verdict.dated_by
 
     @property
     def account(self) -> Account:

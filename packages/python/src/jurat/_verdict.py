@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field, replace
 
-from ._account import Account
+from ._account import Account, DatedBy
 from ._identity import Standing, may_be_stolen
 from ._json import Predicate
 from ._manifest import Manifest
@@ -120,6 +120,8 @@ class Verdict(Judgement):
     """Only for a receipt from before a solo log grew into a council: the operator who alone signed it."""
     council_since: str | None = None
     """With `sole_operator`, if the log proves it: the time since which the council vouches for the entry."""
+    dated_by: DatedBy = field(default_factory=DatedBy)
+    """Those who vouch for `no_later_than`."""
 
     def __bool__(self) -> bool:
         return self.valid

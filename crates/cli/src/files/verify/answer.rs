@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use jurat_client::time::rfc3339_seconds;
 use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
 
-use super::lines::line;
+use super::lines::{backers, line};
 use crate::{names, shared::advice::with_flags, statement::shortened};
 
 /// Maximum number of lines of one kind.
@@ -155,7 +155,7 @@ fn statement(verdict: &Verdict, statement: &Statement) -> String {
         None => format!("at an unproven time, as entry {}", statement.index()),
     };
     let place = verdict.origin().map(|origin| format!(", in {origin}")).unwrap_or_default();
-    text + &line("logged", &(when + &place))
+    text + &line("logged", &(when + &place)) + &backers(statement.dated_by())
 }
 
 /// Says up to when the answer holds, and what it leaves open.
@@ -163,7 +163,8 @@ fn basis(verdict: &Verdict) -> String {
     let mut text = String::new();
     if let Some(time) = verdict.as_of() {
         let source = if verdict.log_asked() { "the log" } else { "the pack" };
-        text += &line("checked", &format!("against {source}, as of {}", in_words(time)));
+        let backers = verdict.answer_dated_by().clauses();
+        text += &line("checked", &format!("against {source}, as of {}{backers}", in_words(time)));
     }
 
     let open = verdict.not_asked().iter().map(|question| match question {

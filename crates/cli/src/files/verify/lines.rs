@@ -2,7 +2,8 @@
 
 use jurat_client::time::rfc3339_seconds;
 use jurat_log::{Endorsement, Policy};
-pub(super) use jurat_verify::internal::{as_of, cosigner_name as name, no_later_than};
+use jurat_verify::DatedBy;
+pub(super) use jurat_verify::internal::{as_of, cosigner_name as name, dated_by, no_later_than};
 
 use crate::names;
 
@@ -21,16 +22,24 @@ pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) ->
     }
 }
 
-/// Returns the line with the time by which the entry was ordered.
+/// Returns the lines that say whose word a date is.
+pub(super) fn backers(dated_by: &DatedBy) -> String {
+    dated_by.lines().iter().map(|(label, value)| line(label, value)).collect()
+}
+
+/// Returns the lines with the time by which the entry was ordered.
 pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
-    match no_later_than(endorsement, policy) {
+    let dated_by = dated_by(endorsement, policy);
+    let time = match no_later_than(endorsement, policy) {
+        Some(time) if dated_by.operator.is_some() => line("ordered", &format!("no later than {time}")),
         Some(time) => line("ordered", &format!("no later than {time}, by the members' clocks")),
         None if endorsement.checkpoint.extension_lines().next().is_some() => line(
             "ordered",
             "this policy proves no time: too few of the council's own cosignatures count; add --council",
         ),
         None => String::new(),
-    }
+    };
+    time + &backers(&dated_by)
 }
 
 pub(super) fn cosigned_by(endorsement: &Endorsement, policy: &Policy) -> String {

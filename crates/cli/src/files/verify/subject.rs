@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     Arguments, absence, checkpoints,
-    lines::{as_of, complaint, cosigned_by, name},
+    lines::{as_of, backers, complaint, cosigned_by, dated_by, name},
 };
 use crate::{
     Failure,
@@ -143,8 +143,9 @@ fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, as_of: Opt
     };
     let log = names::printable(endorsement.checkpoint.origin().as_str());
     format!(
-        "{}: {finding}\n  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
+        "{}: {finding}\n{}  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
         names::shown(what),
+        backers(&dated_by(endorsement, policy)),
         cosigned_by(endorsement, policy)
     )
 }

@@ -1,0 +1,98 @@
+//! Whose word a date is.
+
+use std::collections::BTreeSet;
+
+use jurat_api::time::rfc3339_seconds;
+use jurat_log::{Endorsement, Policy, UnixMillis, UnixSeconds, internal::CosignedTimes};
+use serde::Serialize;
+
+use crate::statement::shortened;
+
+/// Those who vouch for a date. Show it wherever you show the date.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct DatedBy {
+    /// The operator who alone gives the date, and could have chosen any. Null for a council's date, or without a date.
+    pub operator: Option<String>,
+    /// The outside witnesses that the reader demands, and that have cosigned.
+    pub witnesses: Vec<WitnessDate>,
+}
+
+/// An outside witness's own date.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct WitnessDate {
+    /// The name of the witness's key.
+    pub name: String,
+    /// The time at which it cosigned, by its own clock. Null if it gives none.
+    pub time: Option<String>,
+}
+
+/// The time by which an entry was logged, with those who vouch for it.
+#[derive(Debug, Clone)]
+pub(crate) struct Date {
+    pub(crate) time: UnixMillis,
+    pub(crate) by: DatedBy,
+}
+
+impl Date {
+    /// Returns the date that a checkpoint proves for its entries.
+    pub(crate) fn of(endorsement: &Endorsement, policy: &Policy) -> Option<Self> {
+        let times = CosignedTimes::of(endorsement, policy)?;
+        Some(Self { time: times.no_later_than, by: DatedBy::of(endorsement, Some(times)) })
+    }
+}
+
+/// Returns those who vouch for the dates of a checkpoint that a policy has accepted.
+pub fn dated_by(endorsement: &Endorsement, policy: &Policy) -> DatedBy {
+    DatedBy::of(endorsement, CosignedTimes::of(endorsement, policy))
+}
+
+impl DatedBy {
+    pub(crate) fn of(endorsement: &Endorsement, times: Option<CosignedTimes>) -> Self {
+        let prefix = format!("{}/", endorsement.checkpoint.origin());
+        let mut members = BTreeSet::new();
+        let mut witnesses = Vec::new();
+        for cosigner in &endorsement.cosigners {
+            let name = cosigner.vkey.name().as_str();
+            let is_dated = cosigner.time != UnixSeconds::UNDATED;
+            match name.strip_prefix(&prefix) {
+                Some(member) if !member.is_empty() && !member.contains('/') => {
+                    members.extend(is_dated.then_some(member));
+                }
+                _ => witnesses.push(WitnessDate {
+                    name: name.into(),
+                    time: is_dated.then(|| rfc3339_seconds(cosigner.time.value())),
+                }),
+            }
+        }
+
+        // A council's date takes the clocks of at least two members.
+        let is_alone = times.is_some() && members.len() == 1;
+        let operator = if is_alone { members.pop_first().map(Into::into) } else { None };
+        Self { operator, witnesses }
+    }
+
+    /// Describes them for people, in labelled lines below the date. A council's date without witnesses needs none.
+    pub fn lines(&self) -> Vec<(&'static str, String)> {
+        let operator =
+            self.operator.iter().map(|name| ("dated by", format!("one operator alone, {}", shortened(name))));
+        operator.chain(self.witnesses.iter().map(|witness| ("witnessed", witness.words()))).collect()
+    }
+
+    /// Like [`lines`](Self::lines), as clauses that continue a sentence about the date. Each begins with a comma.
+    pub fn clauses(&self) -> String {
+        let operator = self.operator.iter().map(|name| format!(", on the word of {} alone", shortened(name)));
+        let witnesses = self.witnesses.iter().map(|witness| format!(", witnessed {}", witness.words()));
+        operator.chain(witnesses).collect()
+    }
+}
+
+impl WitnessDate {
+    fn words(&self) -> String {
+        match &self.time {
+            Some(time) => format!("at {time} by {}", shortened(&self.name)),
+            None => format!("without a date by {}", shortened(&self.name)),
+        }
+    }
+}
