@@ -1,4 +1,5 @@
-//! Stands in for the C library's `clock_gettime` and adds `CALENDAR_AHEAD` seconds to the calendar.
+//! Stands in for the C library's `clock_gettime` and `time`, and adds `CALENDAR_AHEAD` seconds to the calendar. If that
+//! is the path of a symbolic link, its target is the number, which can then change while a program runs.
 //!
 //! The tests compile it by itself and load it into the programs under test; no crate contains it.
 
@@ -28,6 +29,7 @@ type ClockGettime = unsafe extern "C" fn(c_int, *mut Timespec) -> c_int;
 unsafe extern "C" {
     fn dlsym(library: *mut c_void, symbol: *const c_char) -> *mut c_void;
     fn getenv(name: *const c_char) -> *const c_char;
+    fn readlink(path: *const c_char, target: *mut c_char, size: usize) -> isize;
     fn atoll(text: *const c_char) -> i64;
 }
 
@@ -53,13 +55,34 @@ pub unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut Timespec) -> c_i
 
 /// # Safety
 ///
+/// As for the function of this name in the C library.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn time(result: *mut i64) -> i64 {
+    let mut now = Timespec { seconds: 0, nanoseconds: 0 };
+    // SAFETY: the caller gives a valid `result`, or null.
+    unsafe {
+        clock_gettime(CLOCK_REALTIME, &raw mut now);
+        if !result.is_null() {
+            *result = now.seconds;
+        }
+    }
+    now.seconds
+}
+
+/// # Safety
+///
 /// Nothing may change the environment meanwhile.
 unsafe fn ahead() -> i64 {
     const NAME: &CStr = c"CALENDAR_AHEAD";
-    // SAFETY: the name ends with a zero, and so does what `getenv` gives.
+    // SAFETY: the name ends with a zero, and so does what `getenv` gives. The target's last byte stays zero.
     unsafe {
         let value = getenv(NAME.as_ptr());
-        if value.is_null() { 0 } else { atoll(value) }
+        if value.is_null() {
+            return 0;
+        }
+        let mut target = [0; 32];
+        let is_link = *value == b'/' as c_char && readlink(value, target.as_mut_ptr(), 31) > 0;
+        atoll(if is_link { target.as_ptr() } else { value })
     }
 }
 

@@ -3,7 +3,9 @@
 //! This works only on Linux: a small library that is loaded before all others replaces the system's clock.
 
 use std::{
-    path::PathBuf,
+    fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
     process::Command,
     sync::OnceLock,
     time::{Duration, SystemTime, UNIX_EPOCH},
@@ -29,6 +31,19 @@ impl Calendar {
     /// Sets the calendar of a process that is about to start, and of all processes that it starts.
     pub fn give(self, command: &mut Command) {
         command.env("LD_PRELOAD", library()).env("CALENDAR_AHEAD", self.ahead.to_string());
+    }
+
+    /// Like [`give`](Self::give), with whichever calendar was last [put](Self::put) at an absolute path.
+    pub fn give_from(place: &Path, command: &mut Command) {
+        command.env("LD_PRELOAD", library()).env("CALENDAR_AHEAD", place);
+    }
+
+    /// Sets the calendar of the running processes that read it from a path.
+    pub fn put(self, place: &Path) {
+        let next = place.with_extension("next");
+        symlink(self.ahead.to_string(), &next)
+            .and_then(|()| fs::rename(next, place))
+            .expect("a link can be replaced");
     }
 }
 

@@ -306,6 +306,57 @@ fn a_tree_that_was_cosigned_on_request_while_the_clock_was_ahead_has_no_later_da
     assert!(date_on_request() >= ahead);
 }
 
+#[test]
+fn a_solo_node_signs_nothing_while_its_clock_has_jumped() {
+    const YEAR: Calendar = Calendar { ahead: 365 * 24 * 3600 };
+    const JUMPED: &str = "clock has jumped 8760 hours ahead";
+    let council = Council::found_at(vec![Place::default()]);
+    let calendar = council.dir().join("calendar");
+    let run = || {
+        council.run_with(0, |command| Calendar::give_from(&calendar, command));
+        council.until_answers(0);
+    };
+    let status = || jurat(["status", "--node", &council.url(0)]).stdout;
+    let tomorrow = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 24 * 3600;
+    let is_ahead = || dates(&council).1.values().any(|date| *date > tomorrow);
+    run();
+    let http = council.http(0);
+    attest(&http, "before");
+    let checkpoint = http.get("/checkpoint").unwrap();
+
+    YEAR.put(&calendar);
+    until_true("the node to say so", || council.log(0).contains(JUMPED));
+    let envelope = Attestor::named("lab.example/ana").attest("meanwhile").to_envelope();
+    for answer in [
+        http.post("/api/v1/attestations?wait=receipt", "application/json", envelope.as_bytes()),
+        http.post("/add-checkpoint", "text/plain", format!("old 0\n\n{}", checkpoint.text()).as_bytes()),
+        http.get("/readyz"),
+    ] {
+        let answer = answer.unwrap();
+        assert!(answer.status == 503 && answer.text().contains(JUMPED), "{}", answer.text());
+    }
+    assert!(status().contains(JUMPED));
+    assert_eq!(http.get("/checkpoint").unwrap().body, checkpoint.body);
+
+    Calendar { ahead: 0 }.put(&calendar);
+    attest(&http, "after");
+    assert!(!is_ahead() && dates(&council).0 < tomorrow * 1000 && !status().contains("clock"));
+
+    // A restart believes the clock, and the idle log gets a new date without any batch.
+    YEAR.put(&calendar);
+    until_true("the second jump", || status().contains(JUMPED));
+    assert!(council.stop(0).success());
+    run();
+    until_true("a renewed cosignature", is_ahead);
+    assert!(council.stop(0).success());
+    Calendar { ahead: 0 }.put(&calendar);
+    run();
+    until_true("the problem", || status().contains("behind the last batch in the log, or its cosignature"));
+    assert_eq!(jurat(["doctor", "--strict", path(&council.members()[0].dir)]).code, Some(1));
+    attest(&council.http(0), "later");
+    assert!(is_ahead(), "dates never go back");
+}
+
 /// Two members' clocks show that a real node's clock is wrong. At least one of the two is honest.
 #[test]
 fn a_node_whose_clock_is_off_stops_with_one_line() {

@@ -5,7 +5,7 @@ mod stages;
 use std::{
     mem::{discriminant, take},
     sync::{Arc, mpsc as std_mpsc},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use jurat_crypto::Digest;
@@ -38,6 +38,8 @@ use crate::{
 const EVENTS_AT_ONCE: usize = 256;
 /// Interval between updates of the node's status, in milliseconds.
 const STATUS_INTERVAL: u64 = 20;
+/// Interval between looks at a clock that has jumped.
+const JUMP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A request to the driver.
 pub(crate) enum Request {
@@ -156,7 +158,13 @@ impl Driver {
         self.apply_effects()?;
 
         while let Some(woken) = self.wait(&mut stop).await {
-            let now = self.shared.clock.now();
+            let Some(now) = self.await_sound_clock(&mut stop).await else {
+                // Winding down waits for the end of a flush, which this report may be.
+                if let Some(report) = woken.report {
+                    let _ = self.shared.back.send(report);
+                }
+                break;
+            };
             self.feed(now, woken)?;
             self.apply_effects()?;
             self.flush_if_due(now)?;
@@ -191,6 +199,22 @@ impl Driver {
             () = tokio::time::sleep_until(self.shared.clock.instant(deadline).into()) => {}
         }
         Some(woken)
+    }
+
+    /// Returns the time for the core, which gets no input during a jump of the clock and so signs nothing. Returns
+    /// `None` if the node is to stop.
+    async fn await_sound_clock(&mut self, stop: &mut watch::Receiver<bool>) -> Option<Now> {
+        match self.shared.read_clock() {
+            (now, None) => return Some(now),
+            (_, Some(jump)) => warn!("{jump}"),
+        }
+        while tokio::time::timeout(JUMP_INTERVAL, stop.changed()).await.is_err() {
+            if let (now, None) = self.shared.read_clock() {
+                info!("the clock is back or has held: this node signs again");
+                return Some(now);
+            }
+        }
+        None
     }
 
     /// Passes the waiting inputs of every kind to the core, so that no kind can starve another.

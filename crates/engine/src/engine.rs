@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, io, pin::Pin, sync::Arc, thread::JoinHandle, ti
 use jurat_crypto::{KeyUse, Seed};
 use jurat_link::Dialer;
 use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
+use jurat_pbft::Now;
 use jurat_store::{DataDir, Journal};
 use tokio::{
     net::TcpListener,
@@ -16,6 +17,7 @@ use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
     checker::Checker,
+    clock_jumps::{JumpWatch, uptime},
     disk_threads::{start_journal, start_store},
     driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
@@ -100,6 +102,8 @@ impl Engine {
             history,
             peers,
             clock,
+            // The recovery may have taken long, and the clock may have jumped meanwhile.
+            jumps: JumpWatch::new(Now { wall: clock.steady(), ..clock.now() }, uptime()).into(),
             accepted: Arc::default(),
             checker_stats: Arc::default(),
             journal_stats: Arc::default(),

@@ -2,13 +2,14 @@
 
 use std::{
     fmt,
-    sync::{Arc, OnceLock, atomic::AtomicU64},
+    sync::{Arc, Mutex, OnceLock, PoisonError, atomic::AtomicU64},
     time::Duration,
 };
 
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
 use jurat_member::{CouncilHistory, OrderRefusal};
+use jurat_pbft::Now;
 use jurat_store::LogReader;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -17,6 +18,7 @@ use crate::{
     RegistryView,
     admission::Admission,
     checker::Job,
+    clock_jumps::{ClockJump, JumpWatch, uptime},
     driver::{DateRequest, DiskReport, Request},
     entrance::Entrance,
     histograms::Histograms,
@@ -60,6 +62,7 @@ pub struct Handle {
     /// The history by which this node learned that it is an old copy of a solo log that has grown. It then stops.
     #[doc(hidden)]
     pub outgrown: Arc<OnceLock<CouncilHistory>>,
+    pub(crate) jumps: Mutex<JumpWatch>,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
     pub(crate) lobby: Arc<Lobby>,
@@ -81,6 +84,24 @@ impl Handle {
     /// Returns the latest snapshot of the member's state.
     pub fn detail(&self) -> Arc<Detail> {
         self.detail.borrow().clone()
+    }
+
+    /// Reads the clocks, and says if a solo node must not sign with that time.
+    #[doc(hidden)]
+    pub fn read_clock(&self) -> (Now, Option<ClockJump>) {
+        // Reading under the lock keeps the readings of all threads in order.
+        let mut jumps = self.jumps.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = self.clock.now();
+        match jumps.check(now, uptime) {
+            Err(jump) if self.history.borrow().council().size() == 1 => (now, Some(jump)),
+            _ => (now, None),
+        }
+    }
+
+    /// Returns the jump of the clock that keeps a solo node from signing.
+    #[doc(hidden)]
+    pub fn clock_jump(&self) -> Option<ClockJump> {
+        self.read_clock().1
     }
 
     /// Waits while a member that has just started is rejoining, which takes a moment if its log is short.

@@ -6,6 +6,7 @@ mod admission;
 mod attestors;
 mod checker;
 mod clock;
+mod clock_jumps;
 mod commitments;
 mod denials;
 mod disk_space;
@@ -66,6 +67,7 @@ pub use version::{name_build, version};
 pub mod internal {
     pub use crate::{
         checker::{Batcher, Demand},
+        clock_jumps::ClockJump,
         disk_space::DiskSpace,
         entrance::Entrance,
         histograms::{register_histograms, seconds_histogram},

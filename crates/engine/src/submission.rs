@@ -55,7 +55,8 @@ pub enum SubmitError {
     /// The node is not a member of the council yet, or not any more.
     #[error("{0}")]
     NotAMember(String),
-    /// The entries found no room in time. The first ones of a large submission may still be ordered.
+    /// The entries found no room in time, or a solo node's clock has jumped. The first ones of a large submission may
+    /// still be ordered.
     #[error("too many entries wait to be ordered; submit the request again")]
     Overloaded,
     /// The member is stopping.
@@ -220,6 +221,9 @@ impl Handle {
         self.await_quick_rejoin().await;
         if let Some(reason) = self.detail().no_member() {
             return Err(SubmitError::NotAMember(reason));
+        }
+        if self.clock_jump().is_some() {
+            return Err(SubmitError::Overloaded);
         }
         // This comes first, so that the entries are judged by a state that is at least as recent.
         let is_current = self.is_current().await;

@@ -60,6 +60,9 @@ impl OwnCouncil {
         let unavailable = |title| Problem::new(StatusCode::SERVICE_UNAVAILABLE, title, error.to_string());
         match error {
             SubmitError::NotAMember(_) => unavailable("not a member"),
+            SubmitError::Overloaded if let Some(jump) = self.member.clock_jump() => {
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", jump.to_string()).retry_after(2)
+            }
             // Imports wait minutes for an overloaded node, but this one has no prospect of room.
             SubmitError::Overloaded if let Some(reason) = self.member.detail().lacking_quorum() => {
                 let detail = format!("{reason}; {error}");

@@ -16,7 +16,7 @@ const PATIENCE: u64 = 60_000;
 /// A problem with this machine's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClockTrouble {
-    /// The clock is behind the time of the last batch by this many milliseconds. Ordering continues.
+    /// The clock is behind the last batch or cosignature by this many milliseconds. Ordering continues.
     BehindLog(u64),
     /// The clock differs from those of more members than can be faulty.
     OffMembers {
@@ -33,8 +33,9 @@ impl fmt::Display for ClockTrouble {
         match self {
             Self::BehindLog(behind) => write!(
                 f,
-                "this machine's clock is {} s behind the last batch in the log: batches are dated a millisecond apart \
-                 until it has passed that time; if the clock is wrong, set it (for example with NTP)",
+                "this machine's clock is {} s behind the last batch in the log, or its cosignature: the log's time \
+                 stands still until the clock has passed it, and readers take no answer that is over a day ahead for a \
+                 fresh one; if the clock is wrong, set it (for example with NTP)",
                 behind / 1000
             ),
             Self::OffMembers { offset, members } => write!(

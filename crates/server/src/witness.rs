@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
-use jurat_engine::{Handle, unix_millis};
+use jurat_engine::{Handle, internal::ClockJump, unix_millis};
 use jurat_log::{
     AddCheckpoint, AddCheckpointError, BatchStamp, Checkpoint, ConsistencyProof, Cosignatures, Cosigned,
     ForkEvidence, LeafIndex, Note, Origin, ProofError, RecordError, Refusal, Stored, SubjectProofError,
@@ -112,6 +112,9 @@ pub(crate) enum WitnessError {
     /// The checkpoint is the latest, but this member may not date it yet.
     #[error("the other members have not confirmed this node's clock and log yet: ask again")]
     ClockUnconfirmed,
+    /// A solo node doesn't believe its clock.
+    #[error("{0}")]
+    ClockJump(ClockJump),
     /// The driver has ended.
     #[error("the node stops")]
     Stopping,
@@ -223,6 +226,17 @@ impl NodeWitness {
         self.answer(&request).map(|_| true).map_err(|error| error.to_string())
     }
 
+    /// Returns the time for a cosignature.
+    fn now(&self) -> Result<UnixSeconds, WitnessError> {
+        let WitnessedLog::Own(.., member) = &self.0.log else {
+            return Ok(jurat_log::UnixMillis(unix_millis()).into());
+        };
+        match member.read_clock() {
+            (now, None) => Ok(now.wall.into()),
+            (_, Some(jump)) => Err(WitnessError::ClockJump(jump)),
+        }
+    }
+
     fn answer(&self, request: &AddCheckpoint) -> Result<Cosignatures, WitnessError> {
         let origin = request.checkpoint().origin();
         let keys = match &self.0.log {
@@ -240,7 +254,7 @@ impl NodeWitness {
         };
         let record = self.0.dir.record(origin);
         let last = record.read()?.map(|bytes| self.0.witness.load(origin, &bytes)).transpose()?;
-        let now = UnixSeconds::from(jurat_log::UnixMillis(unix_millis()));
+        let now = self.now()?;
         let pending =
             self.0.witness.decide_by(request, &keys, last.as_ref(), now).inspect_err(|refusal| {
                 if let (Refusal::Inconsistent(_), Some(last)) = (refusal, &last) {
@@ -319,7 +333,7 @@ impl NodeWitness {
         let Some(certified) = certified.filter(|note| note.text() == request.note().text()) else {
             return Err(WitnessError::NotCertified { size });
         };
-        let now = witness.date_after(&certified, UnixSeconds::from(jurat_log::UnixMillis(unix_millis())));
+        let now = witness.date_after(&certified, self.now()?);
         let date =
             driver.date_again(size, *checkpoint.root(), now.value()).map_err(|_| WitnessError::Stopping)?;
         let Some(date) = date.and_then(|date| UnixSeconds::new(date).ok()) else {

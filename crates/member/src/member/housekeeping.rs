@@ -43,7 +43,9 @@ impl<L: Ledger> Core<L> {
         if let Some((offset, members)) = self.clocks.verdict(limit, max_faulty, self.now.elapsed) {
             return Some(ClockTrouble::OffMembers { offset, members });
         }
-        let behind = self.registry.time().0.saturating_sub(self.now.wall.0);
+        // An idle log gets new dates without any batch, and they never go back either.
+        let signed = self.cosigning.last_signed().map_or(0, |mark| mark.time.saturating_mul(1000));
+        let behind = self.registry.time().0.max(signed).saturating_sub(self.now.wall.0);
         (behind > self.limits.max_behind_log()).then_some(ClockTrouble::BehindLog(behind))
     }
 

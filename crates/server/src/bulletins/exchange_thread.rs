@@ -82,9 +82,17 @@ impl ExchangeThread {
     fn serve(&mut self) -> Result<(), BulletinStoreError> {
         let mut deadline = 0;
         while let Some(jobs) = self.bulletins.queue.take(self.clock.instant(deadline)) {
-            deadline = self.turn(jobs, self.clock.now())?;
+            deadline = self.turn(jobs, self.now())?;
         }
         Ok(())
+    }
+
+    /// Returns the time without a jump of a solo node's clock, which would make all mail and prekeys expire.
+    fn now(&self) -> Now {
+        let Some(member) = self.standing.member() else { return self.clock.now() };
+        let (mut now, jump) = member.read_clock();
+        now.wall.0 = now.wall.0.saturating_sub(jump.map_or(0, |jump| jump.ahead));
+        now
     }
 
     /// Does jobs and whatever is due, syncs, and answers. Returns the elapsed time at which more is due.

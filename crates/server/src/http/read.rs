@@ -133,11 +133,14 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     }
 }
 
-/// Returns the reason for which a submission would not be ordered soon, the clock aside.
+/// Returns the reason for which a submission would not be ordered soon, apart from other members' clocks.
 pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
     let detail = shared.member.detail();
     if shared.member.entrance.is_paused() {
         return Some(super::writers::DISK_ALARM.into());
+    }
+    if let Some(jump) = shared.member.clock_jump() {
+        return Some(jump.to_string());
     }
     if let Some(hung) = shared.problems.disk.problem() {
         return Some(hung.found);

@@ -41,8 +41,10 @@ pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Bod
             plain(StatusCode::FORBIDDEN, format!("{error}\n"))
         }
         Ok(Err(
-            error
-            @ (WitnessError::NotCopied { .. } | WitnessError::ClockUnconfirmed | WitnessError::Stopping),
+            error @ (WitnessError::NotCopied { .. }
+            | WitnessError::ClockUnconfirmed
+            | WitnessError::ClockJump(_)
+            | WitnessError::Stopping),
         )) => plain(StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n")),
         Ok(Err(error)) => Problem::internal(&error).into_response(),
         Err(error) => Problem::internal(&error).into_response(),

@@ -99,6 +99,11 @@ impl Shared {
         let mut problems = problems_of_status(&status, &detail.recovery);
         if let Some(hung) = self.problems.disk.problem() {
             problems.insert(0, hung);
+        } else if let Some(jump) = self.member.clock_jump() {
+            let advice = "if the clock is wrong, correct it at once, or stop the node until you have; if it is right, wait \
+                          or restart the node";
+            problems.insert(0, Urgency::Wrong.of("clock", jump.to_string(), advice));
+            status.clock = Some(jump.to_string());
         } else if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
             // A missing quorum and a full disk are in the list already.
             let advice = "clients may have to wait; if this lasts, read the node's log";
