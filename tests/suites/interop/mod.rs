@@ -9,7 +9,9 @@ mod reticulum;
 mod seaweed;
 mod simple_peer;
 mod small_disk;
+mod solo;
 mod terminal;
+mod timestamps;
 mod tor;
 
 use std::{

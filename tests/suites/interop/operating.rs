@@ -14,11 +14,11 @@ use super::skipped;
 
 const MANUAL: &str = include_str!("../../../docs/operating.md");
 
-fn is_installed(program: &str) -> bool {
+pub(super) fn is_installed(program: &str) -> bool {
     Command::new(program).arg("--version").output().inspect_err(|_| skipped(program)).is_ok()
 }
 
-struct Nginx(Child);
+pub(super) struct Nginx(Child);
 
 impl Nginx {
     /// Starts nginx with the manual's configuration, without TLS. The rate is so low that any machine exceeds it.
@@ -30,6 +30,11 @@ impl Nginx {
             .replace("/srv/www/log", path(&dir.join("public")))
             .replace("20r/s", "1r/m")
             .replace("http://127.0.0.1:8100", node);
+        Self::serve(&site, dir)
+    }
+
+    /// Starts nginx with a file of `conf.d`.
+    pub(super) fn serve(site: &str, dir: &Path) -> Self {
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
         let temporary = temporary.map(|kind| format!("{kind}_temp_path {kind};")).concat();
         // Like Debian's main configuration, this one logs every request, and every refusal.

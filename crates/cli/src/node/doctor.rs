@@ -3,6 +3,7 @@
 mod backup;
 mod checks;
 mod reports;
+mod solo;
 
 use std::{net::SocketAddr, path::PathBuf};
 
@@ -55,7 +56,7 @@ struct Finding {
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
     /// for each mirrored log, `recovery`, `evidence`, `federation`, `succession`, `mail` if a member or a guest is
-    /// running. A backup has only `backup`, `key` and `log`.
+    /// running, `solo log` for each safeguard that one lacks. A backup has only `backup`, `key` and `log`.
     check: String,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
@@ -146,11 +147,13 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
     // A running node doesn't mind a wrong variable, but its next start would.
     NodeDir::as_written(&arguments.dir)?.with_variables()?;
-    let NodeDir { mut config, later, .. } = NodeDir::in_force(&arguments.dir)?;
+    let node = NodeDir::in_force(&arguments.dir)?;
+    let NodeDir { mut config, later, .. } = node.clone();
     config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let mut findings = checks::all(&config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
+    findings.extend(solo::notes(&node));
 
     if let Err(error) = later.check_data(&arguments.dir, &config) {
         for finding in

@@ -1,18 +1,25 @@
 //! `jurat init`
 
+mod enrolment;
 mod follower;
+mod public;
+mod site;
+mod steps;
+mod undo;
 
 use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
 
+use self::public::{PublicArguments, PublicLog};
 use crate::{
     Failure,
     logs::mirror::RuleArguments,
     names,
     node::council,
     shared::{
+        keys::passphrase::{PassphraseArguments, for_new_node},
         output::Output,
         writers::{self, WriterArguments},
     },
@@ -20,12 +27,19 @@ use crate::{
 
 /// Make a node that keeps a log alone, or one that follows the log of a council
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat init mylog --name ana --origin log.example/ana\n\
-    Then 'jurat run mylog'. A log that several keep together begins with 'jurat council new', and a node\n\
-    joins one with 'jurat council join'. A log kept alone can be mirrored and witnessed like any other.\n\n\
+#[command(after_help = "Example: jurat init mylog --name paper --public https://log.paper.example \\\n    \
+    --key desk.key --spare spare.key --copy /mnt/jurat/paper\n\
+    sets up a log for the public, and says what is left to do. A passphrase seals all new keys.\n\n\
+    Example: jurat init mylog --name ana --origin log.example/ana\n\
+    makes a log that anyone who reaches it can write to. Start it with 'jurat run mylog'.\n\n\
+    Several organisations found a council with 'jurat council prepare', 'found' and 'accept'. A solo log\n\
+    grows into one with 'jurat council join'.\n\n\
     Example: jurat init reader --name lib --follow http://127.0.0.1:8100 --council http://127.0.0.1:8100\n\
     makes a follower: it mirrors the log, serves it to readers as a member does, cosigns what it verified,\n\
     and passes submissions on. Give the network's id with --network, or compare the one that is printed.")]
+#[command(mut_arg("passphrase_file", |arg| {
+    arg.help("Seal the new keys with the first line of this file; or set JURAT_PASSPHRASE")
+}))]
 pub(crate) struct Arguments {
     /// The directory to make
     dir: PathBuf,
@@ -55,6 +69,10 @@ pub(crate) struct Arguments {
     base_port: Option<u16>,
     #[command(flatten)]
     writers: WriterArguments,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+    #[command(flatten)]
+    public: PublicArguments,
 }
 
 /// Returns the flags that conflict with those that a guest requires. Clap would otherwise waive the requirement.
@@ -72,6 +90,16 @@ struct Made {
     policy: PathBuf,
     #[serde(flatten)]
     node: council::FoundedMember,
+    /// Only with `--public`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    public: Option<PublicLog>,
+}
+
+impl Made {
+    fn of(council::Founded { origin, policy, mut members }: council::Founded) -> Result<Self, Failure> {
+        let node = members.pop().ok_or_else(|| Failure::unreachable("the new log has no node"))?;
+        Ok(Self { origin, policy, node, public: None })
+    }
 }
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -84,10 +112,14 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "--policy and --council are for a node that follows: name the log's URL with --follow".into(),
         ));
     }
-    let founded = council::found_alone(dir, name, origin.clone(), *base_port, arguments.writers.clone())?;
-    let council::Founded { origin, policy, members } = founded;
-    let Some(node) = members.into_iter().next() else { return Ok(()) };
-    let made = Made { origin, policy, node };
+    if arguments.public.public.is_some() {
+        return public::make(arguments, output);
+    }
+
+    let passphrase = for_new_node(&arguments.passphrase)?;
+    let passphrase = passphrase.as_deref().map(Vec::as_slice);
+    let writers = arguments.writers.clone();
+    let made = Made::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
     output.result(&made, || {
         format!(
             "{} keeps the log {} alone\n  HTTP    {}\n  policy  {}\nstart it with: jurat run {}",

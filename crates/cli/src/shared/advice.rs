@@ -28,3 +28,9 @@ const WORDINGS: &[(Advice, &str)] = &[
 pub(crate) fn with_flags(message: &str) -> String {
     WORDINGS.iter().fold(message.into(), |text, (advice, wording)| text.replace(&advice.to_string(), wording))
 }
+
+/// Writes a text as one word for a shell.
+pub(crate) fn quoted(word: &str) -> String {
+    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || ":._-/".contains(c));
+    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}

@@ -9,20 +9,23 @@ use std::{
     io,
     os::unix::{
         ffi::OsStrExt as _,
-        fs::{MetadataExt as _, fchown},
+        fs::{MetadataExt as _, fchown, lchown},
     },
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use clap::ArgMatches;
-use jurat_server::internal::layout::{FILES, Place};
+use jurat_server::{
+    Config,
+    internal::layout::{FILES, Place},
+};
 use rustix::{
     fs::{Dir, Mode, OFlags, openat},
     process::geteuid,
 };
 
 use crate::{
-    names,
+    Failure, names,
     shared::{files::directory_of, node_dir::NodeDir, output::Output},
 };
 
@@ -63,14 +66,9 @@ impl Handover {
     }
 
     fn give_files(NodeDir { path: dir, config, .. }: &NodeDir) {
-        let state = dir.parent().filter(|parent| parent.ends_with(STATE_DIRECTORY));
-        let places = [&*config.data, dir].into_iter().chain(state);
-        let Some(user) = places.filter_map(|place| place.metadata().ok()).find(|found| found.uid() != 0)
-        else {
-            return;
-        };
+        let Some(user) = user_of(dir, config) else { return };
 
-        let mut paths = Vec::from_iter(state.map(|_| (dir.clone(), 0)));
+        let mut paths = Vec::from_iter(state_directory(dir).map(|_| (dir.clone(), 0)));
         for file in FILES.iter().filter(|file| file.place != Place::InData) {
             for path in file.paths(dir, config) {
                 let Ok(found) = path.metadata() else { continue };
@@ -99,6 +97,32 @@ impl Handover {
 impl Drop for Handover {
     fn drop(&mut self) {
         self.apply();
+    }
+}
+
+fn state_directory(dir: &Path) -> Option<&Path> {
+    dir.parent().filter(|parent| parent.ends_with(STATE_DIRECTORY))
+}
+
+/// Returns a directory of the node's user, unless that is root.
+fn user_of(dir: &Path, config: &Config) -> Option<fs::Metadata> {
+    let places = [&*config.data, dir].into_iter().chain(state_directory(dir));
+    places.filter_map(|place| place.metadata().ok()).find(|found| found.uid() != 0)
+}
+
+/// Gives a node's user an empty directory that root has named on the command line, wherever it is.
+pub(crate) fn give_named(empty: &Path, dir: &Path, config: &Config) -> Result<(), Failure> {
+    match user_of(dir, config) {
+        Some(user) if geteuid().is_root() => {
+            lchown(empty, Some(user.uid()), Some(user.gid())).map_err(|error| {
+                Failure::Unreachable(format!(
+                    "can't give {} to user {}: {error}",
+                    names::shown(empty),
+                    user.uid()
+                ))
+            })
+        }
+        _ => Ok(()),
     }
 }
 

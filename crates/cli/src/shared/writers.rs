@@ -55,6 +55,11 @@ enum Mode {
 }
 
 impl WriterArguments {
+    /// Admits only known writers, unless the user has chosen other terms.
+    pub(crate) fn known_by_default(self) -> Self {
+        Self { writers: self.writers.or(Some(Mode::Known)), ..self }
+    }
+
     pub(crate) fn settings(&self) -> Vec<WriterSetting> {
         let mode = self.writers.map(|mode| match mode {
             Mode::Open => WriterMode::Open,

@@ -14,6 +14,8 @@ use crate::Config;
 
 /// Name of the settings' file.
 pub const SETTINGS: &str = "node.toml";
+/// Name of the reverse proxy's configuration.
+pub const PROXY: &str = "nginx.conf";
 /// Name of the record of where the node last had its files.
 pub const LAST_RUN: &str = "last-run";
 /// Name of a backup's folder with the tiles of a solo log.
@@ -62,6 +64,7 @@ pub const FILES: &[NodeFile] = &[
     CALLED_OFF.file("the time up to which invitations are void").taken(Whole, No),
     PREDECESSOR.file("the node that this one replaces").taken(Whole, No),
     NOT_CARRIED_OVER.file("the mark of a successor that has not inherited yet").taken(Whole, No),
+    file(PROXY, Directory, "the configuration for nginx, from `init --public`").only_read().taken(Whole, No),
     file("*.member", Directory, "the request to found a council").only_read(),
     file("*.change", Directory, "the request to join a council").only_read(),
     file(".node.toml.*", Directory, "settings that a successor had before it inherited").only_read(),

@@ -125,7 +125,7 @@ pub(super) fn of_federation(
         ));
     }
 
-    // A solo log ends with its key, whatever becomes of its federation.
+    // A solo log ends if its key is lost, whatever becomes of its federation. `doctor` notes its need in case of theft.
     let nodes = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin).count() + 1;
     let spares = federation.admin_keys.len().saturating_sub(nodes);
     if is_admin(&own) && spares < usize::from(federation.threshold) && history.council().size() > 1 {

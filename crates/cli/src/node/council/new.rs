@@ -21,7 +21,12 @@ use super::{
 };
 use crate::{
     Failure, names,
-    shared::{files, output::Output, writers::WriterArguments},
+    shared::{
+        files,
+        keys::passphrase::{PassphraseArguments, for_new_node},
+        output::Output,
+        writers::WriterArguments,
+    },
 };
 
 /// Make a council for a trial, with the directories and keys of all members in one place
@@ -79,7 +84,7 @@ pub(crate) struct FoundedMember {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let founded = found(arguments, Layout::Council)?;
+    let founded = found_council(arguments)?;
     output.result(&founded, || describe(&founded));
     Ok(())
 }
@@ -103,18 +108,20 @@ fn describe(founded: &Founded) -> String {
 pub(crate) fn found_at(dir: &Path, members: usize, base_port: Option<u16>) -> Result<Founded, Failure> {
     let dir = dir.to_owned();
     let (names, work) = (Vec::new(), WorkArguments::default());
-    found(
-        &Arguments {
-            dir,
-            members,
-            names,
-            origin: None,
-            base_port,
-            writers: WriterArguments::default(),
-            work,
-        },
-        Layout::Council,
-    )
+    found_council(&Arguments {
+        dir,
+        members,
+        names,
+        origin: None,
+        base_port,
+        writers: WriterArguments::default(),
+        work,
+    })
+}
+
+fn found_council(arguments: &Arguments) -> Result<Founded, Failure> {
+    let passphrase = for_new_node(&PassphraseArguments::default())?;
+    found(arguments, Layout::Council, passphrase.as_deref().map(Vec::as_slice))
 }
 
 /// Creates a node that keeps a log alone, in a new directory.
@@ -124,10 +131,11 @@ pub(crate) fn found_alone(
     origin: Option<String>,
     base_port: Option<u16>,
     writers: WriterArguments,
+    passphrase: Option<&[u8]>,
 ) -> Result<Founded, Failure> {
     let (dir, names) = (dir.to_owned(), vec![name.to_owned()]);
     let work = WorkArguments::default();
-    found(&Arguments { dir, members: 1, names, origin, base_port, writers, work }, Layout::Alone)
+    found(&Arguments { dir, members: 1, names, origin, base_port, writers, work }, Layout::Alone, passphrase)
 }
 
 /// The layout of the members' directories.
@@ -139,7 +147,7 @@ enum Layout {
     Alone,
 }
 
-fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
+fn found(arguments: &Arguments, layout: Layout, passphrase: Option<&[u8]>) -> Result<Founded, Failure> {
     let usage = |error: &dyn std::fmt::Display| Failure::Usage(error.to_string());
     let count = if arguments.names.is_empty() { arguments.members } else { arguments.names.len() };
     let names = match arguments.names.as_slice() {
@@ -165,7 +173,7 @@ fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
         .map_err(|error| usage(&error))?
         .with_writers(arguments.writers.policy(WriterMode::Open)?);
     let ports = ports(count, arguments.base_port)?;
-    write_council(&arguments.dir, layout, &genesis, &seeds, &ports)
+    write_council(&arguments.dir, layout, &genesis, &seeds, &ports, passphrase)
 }
 
 fn random_hex() -> Result<String, Failure> {
@@ -208,12 +216,12 @@ fn write_council(
     genesis: &Genesis,
     seeds: &[Seed],
     ports: &[(SocketAddr, SocketAddr)],
+    passphrase: Option<&[u8]>,
 ) -> Result<Founded, Failure> {
     let failed = |path: &Path| {
         let path = names::shown(path);
         move |error: std::io::Error| Failure::Unreachable(format!("can't make {path}: {error}"))
     };
-    let passphrase = crate::shared::keys::passphrase::for_new_node()?;
     files::make_empty_dir(dir)?;
     let urls: Vec<String> = ports.iter().map(|(http, _)| format!("http://{http}")).collect();
     let policy = genesis.policy(&urls).map_err(|error| Failure::False(error.to_string()))?;
@@ -230,7 +238,7 @@ fn write_council(
             files::write_whole(&member_dir.join("genesis.json"), genesis_json.as_bytes())?;
             files::write_whole(&member_dir.join("policy"), policy.to_string().as_bytes())?;
         }
-        write_key(&member_dir, &member.name, seed, passphrase.as_deref().map(Vec::as_slice))?;
+        write_key(&member_dir, &member.name, seed, passphrase)?;
         let others: BTreeMap<&str, String> = genesis
             .members()
             .iter()

@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// Time limit for an answer of the node itself.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 /// Time limit for connecting to a member.
 const CONNECT: Duration = Duration::from_secs(2);
 

@@ -67,7 +67,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         .then(|| data_encoding::HEXLOWER.encode(seed.signing_key(KeyUse::Link).verifying_key().as_bytes()));
     let http = council::ports(1, *base_port)?.first().map(|(http, _)| *http);
     let http = http.ok_or_else(|| Failure::Usage("there is no free port".into()))?;
-    let passphrase = crate::shared::keys::passphrase::for_new_node()?;
+    let passphrase = crate::shared::keys::passphrase::for_new_node(&arguments.passphrase)?;
     files::make_empty_dir(dir)?;
     let policy = dir.join("policy");
     files::write_whole(&policy, log.policy().to_string().as_bytes())?;

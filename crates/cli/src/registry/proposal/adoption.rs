@@ -11,6 +11,7 @@ use crate::{
     node::status,
     registry::operation::{AskArguments, history_of},
     shared::{
+        advice::quoted,
         client::Client,
         output::Output,
         registry::{OpenRegistry, ask_node, seats_without_vote},
@@ -223,12 +224,6 @@ fn by_admin(federation: &FederationShown) -> String {
 fn by_team(federation: &FederationShown) -> String {
     let (team, key) = signing_team(federation);
     format!("{} --team {team} --key {key}", by_admin(federation))
-}
-
-/// Quotes a word for a shell, since others have chosen the ids.
-fn quoted(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || ":._-".contains(c));
-    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
 #[cfg(test)]

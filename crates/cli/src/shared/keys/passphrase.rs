@@ -58,9 +58,7 @@ impl PassphraseArguments {
     /// terminal.
     pub(crate) fn read_for(&self, key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         match self.given_for(key)? {
-            None if can_ask() && key_file::is_sealed(key) => {
-                ask(&format!("Passphrase for {}: ", key.display())).map(Some)
-            }
+            None => ask_for(key),
             given => Ok(given),
         }
     }
@@ -88,16 +86,24 @@ impl PassphraseArguments {
     }
 }
 
+/// Asks for a key's passphrase, if the key is sealed and there is a terminal.
+pub(crate) fn ask_for(key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+    if !can_ask() || !key_file::is_sealed(key) {
+        return Ok(None);
+    }
+    ask(&format!("Passphrase for {}: ", key.display())).map(Some)
+}
+
 /// Returns the file of the service's credential, if it has one.
 fn credential() -> Option<PathBuf> {
     let file = Path::new(&std::env::var_os("CREDENTIALS_DIRECTORY")?).join(CREDENTIAL);
     file.is_file().then_some(file)
 }
 
-/// Returns the passphrase in the environment, for commands that create a node and have no flag for one.
-pub(crate) fn for_new_node() -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
-    let passphrase = PassphraseArguments::default().read()?;
-    if passphrase.is_some() {
+/// Returns the passphrase that seals a new node's key. A forgotten variable doesn't go unnoticed.
+pub(crate) fn for_new_node(given: &PassphraseArguments) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+    let passphrase = given.read()?;
+    if passphrase.is_some() && given.passphrase_file.is_none() {
         Output::new(false).complain(&format!(
             "node.key is sealed with {PASSPHRASE_VARIABLE}, which the node needs to start"
         ));

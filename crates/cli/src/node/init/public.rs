@@ -1,0 +1,234 @@
+//! `jurat init --public`: a solo log that can face the internet, and outlive its disk.
+
+use std::{
+    fs,
+    io::{self, Read as _},
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use jurat_attest::Signer;
+use jurat_client::key_file;
+use jurat_crypto::KeyName;
+use jurat_server::internal::layout;
+use jurat_trust::FederationId;
+use serde::Serialize;
+
+use super::{Arguments, Made, enrolment, site::Site, steps, undo::Undo};
+use crate::{
+    Failure,
+    files::keygen,
+    names,
+    node::council,
+    shared::{
+        files,
+        keys::{passphrase, signer},
+        node_dir::{NodeDir, Settings},
+        output::Output,
+    },
+};
+
+/// Name of the node's own copy of a bucket's keys.
+const BUCKET_KEYS: &str = "publish.keys";
+/// Maximum size of that file, in bytes.
+const MAX_KEYS_BYTES: u64 = 1 << 20;
+
+/// Arguments for a log that faces the public.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "A log for the public")]
+#[group(conflicts_with_all = ["follow", "guest", "without_log"], requires_all = ["public", "key", "spare", "copy"])]
+pub(super) struct PublicArguments {
+    /// Set the log up for this address, such as https://log.example: with known writers only, and a configuration
+    /// for nginx. It is also the default origin
+    #[arg(long, value_name = "URL", value_parser = Site::parse)]
+    pub(super) public: Option<Site>,
+    /// Enrol the key in this file as the first writer. A missing file gets a new key
+    #[arg(short = 'k', long, value_name = "FILE")]
+    key: Option<PathBuf>,
+    /// Write a new spare admin key to this file, for you to take away
+    #[arg(long, value_name = "FILE")]
+    spare: Option<PathBuf>,
+    /// Copy the log continuously to an empty directory on another disk, or to a folder in an S3 bucket
+    #[arg(long, value_name = "DIR|URL")]
+    copy: Option<String>,
+    /// A file with the bucket's keys, of which the node keeps a copy [default: AWS's variables]
+    #[arg(long, value_name = "FILE")]
+    copy_keys: Option<PathBuf>,
+    /// The bucket's region
+    #[arg(long, value_name = "REGION")]
+    copy_region: Option<String>,
+}
+
+/// The parts of a log for the public.
+#[derive(Debug, Serialize)]
+pub(super) struct PublicLog {
+    /// Its public address.
+    pub(super) url: String,
+    /// The network's id, for readers to pin.
+    pub(super) network: String,
+    /// The federation that vouches for its writers.
+    pub(super) federation: FederationId,
+    /// The first writer's vkey.
+    writer: String,
+    /// The file with the spare admin key.
+    #[serde(serialize_with = "crate::names::serialize")]
+    pub(super) spare: PathBuf,
+    /// True if the new keys are sealed with a passphrase.
+    pub(super) sealed: bool,
+    /// The directory or URL of the continuous copy.
+    pub(super) copy: String,
+    /// The configuration for nginx.
+    #[serde(serialize_with = "crate::names::serialize")]
+    pub(super) proxy: PathBuf,
+    /// The steps that are left to do, for people.
+    left_to_do: Vec<String>,
+}
+
+pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { dir, name, base_port, public, .. } = arguments;
+    let PublicArguments { public: Some(site), key: Some(key), spare: Some(spare), copy: Some(copy), .. } =
+        public
+    else {
+        return Err(Failure::Usage("--public needs --key, --spare and --copy".into()));
+    };
+    let passphrase = arguments.passphrase.read()?;
+    let passphrase = passphrase.as_deref().map(Vec::as_slice);
+
+    let mut undo = Undo::default();
+    let own_dir = undo.make_empty_dir(dir)?;
+    let copy_dir = if copy.contains("://") { None } else { Some(undo.make_empty_dir(copy.as_ref())?) };
+    if let Some(copy_dir) = &copy_dir {
+        check_copy_dir(copy_dir, &own_dir, public)?;
+    }
+    for file in [key, spare] {
+        [&own_dir].into_iter().chain(&copy_dir).try_for_each(|place| check_outside(file, place))?;
+    }
+
+    let is_new = !key.exists();
+    let writer = if is_new { new_key(key, site, passphrase, &mut undo)? } else { open_key(key, arguments)? };
+    let admin = new_key(spare, site, passphrase, &mut undo)?;
+    let origin = arguments.origin.clone().unwrap_or_else(|| site.authority());
+    let writers = arguments.writers.clone().known_by_default();
+    let mut made = Made::of(council::found_alone(dir, name, Some(origin), *base_port, writers, passphrase)?)?;
+
+    let copy = copy_dir.as_ref().map_or_else(|| copy.clone(), |dir| dir.display().to_string());
+    configure_copy(dir, &copy, public)?;
+    let proxy = dir.join(layout::PROXY);
+    files::write_whole(&proxy, site.nginx(&made.node.http).as_bytes())?;
+
+    let config = NodeDir::as_written(dir)?.config;
+    let node = config.read_files(passphrase).map_err(Failure::unreachable)?;
+    jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
+    let policy = node.genesis.policy(&[site.to_string()]).map_err(Failure::unreachable)?;
+    files::write_whole(&made.policy, policy.to_string().as_bytes())?;
+    let terms = crate::shared::writers::describe(node.genesis.writers());
+    let mut log = PublicLog {
+        url: site.to_string(),
+        network: node.genesis.network().to_string(),
+        federation: FederationId::new(format!("fed:{name}")).map_err(Failure::unreachable)?,
+        writer: writer.vkey()?.to_string(),
+        spare: spare.clone(),
+        sealed: passphrase.is_some(),
+        copy,
+        proxy,
+        left_to_do: Vec::new(),
+    };
+    enrolment::log(&config, node, &log.federation, &admin, &writer)?;
+    #[cfg(unix)]
+    if let Some(copy_dir) = &copy_dir {
+        crate::shared::handover::give_named(copy_dir, &own_dir, &config)?;
+    }
+    undo.keep();
+
+    log.left_to_do = steps::left(&log, site, &own_dir, copy_dir.as_deref());
+    let key = format!("{}{}", names::shown(key), if is_new { ", which is new" } else { "" });
+    let text = describe(&made, &log, &terms, &key);
+    made.public = Some(log);
+    output.result(&made, || text);
+    Ok(())
+}
+
+fn check_copy_dir(copy: &Path, node: &Path, arguments: &PublicArguments) -> Result<(), Failure> {
+    if arguments.copy_keys.is_some() || arguments.copy_region.is_some() {
+        return Err(Failure::Usage(
+            "--copy-keys and --copy-region are for a bucket: give --copy its URL".into(),
+        ));
+    }
+    if copy.starts_with(node) {
+        return Err(Failure::Usage("the copy must outlive the node's directory: choose another disk".into()));
+    }
+    Ok(())
+}
+
+/// Refuses a key that would be published with the copy, or stolen with the node.
+fn check_outside(key: &Path, place: &Path) -> Result<(), Failure> {
+    if files::directory_of(key).canonicalize().is_ok_and(|folder| folder.starts_with(place)) {
+        let [key, place] = [key, place].map(names::shown);
+        return Err(Failure::Usage(format!("{key} is a secret of yours: keep it outside {place}")));
+    }
+    Ok(())
+}
+
+/// Writes a new key, which is named after the site and the file.
+fn new_key(path: &Path, site: &Site, passphrase: Option<&[u8]>, undo: &mut Undo) -> Result<Signer, Failure> {
+    let name = format!("{}/{}", site.host, path.file_stem().unwrap_or_default().display());
+    let name = KeyName::new(name).map_err(|error| {
+        Failure::Usage(format!("can't name a key after the file {}: {error}", names::shown(path)))
+    })?;
+    let (secret, _) = keygen::generate(name)?;
+    key_file::write(path, &secret, passphrase).map_err(Failure::unreachable)?;
+    undo.add_file(path);
+    Ok(secret.into())
+}
+
+/// Opens the writer's key, whose passphrase need not be the node's.
+fn open_key(path: &Path, arguments: &Arguments) -> Result<Signer, Failure> {
+    signer::open(path, &arguments.passphrase).or_else(|failure| match passphrase::ask_for(path)? {
+        Some(typed) => Signer::open_with(path, || Ok(Some(typed))),
+        None => Err(failure),
+    })
+}
+
+fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result<(), Failure> {
+    let mut settings = Settings::read(dir)?;
+    settings.set("publish.to", copy)?;
+    // A lost disk forks the log if it had entries that the copy lacks.
+    settings.set("publish.interval", 1)?;
+    if let Some(region) = &arguments.copy_region {
+        settings.set("publish.region", region)?;
+    }
+    if let Some(keys) = &arguments.copy_keys {
+        // The service can't read a file in somebody's home.
+        copy_secret(keys, dir).map_err(|error| {
+            Failure::Unreachable(format!("can't copy the bucket's keys from {}: {error}", names::shown(keys)))
+        })?;
+        settings.set("publish.keys", BUCKET_KEYS)?;
+    }
+    settings.write(dir)
+}
+
+fn copy_secret(from: &Path, dir: &Path) -> io::Result<()> {
+    // Only its owner can read a temporary file.
+    let mut file = tempfile::NamedTempFile::new_in(dir)?;
+    io::copy(&mut fs::File::open(from)?.take(MAX_KEYS_BYTES), &mut file)?;
+    file.persist(dir.join(BUCKET_KEYS))?.sync_all()
+}
+
+fn describe(made: &Made, log: &PublicLog, terms: &str, key: &str) -> String {
+    let sealing =
+        if log.sealed { "sealed with your passphrase" } else { "not sealed, since you gave no passphrase" };
+    let facts = [
+        ("address", format!("{}, through nginx to {}", log.url, made.node.http)),
+        ("writers", terms.into()),
+        ("enrolled", format!("{key}: {}", log.writer)),
+        ("new keys", sealing.into()),
+        ("copy", log.copy.clone()),
+    ];
+    let mut text = format!("{} keeps the log {} alone\n", made.node.name, made.origin);
+    text.extend(facts.map(|(label, fact)| format!("  {label:<10}{fact}\n")));
+    text += "left to do:";
+    for (number, step) in (1..).zip(&log.left_to_do) {
+        text += &format!("\n  {number}. {}", step.replace('\n', "\n       "));
+    }
+    text
+}

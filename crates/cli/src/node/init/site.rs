@@ -1,0 +1,68 @@
+//! The public address of a solo log, and the reverse proxy that serves it.
+
+use std::{fmt, num::NonZeroU16};
+
+/// The manual's configuration for nginx.
+const NGINX: &str = include_str!("nginx.conf");
+const HTTPS_PORT: u16 = 443;
+
+/// An address of the form `https://HOST[:PORT]`.
+#[derive(Debug, Clone)]
+pub(super) struct Site {
+    /// It has no character with a meaning to nginx or a shell.
+    pub(super) host: String,
+    port: u16,
+}
+
+impl Site {
+    pub(super) fn parse(url: &str) -> Result<Self, &'static str> {
+        const FORM: &str =
+            "give https://HOST or https://HOST:PORT without a path, such as https://log.example";
+
+        let authority = url.strip_prefix("https://").ok_or(FORM)?.trim_end_matches('/');
+        let (host, port) = match authority.split_once(':') {
+            Some((host, port)) => (host, port.parse::<NonZeroU16>().map_err(|_| FORM)?.get()),
+            None => (authority, HTTPS_PORT),
+        };
+        let is_label = |label: &str| {
+            label.starts_with(char::is_alphanumeric)
+                && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+        };
+        if !host.split('.').all(is_label) {
+            return Err(FORM);
+        }
+        Ok(Self { host: host.to_ascii_lowercase(), port })
+    }
+
+    /// Returns the address without its scheme.
+    pub(super) fn authority(&self) -> String {
+        if self.port == HTTPS_PORT { self.host.clone() } else { format!("{}:{}", self.host, self.port) }
+    }
+
+    /// Returns the configuration with which nginx serves this address from a node's URL.
+    pub(super) fn nginx(&self, node: &str) -> String {
+        NGINX
+            .replace("http://127.0.0.1:8100", node)
+            .replace("listen 443", &format!("listen {}", self.port))
+            .replace("log.example", &self.host)
+    }
+}
+
+impl fmt::Display for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "https://{}", self.authority())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_host_and_a_port_reach_the_configuration() {
+        assert_eq!(Site::parse("https://Log.Example:443/").unwrap().to_string(), "https://log.example");
+        for rest in ["", "a/log", "a;b", "a b", "a:0", "a:70000", "me@a", "a..b", "-a", "\u{e4}.example"] {
+            assert!(Site::parse(&format!("https://{rest}")).is_err(), "{rest}");
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! A solo log for the public: the manual's page behind a real nginx, and the notes on a log that began otherwise.
+
+use std::fs;
+
+use jurat_tests::{Guide, Node, Ports, assert_files_are_listed, path, until_true};
+
+use super::operating::{Nginx, is_installed};
+
+const PAGE: &str = include_str!("../../../docs/solo.md");
+
+/// Stands in for the programs that need a booted system or the internet. The test starts the two services itself.
+const MACHINE: &str = r#"
+    mkdir -p var/lib/jurat mnt/jurat etc/credstore.encrypted etc/nginx/conf.d
+    program() { printf '#!/bin/sh -e\n%s\n' "$2" > .bin/$1; chmod +x .bin/$1; }
+    program systemctl true
+    program systemd-ask-password 'echo open sesame'
+    program systemd-creds 'tee "$4" > "etc/${2#--name=}"'
+    program certbot 'mkdir -p etc/letsencrypt/live/$4; cd etc/letsencrypt/live/$4
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout privkey.pem -out fullchain.pem \
+            -subj /CN=$4 -addext subjectAltName=DNS:$4 -addext basicConstraints=critical,CA:FALSE'
+    echo 'The report' > report.pdf"#;
+
+/// Starts a node as its unit does, with the passphrase only in a credential.
+fn start(guide: &Guide, dir: &str) -> Node {
+    let node = Node::start(&[], &guide.path(dir), &guide.path("node.log"), |command| {
+        command.env("CREDENTIALS_DIRECTORY", guide.path("etc"));
+    });
+    until_true("the node", || guide.shell(&format!("jurat status {dir}")).code == Some(0));
+    node
+}
+
+/// Returns what `doctor` finds lacking in a solo log. None of that may change its exit code.
+#[track_caller]
+fn lacks(guide: &Guide, arguments: &str) -> Vec<String> {
+    let findings = guide.shell(&format!("jurat doctor {arguments} --json")).success().json_lines();
+    let notes = findings.iter().filter(|finding| finding["check"] == "solo log");
+    notes.map(|note| note["found"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn the_page_has_ten_commands_and_the_manuals_proxy() {
+    let blocks = PAGE.split("## If the disk is lost").next().unwrap().split("```").skip(1).step_by(2);
+    let count = |block: &str| match block.strip_prefix("sh\n") {
+        Some(script) => script.replace("\\\n", "").lines().count(),
+        None => block.matches("\n$ ").count(),
+    };
+    assert_eq!(blocks.map(count).sum::<usize>(), 10);
+
+    let written = include_str!("../../../crates/cli/src/node/init/nginx.conf");
+    assert!(include_str!("../../../docs/operating.md").contains(written));
+    assert!(include_str!("../../../packaging/jurat@.service").contains("\nReadWritePaths=-/mnt/jurat\n"));
+}
+
+#[test]
+fn the_page_leads_to_a_verdict_over_https() {
+    const NODE: &str = "var/lib/jurat/paper";
+    if !is_installed("nginx") || !is_installed("openssl") {
+        return;
+    }
+    let ports = Ports::reserve();
+    let url = format!("https://localhost:{}", ports.base());
+    let mut guide = Guide::new(PAGE);
+    guide.replace("https://log.paper.example", &url);
+    guide.replace("in log.paper.example", &format!("in localhost:{}", ports.base()));
+    guide.replace("log.paper.example", "localhost");
+    for top in ["var", "mnt", "etc"] {
+        guide.replace(&format!(" /{top}/"), &format!(" {top}/"));
+    }
+    guide.shell(MACHINE).success();
+
+    let printed = guide.follow("Make the log");
+    assert!(printed.contains("left to do:\n  1. Take spare.key off this machine"), "{printed}");
+    // Each block runs in a shell of its own.
+    guide.set("JURAT_PASSPHRASE", "open sesame");
+    guide.follow("Start it");
+    let node = start(&guide, NODE);
+    assert_files_are_listed(&guide.path(NODE));
+
+    guide.follow("Put nginx in front");
+    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
+    let site = site.replace(" /etc/", " etc/").replace("listen ", "listen 127.0.0.1:");
+    let _nginx = Nginx::serve(&site, &guide.path(""));
+    guide.set("SSL_CERT_FILE", path(&guide.path("etc/letsencrypt/live/localhost/fullchain.pem")));
+    until_true("nginx", || guide.shell(&format!("jurat status {url}")).code == Some(0));
+    guide.follow("Attest and verify");
+
+    guide.shell(printed.lines().find(|line| line.contains("jurat use ")).unwrap()).success();
+    guide.shell("jurat verify report.pdf --online --strict").success();
+    let stranger =
+        guide.shell("unset JURAT_PASSPHRASE; jurat keygen --name eve; jurat attest report.pdf --key eve.key");
+    assert!(stranger.code != Some(0) && stranger.stderr.contains("known"), "{stranger:?}");
+    assert_eq!(lacks(&guide, &format!("--strict {NODE}")), ["its continuous copy is on the node's own disk"]);
+
+    // The spare key is an admin, and its withdrawal is in no backup.
+    guide.shell("jurat withdraw report.pdf --reason mistaken --key spare.key --yes").success();
+    let outcome = |guide: &Guide, source: &str| {
+        guide.shell(&format!("jurat verify report.pdf {source} --json")).json()["outcome"].clone()
+    };
+    until_true("the copy", || outcome(&guide, "--registry mnt/jurat/paper") == "withdrawn");
+    drop(node);
+}
+
+#[test]
+fn a_refused_setup_leaves_nothing_behind_and_removes_nothing_else() {
+    let guide = Guide::new("");
+    guide.shell("jurat keygen --name desk; mkdir empty full; echo mine > full/file").success();
+    let files = || guide.shell("find . | sort").stdout;
+    let before = files();
+    let init =
+        |rest: &str| guide.shell(&format!("jurat init log --name a --public https://a.example {rest}"));
+
+    for (rest, words) in [
+        ("--key desk.key --spare spare.key", "--copy"),
+        ("--key new.key --spare desk.key --copy empty", "never replaces"),
+        ("--key desk.key --spare empty/spare.key --copy empty", "keep it outside"),
+        ("--key desk.key --spare log/spare.key --copy copy", "keep it outside"),
+        ("--key desk.key --spare spare.key --copy log/copy", "must outlive"),
+        ("--key desk.key --spare spare.key --copy full", "not empty"),
+        ("--key desk.key --spare spare.key --copy http://127.0.0.1:1/b/log --copy-keys full/file", "aws_"),
+    ] {
+        let refused = init(rest);
+        assert!(refused.code != Some(0) && refused.stderr.contains(words), "{refused:?}");
+        assert_eq!(files(), before, "{rest}");
+    }
+
+    guide.shell("printf 'aws_access_key_id = a\\naws_secret_access_key = b\\n' > s3").success();
+    init("--key desk.key --spare spare.key --copy http://127.0.0.1:1/b/log --copy-keys s3 --copy-region r")
+        .success();
+    guide.shell("rm s3; jurat run log --check").success();
+    assert_files_are_listed(&guide.path("log"));
+}
+
+#[test]
+fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
+    let guide = Guide::new("");
+    guide.shell("jurat init DIR --name lab; jurat keygen --name you; jurat keygen --name spare").success();
+    let all = lacks(&guide, "DIR");
+    let expected = ["enrolled", "open to all writers", "no spare", "not sealed", "no continuous copy"];
+    assert!(
+        all.len() == 5 && all.iter().zip(expected).all(|(found, words)| found.contains(words)),
+        "{all:?}"
+    );
+
+    let _node = start(&guide, "DIR");
+    assert_eq!(lacks(&guide, "--strict DIR"), all);
+    for advice in guide.shell("jurat doctor DIR").stdout.split('\'').filter(|text| text.contains("--key DIR"))
+    {
+        guide.shell(advice).success();
+    }
+    assert_eq!(lacks(&guide, "--strict DIR"), all[3..]);
+}
