@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 import { draw, png } from "./drawing.js";
@@ -29,6 +30,8 @@ before(async () => {
     council.submit(`attest --photo ${name}-480.png --rendition ${name}-360.png --caption 'On Sunday' --key day.key`);
   }
   [{ no_later_than: monday }] = council.run("verify harbour-360.png --council council.json");
+  council.write("index.txt", "A second file makes the page show a list.");
+  council.submit("attest index.txt --key day.key");
 
   browser = await launch();
   const pins = `--federation fed:post --attestor Agency=guest.pub --registry ${council.url}`;
@@ -59,7 +62,7 @@ async function search() {
 
 async function rowInPack(file) {
   const pack = `pack-${file}`;
-  council.submit(`pack ${file} -o ${pack}.zip --council council.json`);
+  council.submit(`pack ${file} index.txt -o ${pack}.zip --council council.json`);
   execFileSync("python3", ["-m", "zipfile", "-e", `${pack}.zip`, pack], { cwd: council.folder });
   await reader.reload();
   await reader.getByLabel("Choose a folder").setInputFiles(council.path(pack));
@@ -128,6 +131,25 @@ test("a pack gives the colleague's correction without the log", async () => {
   const row = await rowInPack("harbour-360.png");
   assert.match(row, /On Saturday/);
   assert.doesNotMatch(row, /On Sunday/);
+  await expectVerdict(reader, "good", /All 2 files signed and unchanged/);
+});
+
+test("a pack's own page gives colleagues one account, if its records prove them", async () => {
+  const bag = "pack-harbour-360.png/pack-harbour-360.png";
+  const { page } = await open(browser, pathToFileURL(council.path(`${bag}/data/verify.html`)).href);
+  async function row() {
+    await page.reload();
+    await page.getByLabel("Choose a folder").setInputFiles(council.path(bag));
+    return page.locator('[data-path$="/harbour-360.png"]').innerText();
+  }
+  assert.deepEqual((await row()).match(/On S\w+/g), ["On Saturday"]);
+
+  const forge = (record) => btoa(atob(record).replace(/"entry":"[^"]*/, (entry) => `${entry.slice(0, -4)}BBBB`));
+  const info = String(council.read(`${bag}/bag-info.txt`));
+  council.write(`${bag}/bag-info.txt`, info.replace(/(?<=Jurat-Record: ).*/g, forge));
+  council.write(`${bag}/data/files/SUMMARY.txt`, "planted");
+  assert.deepEqual((await row()).match(/On S\w+/g), ["On Sunday", "On Saturday"]);
+  await expectVerdict(page, "unsure", /1 not confirmed/);
 });
 
 test("the day desk can't repeat its words, and learns what its withdrawal leaves standing", async () => {

@@ -9,10 +9,10 @@ import { say } from "../language.js";
 import { privacyOf } from "../privacy.js";
 import { pins } from "../signer.js";
 import { underAnchor } from "../trust.js";
+import { linkedReceipts, packedStandings } from "./bag.js";
 import { match } from "./matching.js";
 import { inquireWithObjections } from "./objections.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
-import { linkedReceipts } from "./selection.js";
 
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
@@ -49,6 +49,7 @@ export async function checkAll(chosen, task, { signal, sources }) {
   }
   const pack = {
     standIns,
+    standings: await packedStandings(chosen, receipts),
     withdrawals: await withdrawalsIn(receipts),
     findings: await genuineAmong(receipts.filter(({ isFinding }) => isFinding)),
     photos: await genuineAmong(resized(receipts)),

@@ -1,13 +1,11 @@
 // What a reader has chosen so far, sorted by what the files contain.
 
-import { fromBase64 } from "../../../js/src/bytes.js";
 import { natureOf } from "../../../js/src/nature.js";
 import { photoIn } from "../../../js/src/photo.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
-import { baseName } from "../files.js";
 import { pictureOf } from "../picture.js";
 
 /** @import { StandIn } from "../../../js/src/packed.js" */
@@ -29,6 +27,7 @@ import { pictureOf } from "../picture.js";
  * @property {string | null} type
  * @property {string[]} digests
  * @property {(string | null)[]} [names]
+ * @property {Uint8Array} [signer]
  * @property {boolean} [isFinding]
  * @property {boolean} [isPhoto]
  * @property {StandIn} [standIn] Set if a pack has this in place of an erased or withheld entry.
@@ -40,7 +39,6 @@ export const RECEIPT_SUFFIX = /(\.[0-9a-f]{8})?\.jurat$/i;
 const SNIFFED_BYTES = 16 * 1024;
 /** One more than a receipt can have. */
 const RECEIPT_BYTES = 1024 * 1024 + 1;
-const BAG_INFO_BYTES = 256 * 1024 * 1024;
 
 /** @param {Blob} file @param {number} length */
 export const beginning = async (file, length) => new Uint8Array(await file.slice(0, length).arrayBuffer());
@@ -56,7 +54,7 @@ export async function classify(picked, expected) {
 
   const kind = kindOf(picked.path, new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart(), expected);
   if (kind !== "receipt") return { ...picked, kind, picture: pictureOf(picked, bytes) };
-  return { ...picked, kind, receipt: describe(await beginning(picked.file, RECEIPT_BYTES)) };
+  return { ...picked, kind, receipt: describeReceipt(await beginning(picked.file, RECEIPT_BYTES)) };
 }
 
 /** @param {string} path @param {string} text @param {Chosen["kind"]} expected @returns {Chosen["kind"]} */
@@ -70,7 +68,7 @@ function kindOf(path, text, expected) {
 }
 
 /** @param {Uint8Array} bytes @returns {Receipt} */
-function describe(bytes) {
+export function describeReceipt(bytes) {
   try {
     const { extra } = readReceipt(bytes);
     const standIn = readStandIn(extra);
@@ -81,25 +79,12 @@ function describe(bytes) {
     const names = subjects.map(({ name }) => name);
     const digests = subjects.flatMap(({ sha256 }) => sha256 ?? []);
     const isFinding = natureOf(predicateType, predicate).finding;
-    return { bytes, names, type: predicateType, digests, isFinding, isPhoto: photoIn(attestation) !== null };
+    const signer = attestation.attestor.key;
+    return { bytes, names, signer, type: predicateType, digests, isFinding, isPhoto: photoIn(attestation) !== null };
   } catch {
     // The verdict says what is wrong with it.
     return { bytes, type: null, digests: [] };
   }
-}
-
-/** Returns the receipts about other sizes of photos that a pack keeps in its `bag-info.txt`. @param {Chosen[]} chosen */
-export async function linkedReceipts(chosen) {
-  const receipts = [];
-  for (const { file } of chosen.filter(({ path }) => baseName(path) === "bag-info.txt")) {
-    const text = new TextDecoder().decode(await beginning(file, BAG_INFO_BYTES).catch(() => undefined));
-    // An archive may have folded long lines (RFC 8493, section 2.2.2).
-    const unfolded = text.split(/[\r\n]+/).map((line) => (/^[ \t]/.test(line) ? line.trim() : `\n${line.trim()}`));
-    for (const [, base64] of unfolded.join("").matchAll(/^Jurat-(?:Linked|Related):.*:([\w+/=]+)$/gm)) {
-      receipts.push(describe(fromBase64(base64) ?? new Uint8Array()));
-    }
-  }
-  return receipts;
 }
 
 /** @param {Chosen} chosen */
