@@ -61,7 +61,6 @@ export async function attest(file, key, node, anchor, options = {}) {
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
   if (options.photo && options.private)
     throw new TypeError("a photo's hash reveals its outlines, so it can't be private");
-  if (options.photo && "finding" in predicate) throw new TypeError("a finding needs no photo: it reaches all sizes");
 
   const subject = await subjectOf(file, options);
   const { sha256 } = subject.digest;

@@ -390,6 +390,7 @@ export interface AttestOptions extends NetworkOptions {
   /**
    * Makes the file a photo that readers can find from a copy. The hash reveals its outlines, so it can't be `private`.
    * Without this, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo.
+   * With a `finding`, readers find the finding from a copy, and the statement vouches for nothing.
    */
   photo?: Photo;
   /** Up to 16 other sizes of the `photo`. The receipt holds for each, and a withdrawal or finding reaches them all. */

@@ -1,4 +1,4 @@
-// The lists of photos that nodes and published logs serve. They are unsigned, so each hit is proven before it counts.
+// The lists of photos and of disputed pictures that a source serves. They are unsigned, so each hit has to be proven.
 
 import { concat, fromUtf8, hex, parseHexHash } from "./bytes.js";
 import { checkLogged } from "./claim.js";
@@ -6,7 +6,7 @@ import { fingerprint, fingerprintOf, Pins, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { provenStanding } from "./lookup.js";
-import { photoIn } from "./photo.js";
+import { disputedPictureIn, photoIn } from "./photo.js";
 import { bodyOf, objectIn, unusable } from "./source.js";
 import { envelopeOf, parseAttestation } from "./statement.js";
 
@@ -19,6 +19,13 @@ import { envelopeOf, parseAttestation } from "./statement.js";
 
 /** @typedef {api.Demands & { standings?: api.Standing[] }} Demands */
 /** @typedef {{ index: number, photo: Photo, claim: Genuine, ruling: Ruling }} Hit The ruling is about the original. */
+/** @typedef {keyof typeof KINDS} Kind */
+
+/** Findings have lists of their own, so that they crowd out no photo. `suffix` sets their paths apart. */
+const KINDS = {
+  photos: { suffix: "", pictureIn: photoIn },
+  findings: { suffix: "/findings", pictureIn: disputedPictureIn },
+};
 
 const ROW_BYTES = 40;
 const PAGE_ROWS = 16384;
@@ -33,25 +40,33 @@ export const NO_SUBJECT = "0".repeat(64);
 
 /**
  * Returns the rows of all signers whom the reader searches, end to end, and whether the lists cover the whole log.
+ * `rows` has the photos. A source that keeps no lists of findings gives no `findings`.
  * @param {Source} source
  * @param {Demands} demands
- * @param {(rows: number) => void} [onProgress]
  */
-export async function fetchRows(source, demands, onProgress) {
-  const { signers, published, isWhole } = await hintsOf(source);
-  const keys = searchedKeys(itemsOf(signers), demands);
+export async function fetchRows(source, demands) {
+  const hints = await hintsOf(source);
+  const rows = await rowsOf(source, "photos", hints, demands);
+  const findings = hints.signers.findings ? await rowsOf(source, "findings", hints, demands) : undefined;
+  return { rows, findings, isWhole: hints.isWhole };
+}
+
+/** @param {Source} source @param {Kind} kind @param {Awaited<ReturnType<typeof hintsOf>>} hints @param {Demands} demands */
+async function rowsOf(source, kind, hints, demands) {
+  const signers = itemsOf(hints.signers[kind]);
+  const keys = searchedKeys(signers, demands);
   if (keys.length > MAX_KEYS) throw unusable(`more than ${MAX_KEYS} keys have photos; pin those that you trust`);
 
+  const arriving = hints.published ? publishedPages(source, kind, keys, signers) : nodePages(source, kind, keys);
   const pages = [];
   let rows = 0;
-  for await (const page of (published ? publishedPages : nodePages)(source, keys)) {
+  for await (const page of arriving) {
     if (page.length % ROW_BYTES !== 0) throw unusable("a list of photos is damaged");
     rows += page.length / ROW_BYTES;
     if (rows > MAX_ROWS) throw unusable(`the lists have more than ${MAX_ROWS} photos; pin fewer signers`);
     pages.push(page);
-    onProgress?.(rows);
   }
-  return { rows: concat(...pages), isWhole };
+  return concat(...pages);
 }
 
 /** Reads a source's hints about signers. A node refuses to answer while its lists are behind. @param {Source} source */
@@ -59,8 +74,8 @@ async function hintsOf(source) {
   const read = async () => {
     const hints = await source.file("photos/signers");
     if (!hints) throw unusable("the log has no lists of photos");
-    const { signers, published, log_size: covered } = objectIn(hints);
-    return { signers, published, covered: Number(covered) };
+    const { signers: photos, finding_signers: findings, published, log_size: covered } = objectIn(hints);
+    return { signers: { photos, findings }, published, covered: Number(covered) };
   };
   const first = await read();
   if (!first.published) return { ...first, isWhole: true };
@@ -91,12 +106,12 @@ function searchedKeys(hints, demands) {
   return [...new Set([...pinned, ...hinted.map(({ key }) => textOf(key)).filter(parseHexHash)])];
 }
 
-/** @param {Source} source @param {string[]} keys @returns {AsyncGenerator<Uint8Array>} */
-async function* nodePages(source, keys) {
+/** @param {Source} source @param {Kind} kind @param {string[]} keys @returns {AsyncGenerator<Uint8Array>} */
+async function* nodePages(source, kind, keys) {
   for (let first = 0; first < keys.length; first += KEYS_AT_ONCE) {
     const query = new URLSearchParams(keys.slice(first, first + KEYS_AT_ONCE).map((key) => ["key", key]));
     for (;;) {
-      const page = bodyOf(await source.request(`api/v1/photos?${query}`));
+      const page = bodyOf(await source.request(`api/v1/photos${KINDS[kind].suffix}?${query}`));
       yield page;
       if (page.length < PAGE_ROWS * ROW_BYTES) break;
       query.set("after", String(Number.parseInt(hex(page.subarray(-6)), 16)));
@@ -104,15 +119,24 @@ async function* nodePages(source, keys) {
   }
 }
 
-/** @param {Source} source @param {string[]} keys @returns {AsyncGenerator<Uint8Array>} */
-async function* publishedPages(source, keys) {
+/**
+ * @param {Source} source
+ * @param {Kind} kind
+ * @param {string[]} keys
+ * @param {unknown[]} signers The hints about keys that have such a list.
+ * @returns {AsyncGenerator<Uint8Array>}
+ */
+async function* publishedPages(source, kind, keys, signers) {
+  const listed = new Set(signers.map((signer) => fieldsOf(signer).key));
   let files = 0;
   for (const key of keys) {
-    const list = await source.file(`photos/${key}/runs`);
+    const folder = `photos/${key}${KINDS[kind].suffix}`;
+    // A CDN may answer 403 for a missing file. For a file that is known to exist, that is a refusal.
+    const list = await source.file(`${folder}/runs`, listed.has(key) ? [404] : [403, 404]);
     const runs = new Set((list && fromUtf8(list))?.match(/^\d{1,10}$/gm));
     files += runs.size;
     if (files > MAX_FILES) throw unusable(`the lists of photos have more than ${MAX_FILES} files`);
-    for (const run of runs) yield (await source.file(`photos/${key}/${run}`)) ?? new Uint8Array();
+    for (const run of runs) yield (await source.file(`${folder}/${run}`, [404])) ?? new Uint8Array();
   }
 }
 
@@ -120,7 +144,7 @@ async function* publishedPages(source, keys) {
  * Proves the entry of a row, and rules on its photo. Returns `null` if the row is false, its signer is unproven, or its
  * entry is gone or not certified yet. The source learns which photo it is.
  * @param {Lookup} lookup
- * @param {{ index: number, pdq: string }} row
+ * @param {{ index: number, pdq: string, kind?: Kind }} row
  * @param {Demands} demands
  * @returns {Promise<Hit | null>}
  */
@@ -134,7 +158,7 @@ export async function checkHit(lookup, row, demands) {
 
   const hashes = await search.tiles.prove(index, bytes);
   const attestation = parseAttestation(envelope);
-  const photo = photoIn(attestation);
+  const photo = KINDS[row.kind ?? "photos"].pictureIn(attestation);
   if (photo?.pdq !== row.pdq || !(await isSearched(search, attestation.attestor.key, row.index, demands))) return null;
 
   const [{ sha256 }] = photo.files;

@@ -35,8 +35,17 @@ export const subjectsIn = ({ payload }) =>
   /** @type {Subject[]} */ (itemsOf(fieldsOf(parseJson(fromUtf8(payload))).subject));
 
 /** Returns `null` for any other kind of statement. @param {Attestation} attestation @returns {Photo | null} */
-export function photoIn(attestation) {
-  const { subjects, predicateType, predicate } = attestation.statement;
+export const photoIn = (attestation) => (isFinding(attestation) ? null : pictureIn(attestation));
+
+/** Returns the picture that a finding disputes, if it has its hash. It links no sizes. @param {Attestation} attestation */
+export const disputedPictureIn = (attestation) => (isFinding(attestation) ? pictureIn(attestation) : null);
+
+/** @param {Attestation} attestation */
+const isFinding = ({ statement }) => natureOf(statement.predicateType, statement.predicate).finding;
+
+/** @param {Attestation} attestation @returns {Photo | null} */
+function pictureIn(attestation) {
+  const { subjects } = attestation.statement;
   if (subjects.length > 1 + MAX_RENDITIONS || subjects.some(({ sha256 }) => sha256 === null)) return null;
 
   const written = subjectsIn(attestation);
@@ -47,7 +56,7 @@ export function photoIn(attestation) {
   });
   const pdq = textOf(fieldsOf(written[0].annotations).pdq);
   const [{ width, height }] = files;
-  if (!parseHexHash(pdq) || !width || !height || natureOf(predicateType, predicate).finding) return null;
+  if (!parseHexHash(pdq) || !width || !height) return null;
   return { pdq, width, height, files };
 }
 

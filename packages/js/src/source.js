@@ -35,10 +35,10 @@ export class Source {
     this.signal = signal;
   }
 
-  /** Returns a file, or `null` if there is none. @param {string} path */
-  async file(path) {
+  /** Returns a file, or `null` if there is none. @param {string} path @param {number[]} missing The statuses that say so. */
+  async file(path, missing = MISSING) {
     const answer = await this.request(path);
-    return MISSING.includes(answer.status) ? null : bodyOf(answer);
+    return missing.includes(answer.status) ? null : bodyOf(answer);
   }
 
   /** Gets a JSON object. @param {string} path */
@@ -95,6 +95,16 @@ export function bodyOf({ status, body }, refusals = []) {
   throw detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
 }
 
+/**
+ * Keeps a browser's cache from hiding a withdrawal. Tiles are large and proven, so the server may confirm a cached one.
+ * @param {URL} url
+ * @returns {RequestInit}
+ */
+function caching({ pathname }) {
+  const isBrowser = globalThis.location !== undefined;
+  return isBrowser ? { cache: pathname.includes("/tile/") ? "no-cache" : "no-store" } : {};
+}
+
 /** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */
 async function exchange(address, body, signal) {
   const url = new URL(address, globalThis.location?.href);
@@ -103,7 +113,7 @@ async function exchange(address, body, signal) {
     sent.set("authorization", `Basic ${toBase64(utf8(decodeURIComponent(`${url.username}:${url.password}`)))}`);
     Object.assign(url, { username: "", password: "" });
   }
-  const response = await fetch(url, { method: body ? "POST" : "GET", headers: sent, body, signal });
+  const response = await fetch(url, { method: body ? "POST" : "GET", headers: sent, body, signal, ...caching(url) });
 
   const reader = response.body?.getReader();
   const pieces = [];

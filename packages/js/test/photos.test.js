@@ -67,10 +67,25 @@ describe("photos", { skip }, () => {
     assert.deepEqual(await outcomes("d", "d small"), ["trusted", "withdrawn"]);
   });
 
+  test("a finding with a hash has a list of its own, and disputes only its own files", async () => {
+    await sign("genuine", { photo });
+    const { index } = (await sign("fake", { ...withSize("fake small"), finding: "generated" })).verdict;
+    assert.deepEqual(await outcomes("genuine", "fake", "fake small"), ["trusted", "disputed", "disputed"]);
+
+    const row = { pdq: photo.pdq, index };
+    const { rows, findings } = await fetchRows(new Source(log.url), pins);
+    assert.deepEqual(rowsIn(findings), [row]);
+    assert.ok(rowsIn(rows).every((one) => one.index !== index));
+    const lookup = new Lookup(new Source(log.url), readAnchor(log.anchor));
+    assert.equal((await checkHit(lookup, { ...row, kind: "findings" }, pins)).ruling.outcome, "disputed");
+    assert.equal(await checkHit(lookup, row, pins), null);
+    assert.equal(await checkHit(lookup, { ...rowsIn(rows)[0], kind: "findings" }, pins), null);
+  });
+
   test("a photo is never private or malformed", async () => {
     for (const options of [
       { photo, private: true },
-      { photo, finding: "staged" },
+      { photo, finding: "staged", private: true },
       { renditions: [{ file: "small" }] },
       { photo: { ...photo, pdq: "5a" } },
       { photo: { ...photo, width: 0 } },
@@ -96,9 +111,12 @@ describe("photos", { skip }, () => {
     ) {
       await pause(50);
     }
-    const site = createServer(({ url }, answer) =>
-      existsSync(log.path(`public${url}`)) ? answer.end(log.read(`public${url}`)) : answer.writeHead(404).end(),
-    );
+    let refused = /^$/;
+    const site = createServer(({ url }, answer) => {
+      if (refused.test(url)) answer.writeHead(403).end();
+      else if (existsSync(log.path(`public${url}`))) answer.end(log.read(`public${url}`));
+      else answer.writeHead(404).end();
+    });
     await once(site.listen(0, "127.0.0.1"), "listening");
     t.after(() => site.close().closeAllConnections());
     const published = `http://127.0.0.1:${site.address().port}`;
@@ -131,5 +149,9 @@ describe("photos", { skip }, () => {
     log.write("public/behind/checkpoint", log.read("public/checkpoint"));
     log.write("public/behind/photos/signers", JSON.stringify({ log_size: 1, published: true, signers: [] }));
     assert.equal((await fetchRows(new Source(`${published}/behind`), {})).isWhole, false);
+
+    // A CDN's 403 means "missing" only for a key that is not listed.
+    for (refused of [/\/0$/, /runs$/]) await assert.rejects(fetchRows(new Source(published), {}), /answers 403/);
+    assert.equal((await fetchRows(new Source(published), { attestors: [generateKey("idle").vkey] })).rows.length, 0);
   });
 });

@@ -1,7 +1,9 @@
 """Photos in several sizes at a real node: a caption, a finding and a withdrawal reach each size."""
 
+import base64
 import os
 import unittest
+import urllib.request
 
 import jurat
 from real_log import Log
@@ -54,10 +56,21 @@ class Photos(unittest.TestCase):
             self.attest(b"d", caption="Wednesday")
         self.assertEqual([self.outcome(file) for file in (b"d", b"d small")], ["trusted", "withdrawn"])
 
+    def test_a_finding_with_a_hash_is_listed_apart_and_disputes_only_its_own_files(self) -> None:
+        self.attest(b"genuine", b"genuine small")
+        index = self.attest(b"fake", b"fake small", finding="generated").verdict.index
+        outcomes = [self.outcome(file) for file in (b"genuine", b"fake", b"fake small")]
+        self.assertEqual(outcomes, ["trusted", "disputed", "disputed"])
+
+        key = base64.b64decode(DESK.vkey.split("+", 2)[2])[1:].hex()
+        with urllib.request.urlopen(f"{self.log.url}/api/v1/photos/findings?key={key}") as answer:
+            row = answer.read()
+        self.assertEqual((row[:32].hex(), int.from_bytes(row[34:], "big")), (PHOTO.pdq, index))
+
     def test_a_photo_is_never_private_or_malformed(self) -> None:
         for options in (
             {"photo": PHOTO, "private": True},
-            {"photo": PHOTO, "finding": "staged"},
+            {"photo": PHOTO, "finding": "staged", "private": True},
             {"renditions": [jurat.Rendition(b"small")]},
             {"photo": jurat.Photo("5a", 1, 1)},
             {"photo": jurat.Photo(PHOTO.pdq, 0, 1)},

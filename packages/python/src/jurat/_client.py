@@ -113,7 +113,8 @@ def attest(
     - `caption` has your words about the file, and a `finding` disputes it.
     - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
     - `photo` lets readers find the file from a copy, and up to 16 `renditions` share its receipt and its fate. Without
-      these, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo.
+      these, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo. With a
+      `finding`, readers find the finding from a copy, and the statement vouches for nothing.
     - `routine` is for a run over many files. If all statements about the file by you and your colleagues were
       withdrawn, it logs nothing and raises a `Failure` whose `check` is `withdrawn`. Findings and private statements
       are never skipped.
@@ -128,8 +129,6 @@ def attest(
         raise ValueError("renditions need a photo")
     if photo and private:
         raise ValueError("a photo's hash reveals its outlines, so it can't be private")
-    if photo and "finding" in words:
-        raise ValueError("a finding needs no photo: it reaches all sizes")
 
     sha256 = digest(file)
     has_names = name is not None
