@@ -22,10 +22,13 @@ export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1);
 /** Whether a file is hidden inside a folder, or was put there by a file manager. @param {Picked} picked */
 export const isHidden = ({ path }) => /\/(\.|Thumbs\.db$|desktop\.ini$|System Volume Information\/)/.test(path);
 
-/** Sets aside hidden files, and receipts that come with other files. @param {Picked[]} picked */
+/** The folders in which Windows and NAS systems keep deleted files and thumbnails. */
+const BINS = /\/(\$RECYCLE\.BIN|\$Recycle\.Bin|RECYCLER|#recycle|@Recycle|Network Trash Folder|@eaDir|@__thumb)\//;
+
+/** Sets aside hidden and deleted files, thumbnails, and receipts that come with other files. @param {Picked[]} picked */
 export function withoutClutter(picked) {
   /** @param {Picked} one */
-  const isClutter = (one) => isHidden(one) || (picked.length > 1 && one.path.endsWith(".jurat"));
+  const isClutter = (one) => isHidden(one) || BINS.test(one.path) || (picked.length > 1 && one.path.endsWith(".jurat"));
   return { wanted: picked.filter((one) => !isClutter(one)), skipped: picked.filter(isClutter).map(({ path }) => path) };
 }
 

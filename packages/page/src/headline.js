@@ -3,6 +3,7 @@
 import { isDoubtful } from "../../js/src/outcome.js";
 import { ONLY_A_COPY } from "../../js/src/withdrawal.js";
 import { say } from "./language.js";
+import { logAddresses } from "./settings.js";
 import { signerOf } from "./signer.js";
 
 /** @import { Check, Doubt, Outcome, Valid, Verdict } from "jurat" */
@@ -84,6 +85,10 @@ const DOUBTS = {
 export const decisiveObjection = ({ ruling, objections }) =>
   objections?.find(({ signed }) => signed.id === ruling?.decisive?.signed?.id);
 
+/** Whether the best question about a file is a search for pictures like it. @param {Result} result */
+export const isUnknownPicture = ({ picture, ruling, instead }) =>
+  picture !== undefined && !ruling?.decisive && !instead && logAddresses.length > 0;
+
 /** @param {Result} result @returns {Headline} */
 export function headlineOf(result) {
   const { ruling, instead } = result;
@@ -95,6 +100,9 @@ export function headlineOf(result) {
   if (instead) return instead;
 
   const list = ruling?.list;
+  if (isUnknownPicture(result) && (!list || list.absent)) {
+    return unchecked("absent.picture", list ? "absent.picture.asked" : "absent.picture.advice");
+  }
   if (!list) return unchecked("absent.receipt", "absent.receipt.advice");
   if (list.redacted.length > 0) {
     const isWithheld = list.redacted.some(({ decision }) => decision === null);

@@ -19,7 +19,7 @@ import {
 } from "./dom.js";
 import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { caveat, decisiveObjection, headlineFor, headlineOf, signed, TONES } from "./headline.js";
+import { caveat, decisiveObjection, headlineFor, headlineOf, isUnknownPicture, signed, TONES } from "./headline.js";
 import { listOf, say } from "./language.js";
 import {
   blindSpot,
@@ -110,8 +110,11 @@ function inFull(judged, reservation) {
   const account = ruling && new AccountView(ruling);
 
   const unseen = blindSpot(judged);
+  const search = judged.offerSearch?.();
+  const leadsWithSearch = isUnknownPicture(judged);
   const notes = [
     objectionNote(objections),
+    leadsWithSearch && search?.offer,
     unseen && reservationNote(paragraph(say(unseen))),
     reservation,
     meaningNote(decisive && decisive !== ruling?.decisive ? undefined : headline.tone, isObjected),
@@ -126,8 +129,10 @@ function inFull(judged, reservation) {
         tools: judged.offerTools?.(),
       })
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
-  const search = judged.offerSearch?.();
-  if (search) first.lastElementChild?.append(search.offer);
+  if (search && !leadsWithSearch) {
+    search.offer.prepend(element("h3", {}, say("similar.title")));
+    first.lastElementChild?.append(search.offer);
+  }
   const gaps = found?.redacted.map(missing) ?? [];
   first.lastElementChild?.append(
     element("div", {}, ...gaps, note && notice(note), found && coverage(found, claims, path, Boolean(reservation))),

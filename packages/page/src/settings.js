@@ -36,3 +36,5 @@ export const settings = Object.assign(
 export const logAddresses = [settings.log, ...(settings.spare_logs ?? [])]
   .flatMap((address) => (address ? new URL(address, location.href) : []))
   .filter(({ protocol }) => protocol.startsWith("http"));
+
+export const logHosts = [...new Set(logAddresses.map(({ host }) => host))];

@@ -287,6 +287,7 @@ test("a key is kept only under its passphrase, and forgotten only after a questi
   for (const label of ["New passphrase", "Repeat it"]) await page.getByLabel(label).fill(passphrase);
   await save(page.getByRole("button", { name: "Protect and save" }), join(folder, "ana.key"));
   assert.match(await stored(), /^JURAT\+SEALED\+/);
+  await page.getByText("Safari forgets a stored key after a week").waitFor();
   chmodSync(join(folder, "ana.key"), 0o600);
   writeFileSync(join(folder, "passphrase"), passphrase, { mode: 0o600 });
   writeFileSync(join(folder, "sealed.txt"), "signed with the browser's key");

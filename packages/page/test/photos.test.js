@@ -22,7 +22,7 @@ const PINNED = "--attestor 'The Paper=desk.pub' --attestor 'The Agency=agency.pu
 const PHONE = { width: 360, height: 640 };
 const CROP = { left: 0.1, top: 0.05, right: 0.95, bottom: 0.95 };
 const EDIT = { left: 0.1, top: 0.1, right: 0.25, bottom: 0.25 };
-const LISTS = /api\/v1\/photos/;
+const LISTS = /api\/v1\/photos\?/;
 /** The seeds of the drawn photos. */
 const [HARBOUR, PARADE, ABROAD, UNSIGNED, NEW, REDONE] = [1, 2, 3, 4, 5, 6];
 
@@ -53,6 +53,17 @@ const photoOf = (seed, width = 480) => draw(seed, width, (width * 2) / 3);
 const buildPage = (sources = `--lookup ${council.url}`) => council.page(`${PINNED} ${sources} --files-from ${images}`);
 const photoInReceipt = (path) => photoIn(parseAttestation(readReceipt(council.read(path)).extra));
 const matches = () => page.locator(".match");
+
+async function matchesByAge() {
+  const entries = await matches().evaluateAll((all) => all.map((one) => one.dataset.entry));
+  const oldestFirst = entries.sort((one, other) => one - other);
+  return Promise.all(oldestFirst.map((entry) => page.locator(`[data-entry="${entry}"]`).innerText()));
+}
+
+async function openOther() {
+  await page.locator(".others summary").click();
+  await page.locator(".others .match").waitFor();
+}
 
 /** Waits until the search has ended, and returns what it says. */
 async function results() {
@@ -149,14 +160,14 @@ test("an edited crop is shown beside its photo, from a disk, and the picture nev
   );
 });
 
-test("all trusted signers are listed, the earliest first, with withdrawals and findings", async () => {
+test("all trusted signers are listed, with withdrawals and findings", async () => {
   await page.goto(`${site}/verify.html?file=parade-copy.png`);
   assert.doesNotMatch(await search(), /stranger/);
-  const [first, second, ...others] = await matches().locator("> header").allInnerTexts();
-  assert.match(first, /The Paper.*was withdrawn/s);
+  await openOther();
+  const [first, second, ...others] = await matchesByAge();
+  assert.match(first, /The Paper.*was withdrawn.*The earliest.*The date was wrong.*No place is marked/s);
   assert.match(second, /The Agency.*Disputed by The Paper\s+Staged/s);
   assert.deepEqual(others, []);
-  assert.match(await matches().first().innerText(), /The date was wrong.*No place is marked/s);
   await picture(page, "photo-two");
 });
 
@@ -218,6 +229,7 @@ test("a withdrawn statement doesn't borrow the standing of one with other files"
   council.submit(`${attest} --rendition redone-close.png -o second.jurat`);
 
   await searchFor("redone-copy.png");
+  await openOther();
   const [first, second] = await matches().allInnerTexts();
   assert.match(first, /was withdrawn.*Manipulated/s);
   assert.match(second, /differ \(top left\)/);
@@ -271,7 +283,7 @@ test("a frame finds a photo in a pasted collage, by mouse, finger or keyboard", 
   );
   assert.match(await search(), /No similar photo/);
 
-  await page.getByText("Search a part of the picture").click();
+  await page.getByRole("button", { name: "Crop the picture" }).click();
   const plate = page.locator(".framing .plate");
   await plate.scrollIntoViewIfNeeded();
   const box = await plate.boundingBox();
@@ -390,6 +402,23 @@ test("a node's page attests a photo with its sizes, and then finds it", async ()
   assert.equal(await page.locator("#found [data-outcome]").getAttribute("data-outcome"), "withdrawn");
 });
 
+test("an original that can't be decoded borrows the hash of another size", async () => {
+  council.write("new.raf", "FUJIFILMCCD-RAW");
+  await goTo(page, "Attest");
+  await page.locator("#attested").setInputFiles(council.path("new.raf"));
+  await page.getByText("new.raf: The file is damaged").waitFor();
+  await page.locator("#renditions").setInputFiles(council.path("new.png"));
+  await page.locator("#preview").getByText(photoInReceipt("new.jurat").pdq).waitFor();
+  await page.getByText("This page can't read new.raf").waitFor();
+});
+
+test("an archive's recycle bin and thumbnails are left out", async () => {
+  for (const folder of ["2026", "#recycle", "2026/@eaDir"])
+    council.write(`nas/${folder}/a.png`, png(photoOf(NEW, 300)));
+  await page.locator("#attested-folder").setInputFiles(council.path("nas"));
+  await page.getByText(/1 file chosen.*left out: 2/).waitFor();
+});
+
 test("a finding about one size disputes another, also in a pack", async () => {
   council.submit(`attest abroad.png --predicate '{"finding":"Generated"}' --key agency.key -o generated.jurat`);
   await page.goto(`${site}/verify.html`);
@@ -411,7 +440,8 @@ test("a published log is searched, and sources that are down or have no lists ar
 
   buildPage(`--lookup ${site}/public --lookup http://127.0.0.1:2 --lookup ${images}/nothing`);
   const text = await searchFor("parade-copy.png");
-  assert.match(text, /The Paper.*was withdrawn.*The Agency.*Staged/s);
+  await openOther();
+  assert.match((await matchesByAge()).join(), /The Paper.*was withdrawn.*The Agency.*Staged/s);
   assert.match(text, /127.0.0.1:2 didn't answer/);
   assert.ok(text.includes(`${new URL(images).host} gave no list`), text);
 });

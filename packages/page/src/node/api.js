@@ -8,7 +8,7 @@ export async function get(path, read) {
   const given = new AbortController();
   const timer = setTimeout(() => given.abort(), PATIENCE);
   try {
-    return await read(await fetch(path, { signal: given.signal }));
+    return await read(await fetch(path, { cache: "no-store", signal: given.signal }));
   } catch (error) {
     throw given.signal.aborted ? new Error("the node doesn't answer") : error;
   } finally {

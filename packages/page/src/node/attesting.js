@@ -57,7 +57,7 @@ async function none() {
   return [];
 }
 
-const isPhoto = () => field("is-photo").checked && !field("is-finding").checked;
+const isPhoto = () => field("is-photo").checked;
 
 export function showAttesting() {
   onChoice(field("attested"), choose);
@@ -68,7 +68,6 @@ export function showAttesting() {
     byId(id).addEventListener("input", preview);
   }
   byId("is-photo").addEventListener("input", readPicks);
-  byId("is-finding").addEventListener("input", () => field("is-photo").checked && readPicks());
   byId("attest-form").addEventListener("submit", (event) => {
     event.preventDefault();
     submit();
@@ -135,7 +134,7 @@ function readPicks() {
 
 /** @param {number} files @param {number} skipped @param {number} renditions */
 function showCounts(files, skipped, renditions) {
-  const rest = skipped > 0 ? ` Hidden files and receipts that are left out: ${skipped}.` : "";
+  const rest = skipped > 0 ? ` Hidden or deleted files, thumbnails and receipts that are left out: ${skipped}.` : "";
   byId("attested-count").textContent = `${count(files, "file")} chosen.${rest}`;
   byId("rendition-choice").hidden = files !== 1;
   byId("rendition-count").textContent =
@@ -177,7 +176,7 @@ function predicate() {
 function preview() {
   const key = ownKey();
   field("caption").required = field("is-finding").checked;
-  byId("photo-choice").hidden = field("is-finding").checked;
+  byId("photo-finding").hidden = !field("is-finding").checked;
   byId("photo-options").hidden = !isPhoto();
   field("prefix").setCustomValidity(flawOf(publicity().prefix));
   byId("needs-key").hidden = key !== undefined || chosen.length === 0;
@@ -200,7 +199,8 @@ function preview() {
   byId("public").replaceChildren(facts);
   const warnings = photos.flatMap((photo) => warningsAbout(photo, publicity()));
   fill(byId("photo-warnings"), warnings, (texts) => texts.map((text) => notice(text)));
-  byId("submit").textContent = `Attest ${count(chosen.length, isPhoto() ? "photo" : "file")}`;
+  const verb = isPhoto() && field("is-finding").checked ? "Dispute" : "Attest";
+  byId("submit").textContent = `${verb} ${count(chosen.length, isPhoto() ? "photo" : "file")}`;
 }
 
 const fateOfNames = () => (publicity().prefix ? "becomes public in its address, if it gets one" : "stays private");

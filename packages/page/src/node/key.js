@@ -172,7 +172,10 @@ function describe() {
 
 function safety() {
   const { sealed, stored, isOnlyCopy } = state;
-  if (sealed && stored) return hint("This browser keeps the key under your passphrase. Keep its file as a backup.");
+  if (sealed && stored) {
+    const limit = "Safari forgets a stored key after a week without a visit.";
+    return hint(`This browser keeps the key under your passphrase. Keep its file as a backup: ${limit}`);
+  }
   if (sealed) return problem("This browser doesn't keep the key. You will need its file next time.");
   if (stored) return problem("This browser keeps the key without a passphrase. Protect it.");
   if (isOnlyCopy) return problem("The key is not saved yet. Closing this page would lose it.");

@@ -4,6 +4,7 @@ import { Background } from "../background.js";
 import { decode, Unsupported } from "../decoding.js";
 import { code, copy, element, longList, messageOf, span } from "../dom.js";
 import { baseName } from "../files.js";
+import { ReaderError } from "../language.js";
 import { parseAddress } from "../verify/link.js";
 
 /** @import { Decoded } from "../decoding.js" */
@@ -28,11 +29,11 @@ export async function readPhotos(files, renditions, task, signal) {
   const photos = [];
   const total = files.length + renditions.length;
   let done = 0;
-  /** @param {Hashed} hashed */
-  const read = async ({ path, file }) => {
+  /** @param {Hashed} hashed @param {boolean} mayBorrow Whether another size can give the hash. */
+  const read = async ({ path, file }, mayBorrow = false) => {
     await task.step(signal, "progress.checking", done++, total);
     return decode(file, signal, { isExact: true }).catch((error) => {
-      if (error instanceof Unsupported) return null;
+      if (error instanceof (mayBorrow ? ReaderError : Unsupported)) return null;
       throw new Error(`${path}: ${messageOf(error)}`);
     });
   };
@@ -42,7 +43,7 @@ export async function readPhotos(files, renditions, task, signal) {
       ({ sha256 }, at) => sha256 !== file.sha256 && renditions.findIndex((one) => one.sha256 === sha256) === at,
     );
     if (others.length > MAX_RENDITIONS) throw new Error(`A photo can have at most ${MAX_RENDITIONS} other sizes.`);
-    const original = await read(file);
+    const original = await read(file, others.length > 0);
     const sizes = [];
     for (const other of others) sizes.push({ hashed: other, decoded: await read(other) });
     photos.push({ ...file, photo: await photoOf(file, original, sizes, signal) });

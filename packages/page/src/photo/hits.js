@@ -12,7 +12,7 @@ const EARLIEST = 4;
 /** Rows with one hash get this many places before every other hit has one. Each new caption adds such a row. */
 const MAX_REPEATS = 4;
 /** Unrelated photos hardly ever come nearer than this many bits. */
-const RELATED_DISTANCE = 60;
+export const RELATED_DISTANCE = 60;
 /** The most hits that are held. Then a quarter is kept for being near, and a quarter for being early. */
 const MAX_HITS = 4096;
 

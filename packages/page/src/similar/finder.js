@@ -1,4 +1,4 @@
-// Finds the signed photos that a picture resembles. The lists come to the reader, so the picture never leaves.
+// Finds the signed photos and disputed pictures that a copy resembles. The lists come to the reader, so the copy stays.
 
 import { digest } from "jurat";
 import { equal } from "../../../js/src/bytes.js";
@@ -19,7 +19,7 @@ import { download, isAllowed, parseAddress } from "../verify/link.js";
 import { withObjections } from "../verify/objections.js";
 import { Sources } from "../verify/sources.js";
 
-/** @import { Hit } from "../../../js/src/photo-lists.js" */
+/** @import { Hit, Kind } from "../../../js/src/photo-lists.js" */
 /** @import { Decoded } from "../decoding.js" */
 /** @import { Task } from "../files.js" */
 /** @import { Result } from "../headline.js" */
@@ -36,15 +36,25 @@ import { Sources } from "../verify/sources.js";
  * @property {boolean} [isRefuted] Whether it was compared, and shows something else.
  * @property {Node} [obstacle] Why it couldn't be compared.
  */
-/** @typedef {Proven & Look & { isClose: boolean }} Candidate */
-/** @typedef {{ url: URL, rows?: Uint8Array, isWhole?: boolean, reason?: string }} List One source's answer, or why there is none. */
+/** @typedef {Proven & Look & { kind: Kind, bits: number }} Candidate `bits` is its hash's distance from the copy. */
 /**
- * @typedef {object} Findings They grow while the search runs.
+ * @typedef {object} List One source's answer.
+ * @property {URL} url
+ * @property {Uint8Array} [photos]
+ * @property {Uint8Array} [findings]
+ * @property {boolean} [isWhole]
+ * @property {string} [reason] Why there is no answer.
+ */
+/**
+ * @typedef {object} Found It grows while the search runs.
  * @property {List[]} lists
  * @property {Candidate[]} candidates
  * @property {number} unproven Rows for which no source proved an entry.
- * @property {number} leftOut Near rows beyond the limit of candidates.
+ * @property {Record<Kind, number>} leftOut Near rows beyond the limit of candidates.
  */
+
+/** @type {Kind[]} */
+const KINDS = ["photos", "findings"];
 
 /** A signer chooses the address, and a reader may pay for each byte. */
 const MAX_RENDITION_BYTES = 32 * MIB;
@@ -87,8 +97,8 @@ export class Finder {
     this.task = task;
     /** @type {Decoded | undefined} */
     this.decoded = undefined;
-    /** @type {Map<URL, Uint8Array>} */
-    this.rows = new Map();
+    /** @type {Map<URL, List>} */
+    this.wholeLists = new Map();
     /** Files by their digests. The reader's own may be a signed one. @type {Map<string | undefined, Blob>} */
     this.files = new Map([[copy.sha256, copy.content]]);
     /** The digests of the files that came from the reader. */
@@ -106,10 +116,10 @@ export class Finder {
   }
 
   /**
-   * Yields the findings after each source's list, since any source may hide a photo or be slow.
+   * Yields what it has found after each source's list, since any source may hide a photo or be slow.
    * @param {Area | undefined} frame
    * @param {AbortSignal} signal
-   * @returns {AsyncGenerator<Findings>}
+   * @returns {AsyncGenerator<Found>}
    */
   async *search(frame, signal) {
     /** @param {number} share */
@@ -128,30 +138,25 @@ export class Finder {
   /** @param {Background} worker @param {AbortSignal} signal */
   async *searchLists(worker, signal) {
     const { task } = this;
-    /** @type {Findings} */
-    const findings = { lists: [], candidates: [], unproven: 0, leftOut: 0 };
+    /** @type {Found} */
+    const found = { lists: [], candidates: [], unproven: 0, leftOut: { photos: 0, findings: 0 } };
     const sources = new Sources(logAddresses, signal);
     const seen = new Set();
     for await (const list of this.lists(signal)) {
-      const { rows, url } = list;
-      if (rows && !findings.lists.some((earlier) => earlier.rows && equal(earlier.rows, rows))) {
-        task.report(signal, say("progress.searching", { host: url.host }), 0.3);
-        const { kept, leftOut } = await worker.run("scan", rows);
-        findings.leftOut = Math.max(findings.leftOut, leftOut);
-
-        for (const [at, { row }] of kept.entries()) {
-          const name = `${row.index} ${row.hash}`;
-          if (seen.has(name)) continue;
-          seen.add(name);
-          const share = 0.4 + (0.6 * at) / kept.length;
-          task.report(signal, say("progress.comparing", { number: at + 1, total: kept.length }), share);
-          const proven = await prove(row, sources, signal);
-          if (proven) findings.candidates.push(await this.examine(proven, worker, signal));
-          else findings.unproven += 1;
-        }
+      task.report(signal, say("progress.searching", { host: list.url.host }), 0.3);
+      const rows = await scan(list, found, worker);
+      for (const [at, row] of rows.entries()) {
+        const name = `${row.kind} ${row.index} ${row.hash}`;
+        if (seen.has(name)) continue;
+        seen.add(name);
+        const share = 0.4 + (0.6 * at) / rows.length;
+        task.report(signal, say("progress.comparing", { number: at + 1, total: rows.length }), share);
+        const proven = await prove(row, sources, signal);
+        if (!proven) found.unproven += 1;
+        else if (!isClearedFinding(proven)) found.candidates.push(await this.examine(proven, worker, signal));
       }
-      findings.lists.push(list);
-      yield findings;
+      found.lists.push(list);
+      yield found;
     }
   }
 
@@ -172,7 +177,7 @@ export class Finder {
       clearTimeout(timer);
 
       pending.delete(list.url);
-      hasRows ||= list.rows !== undefined;
+      hasRows ||= list.photos !== undefined;
       yield list;
     }
   }
@@ -180,11 +185,13 @@ export class Finder {
   /** @param {ListSource} source @returns {Promise<List>} */
   async load(source) {
     const url = source.address;
+    const kept = this.wholeLists.get(url);
+    if (kept) return kept;
     try {
-      const kept = this.rows.get(url);
-      const { rows, isWhole } = kept ? { rows: kept, isWhole: true } : await fetchRows(source, demands());
-      if (isWhole) this.rows.set(url, rows);
-      return { url, rows, isWhole };
+      const { rows: photos, findings, isWhole } = await fetchRows(source, demands());
+      const list = { url, photos, findings, isWhole };
+      if (isWhole) this.wholeLists.set(url, list);
+      return list;
     } catch (error) {
       return { url, reason: source.signal?.aborted ? "the log can't be reached in time" : messageOf(error) };
     }
@@ -194,9 +201,9 @@ export class Finder {
   async examine(proven, worker, signal) {
     const { pdq, width, height } = proven.photo;
     // Only the statement's own shape counts, whatever the list says.
-    const bits = await worker.run("distance", pdq, shapeOf(width, height));
-    const isClose = bits !== null && bits <= CLOSE_DISTANCE;
-    return { ...proven, isClose, ...(await this.compare(proven.photo, worker, signal)) };
+    const bits = (await worker.run("distance", pdq, shapeOf(width, height))) ?? Infinity;
+    const kind = proven.claim.verdict.finding ? "findings" : "photos";
+    return { ...proven, kind, bits, ...(await this.compare(proven.photo, worker, signal)) };
   }
 
   /** @param {Hit["photo"]} photo @param {Background} worker @param {AbortSignal} signal @returns {Promise<Look>} */
@@ -238,18 +245,37 @@ export class Finder {
   }
 }
 
+/** Returns the nearest rows of each kind, unless an earlier list had the same. @param {List} list @param {Found} found @param {Background} worker */
+async function scan(list, found, worker) {
+  const nearest = [];
+  for (const kind of KINDS) {
+    const rows = list[kind];
+    if (!rows || found.lists.some((earlier) => earlier[kind] && equal(earlier[kind], rows))) continue;
+    const { kept, leftOut } = await worker.run("scan", rows);
+    found.leftOut[kind] = Math.max(found.leftOut[kind], leftOut);
+    nearest.push(...kept.map(({ row }) => ({ ...row, kind })));
+  }
+  return nearest;
+}
+
+/** Whether a finding was withdrawn, and not by a key that a thief may have. @param {Hit} hit */
+function isClearedFinding({ ruling }) {
+  const [{ verdict, isWithdrawnBySuspect }] = ruling.atHand;
+  return verdict.finding && verdict.withdrawal?.status === "withdrawn" && !isWithdrawnBySuspect;
+}
+
 /**
  * Checks a row against its entry and receipt. The sources are asked as for a verdict, so a stale one hides no withdrawal.
- * @param {Row} row
+ * @param {Row & { kind: Kind }} row
  * @param {Sources} sources
  * @param {AbortSignal} signal
  * @returns {Promise<Proven | null>}
  */
-async function prove({ index, hash }, sources, signal) {
+async function prove({ index, hash, kind }, sources, signal) {
   const options = { ...demands(), signal };
   try {
     const proven = await sources.ask(async (lookup) => {
-      const hit = await checkHit(lookup, { index, pdq: hash }, options);
+      const hit = await checkHit(lookup, { index, pdq: hash, kind }, options);
       if (!hit) throw unusable(`entry ${index} is not the photo that the list names`);
       const { pinned, attestor_key: standing } = hit.claim.verdict;
       if (!pinned && !standing?.proven) throw unusable(`nothing proves whose key signed entry ${index}`);

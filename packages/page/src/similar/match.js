@@ -1,140 +1,180 @@
-// One signed photo that the reader's picture resembles. A resemblance is never a verdict, and so never green.
+// One signed photo or disputed picture that a copy resembles. A resemblance is never a verdict, and so never green.
 
-import { authorOf, lastWord } from "../../../js/src/account.js";
-import { mayBeStolen } from "../../../js/src/identity.js";
-import { stands } from "../../../js/src/outcome.js";
-import { photoIn } from "../../../js/src/photo.js";
+import { wordsIn } from "../../../js/src/account.js";
 import { AccountView, datedWords } from "../account.js";
-import { code, element, hint, isolated, paragraph, saveLink, sentences, technical } from "../dom.js";
+import {
+  code,
+  element,
+  hint,
+  isolated,
+  localTime,
+  paragraph,
+  prose,
+  saveLink,
+  sentences,
+  span,
+  technical,
+} from "../dom.js";
 import { card, facts, notice, outsideTerm, revocation, storyOf, stranger, whoseDates } from "../explain.js";
 import { baseName, onDrop } from "../files.js";
 import { headlineIn, signed } from "../headline.js";
-import { say } from "../language.js";
-import { blindSpot, objectionNote, reservationNote } from "../notes.js";
+import { listOf, say } from "../language.js";
+import { blindSpot, objectionNote, objectors, reservationNote } from "../notes.js";
 import { signerOf } from "../signer.js";
-import { showStatement, statementOf } from "../statement.js";
+import { brief, showStatement, statementOf } from "../statement.js";
 import { isAllowed, parseAddress } from "../verify/link.js";
+import { fateOf, isClose } from "./matches.js";
 import { showPair } from "./pair.js";
 
-/** @import { Valid, Verdict } from "jurat" */
+/** @import { Valid } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
-/** @import { Tone } from "../headline.js" */
-/** @import { Key } from "../language.js" */
-/** @import { Candidate, PhotoFile } from "./finder.js" */
+/** @import { Child } from "../dom.js" */
+/** @import { PhotoFile } from "./finder.js" */
+/** @import { Match } from "./matches.js" */
 
-/** @typedef {Candidate & { leading: Claim, files: PhotoFile[] }} Match The earliest statement about a photo; `leading` has its fate. */
 /**
  * @typedef {object} Context
  * @property {HTMLCanvasElement} preview Of the reader's picture.
  * @property {string} [sha256] Its digest.
+ * @property {number} [earliest] The index of the first of several photos.
  * @property {(file: Blob, signed: PhotoFile[]) => Promise<boolean>} supply Searches again with a file, if it is signed.
  */
 
 const SHOWN_ADDRESSES = 3;
 
-/** Says why a statement doesn't stand. @param {Verdict} verdict @returns {{ tone: Tone, warning: Key } | null} */
-function fateOf({ withdrawal, attestor_key: standing, no_later_than: time }) {
-  if (withdrawal?.status === "withdrawn") return { tone: "withdrawn", warning: "match.withdrawn" };
-  return mayBeStolen(standing, time) ? { tone: "revoked", warning: "match.stolen" } : null;
+/** A disputed picture is never called a signed photo. */
+const FILE_TEXTS = /** @type {const} */ ({
+  photos: {
+    barred: "compare.barred",
+    noAddress: "compare.noAddress",
+    wrongFile: "compare.notSigned",
+    button: "button.supply",
+  },
+  findings: {
+    barred: "compare.barredDisputed",
+    noAddress: "compare.noAddressDisputed",
+    wrongFile: "compare.notDisputed",
+    button: "button.supplyDisputed",
+  },
+});
+
+/** @param {Match} match */
+const verdictOf = ({ leading }) => /** @type {Valid} */ (signed(leading.verdict));
+
+/** @param {Match} match @param {Context} context @returns {Parameters<typeof card>[0]} */
+function photoHeadline(match, context) {
+  const verdict = verdictOf(match);
+  const fate = fateOf(verdict);
+  const isItself = match.files.some(({ sha256 }) => sha256 === context.sha256);
+  return {
+    tone: fate?.tone ?? (verdict.pinned ? "similar" : "unsure"),
+    title: verdict.pinned ? say("match.title", { name: signerOf(verdict).name }) : say("match.byStranger"),
+    advice: say(isItself ? "match.itself" : "match.advice"),
+    notes: [
+      fate && element("strong", { className: "fate" }, say(fate.warning)),
+      objectionNote(match.disputes),
+      doubtNote(match, verdict),
+    ],
+  };
 }
 
-/**
- * Joins each author's statements about one photo, and puts the earliest photo first. A statement that doesn't stand
- * keeps a match of its own, unless one that stands has its hash and all its files.
- * @param {Candidate[]} candidates
- */
-export function matchesOf(candidates) {
-  /** @type {Map<string, Match>} */
-  const matches = new Map();
-  for (const candidate of [...candidates].sort((one, other) => one.index - other.index)) {
-    const { claim, photo, confirmed, isRefuted, obstacle } = candidate;
-    const leading = fateOf(claim.verdict) ? (replacementOf(candidate) ?? claim) : claim;
-    const fate = fateOf(leading.verdict);
-    const digests = photo.files.map(({ sha256 }) => sha256);
-    const name = [
-      authorOf(claim.verdict),
-      claim.verdict.pinned,
-      photo.pdq,
-      fate?.tone,
-      fate ? digests : digests[0],
-    ].join();
-
-    const match = matches.get(name) ?? { ...candidate, leading, files: [] };
-    const files = (leading.signed && photoIn(leading.signed.attestation))?.files ?? [];
-    match.files.push(...files);
-    // The last words of a withdrawn photo say most about it.
-    if (fate) match.leading = leading;
-    match.confirmed ??= confirmed;
-    match.isRefuted ||= isRefuted;
-    match.obstacle ??= obstacle;
-    matches.set(name, match);
-  }
-  return [...matches.values()];
+/** @param {Match} match @returns {Parameters<typeof card>[0]} */
+function findingHeadline(match) {
+  const verdict = verdictOf(match);
+  const isDoubtful = fateOf(verdict) !== null;
+  const title = say(isDoubtful ? "match.doubtful" : "match.disputed", { name: nameOf(verdict) });
+  if (isDoubtful) return { tone: "unchecked", title, advice: say("doubt.voided.advice") };
+  return { tone: verdict.pinned ? "disputed" : "unsure", title, advice: say("match.disputed.advice") };
 }
 
-/** Returns a standing statement by the same author that has the hash and all the files. @param {Candidate} candidate */
-function replacementOf({ claim, photo, ruling }) {
-  return ruling.claims.find(({ signed, verdict }) => {
-    const other = signed && photoIn(signed.attestation);
-    const isAlike = authorOf(verdict) === authorOf(claim.verdict) && verdict.pinned === claim.verdict.pinned;
-    if (!isAlike || fateOf(verdict) || other?.pdq !== photo.pdq) return false;
-    return photo.files.every(({ sha256 }) => other.files.some((file) => file.sha256 === sha256));
-  });
+/** @param {Valid} verdict */
+const nameOf = (verdict) => (verdict.pinned ? signerOf(verdict).name : say("key.unknown"));
+
+/** @param {Match} match @param {Context} context */
+const headlineOf = (match, context) =>
+  match.kind === "findings" ? findingHeadline(match) : photoHeadline(match, context);
+
+/** @param {Match} match */
+function storyOfMatch(match) {
+  const verdict = verdictOf(match);
+  if (match.kind === "findings") return storyOf(verdict);
+  const title = verdict.pinned ? "match.words" : "words.stranger";
+  const alone = storyOf(verdict, verdict.withdrawal?.reason ?? undefined, title);
+  return { ...alone, ...new AccountView(match.ruling).leading(match.leading) };
 }
 
 /** @param {Match} match @param {Context} context */
 export function showMatch(match, context) {
-  const { ruling, confirmed, files, index } = match;
-  const account = new AccountView(ruling);
-  const judged = ruling.statements.filter(({ isJudged }) => isJudged);
-  const earliest = account.statementIn(match.leading);
-  const leading = earliest ? lastWord(earliest, judged).claim : match.leading;
-  const verdict = /** @type {Valid} */ (signed(leading.verdict));
+  const { kind, leading, disputes, confirmed, files, index } = match;
+  const verdict = verdictOf(match);
   const signer = signerOf(verdict);
-  const fate = fateOf(verdict);
-  const findings = [
-    ...judged.filter((one) => one.isTheirs && one.isFinding && stands(one)).map(({ claim }) => claim),
-    ...(match.objections ?? []),
-  ];
-  const alone = storyOf(
-    verdict,
-    verdict.withdrawal?.reason ?? undefined,
-    verdict.pinned ? "match.words" : "words.stranger",
-  );
-  const story = { ...alone, ...account.leading(leading) };
-
+  const story = storyOfMatch(match);
   const receiptName = `${baseName(files[0].name ?? `entry-${index}`)}.jurat`;
-  const isItself = files.some(({ sha256 }) => sha256 === context.sha256);
-  /** @type {Parameters<typeof card>[0]} */
-  const headline = {
-    tone: fate?.tone ?? (verdict.pinned ? "similar" : "unsure"),
-    title: verdict.pinned ? say("match.title", { name: signer.name }) : say("match.byStranger"),
-    advice: say(isItself ? "match.itself" : "match.advice"),
-    notes: [
-      fate && element("strong", { className: "fate" }, say(fate.warning)),
-      objectionNote(findings),
-      doubtNote(match, verdict),
-      !confirmed &&
-        reservationNote(paragraph(element("strong", {}, say("match.uncompared")), say("match.outlineOnly"))),
-    ],
-  };
+  const { notes = [], ...headline } = headlineOf(match, context);
+  const limit = say(isClose(match) ? "match.outlineOnly" : "similar.possible.advice");
+  const uncompared = !confirmed && reservationNote(paragraph(element("strong", {}, say("match.uncompared")), limit));
   const shown = card(
-    headline,
+    { ...headline, notes: [...notes, uncompared] },
+    context.earliest !== undefined && files[0].name && hint(isolated(files[0].name)),
+    index === context.earliest && hint(say("match.earliest")),
     story.date,
     story.fate,
     revocation(verdict, signer),
     ...whoseDates(verdict),
     outsideTerm(signer),
     story.words,
-    ...(isQuotedWhole(findings) ? [] : findings).map(showFinding),
+    ...(isQuotedWhole(disputes) ? [] : disputes).map(showFinding),
     story.rest,
     !verdict.pinned && stranger(verdict, signer),
-    confirmed ? showPair(context.preview, confirmed.preview, confirmed.comparison) : askForFile(match, context),
-    technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the signed photo's receipt")),
+    confirmed
+      ? showPair(context.preview, confirmed.preview, confirmed.comparison, kind === "findings")
+      : askForFile(match, context),
+    technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the receipt")),
   );
   shown.classList.add("match");
-  Object.assign(shown.dataset, { entry: String(index), compared: String(Boolean(confirmed)) });
+  Object.assign(shown.dataset, { kind, entry: String(index), compared: String(Boolean(confirmed)) });
   return shown;
+}
+
+/** Shows a match as a line with its status, which opens to the whole card. @param {Match} match @param {Context} context */
+export function showLine(match, context) {
+  const { kind, leading, disputes, files, index } = match;
+  const verdict = verdictOf(match);
+  const { caption } = wordsIn(verdict);
+  const time = verdict.no_later_than;
+  const findings = kind === "findings" ? [leading] : disputes;
+  /** @param {Child} text */
+  const small = (text, className = "") => text && element("small", { className }, text);
+
+  const line = span(
+    element("strong", {}, statusOf(match)),
+    ...new AccountView(match.ruling).briefReasons().map((reason) => kind === "photos" && small(reason, "warning")),
+    ...findings.slice(-1).map((finding) => small(quote(wordsIn(finding.verdict).finding), "warning")),
+    small(sentences(files[0].name && isolated(files[0].name), quote(caption))),
+    small(time && say("time.recorded", { time: localTime(time) })),
+    small(index === context.earliest && say("match.earliest")),
+  );
+  const tone = disputes.length > 0 ? "disputed" : headlineOf(match, context).tone;
+  const row = element("details", { className: `row ${tone}` }, element("summary", {}, line));
+  row.addEventListener("toggle", () => row.append(showMatch(match, context)), { once: true });
+  return row;
+}
+
+/** @param {string | null} words */
+const quote = (words) => words && say("words.quoted", { words: prose(brief(words)) });
+
+/** @param {Match} match */
+function statusOf(match) {
+  const verdict = verdictOf(match);
+  const name = nameOf(verdict);
+  const fate = fateOf(verdict);
+  if (match.kind === "findings") return say(fate ? "words.doubtful" : "verdict.disputed", { name });
+
+  const standing = match.ruling.outcome === "unchecked" ? "doubt.signed" : "match.signed";
+  const ended = fate && (fate.tone === "withdrawn" ? "verdict.withdrawn" : "verdict.stolen");
+  const opponents = [...objectors(match.disputes).keys()];
+  const dispute = opponents.length > 0 && span(" \u00b7 ", say("verdict.disputed", { name: listOf(opponents) }));
+  return span(say(ended ?? standing, { name }), dispute);
 }
 
 /** Whether the headline has room for all that the findings say. @param {Claim[]} findings */
@@ -164,15 +204,16 @@ function doubtNote(match, verdict) {
   );
 }
 
-/** Shows where the signed photo is, and takes it from the reader. @param {Match} match @param {Context} context */
-export function askForFile({ files, obstacle, index }, { supply }) {
+/** Shows where the file of a match is, and takes it from the reader. @param {Match} match @param {Context} context */
+export function askForFile({ kind, files, obstacle, index }, { supply }) {
+  const texts = FILE_TEXTS[kind];
   const addresses = [...new Set(files.flatMap(({ url }) => url ?? []))].flatMap((url) => parseAddress(url) ?? []);
   const isBarred = addresses.length > 0 && !addresses.some(isAllowed);
   const name = files[0].name;
   const refusal = element("div", { role: "alert" });
   /** @param {Blob | undefined} file */
   const take = async (file) => {
-    if (file && !(await supply(file, files))) refusal.replaceChildren(notice(say("compare.notSigned")));
+    if (file && !(await supply(file, files))) refusal.replaceChildren(notice(say(texts.wrongFile)));
   };
 
   const input = element("input", { type: "file", onchange: () => take(input.files?.[0]) });
@@ -182,13 +223,13 @@ export function askForFile({ files, obstacle, index }, { supply }) {
     paragraph(
       sentences(
         obstacle?.cloneNode(true),
-        isBarred && say("compare.barred"),
-        say(addresses.length > 0 ? "compare.fetchIt" : "compare.noAddress"),
+        isBarred && say(texts.barred),
+        say(addresses.length > 0 ? "compare.fetchIt" : texts.noAddress),
       ),
     ),
     ...addresses.slice(0, SHOWN_ADDRESSES).map(link),
     addresses.length === 0 && hint(sentences(name && isolated(name), say("compare.entry", { entry: String(index) }))),
-    element("label", { className: "button" }, say("button.supply"), input),
+    element("label", { className: "button" }, say(texts.button), input),
     refusal,
   );
   onDrop(zone, async (picked) => take((await picked.catch(() => []))[0]?.file));

@@ -2,10 +2,14 @@
 
 import { element, hint, paragraph, sentences } from "../dom.js";
 import { listOf, locale, say } from "../language.js";
+import { sizeOf } from "./ranking.js";
 
 /** @import { Key } from "../language.js" */
 /** @import { Area } from "../photo/area.js" */
 /** @import { Comparison } from "../photo/comparison.js" */
+
+/** An edge of this share of the copy, or a wider one, can hold an edit. */
+const NOTABLE_EDGE = 0.02;
 
 /** The ninths of a picture, row by row. @type {Key[][]} */
 const PLACES = [
@@ -40,16 +44,20 @@ export function plate(preview, name, ...covers) {
 const side = (name, preview, covers) =>
   element("div", {}, element("h4", {}, say(name)), plate(preview, name, ...covers));
 
-/** @param {HTMLCanvasElement} copy @param {HTMLCanvasElement} signed @param {Comparison} comparison */
-export function showPair(copy, signed, comparison) {
-  const { marks, cutOff, notCompared } = comparison;
+/** @param {HTMLCanvasElement} copy @param {HTMLCanvasElement} signed @param {Comparison} comparison @param {boolean} isDisputed */
+export function showPair(copy, signed, comparison, isDisputed) {
+  const { marks, cutOff, notCompared, shared } = comparison;
+  const unmarked = 1 - sizeOf(shared.copy) > NOTABLE_EDGE ? "compare.noMarksInPart" : "compare.noMarks";
   const inCopy = marks.map((mark) => mark.copy);
   const inSigned = marks.map((mark) => mark.signed);
   const pair = element(
     "div",
     { className: "pair" },
     side("compare.copy", copy, [...boxes("not-compared", notCompared), ...boxes("differs", inCopy)]),
-    side("compare.signed", signed, [...boxes("cut-off", cutOff), ...boxes("differs", inSigned)]),
+    side(isDisputed ? "compare.disputed" : "compare.signed", signed, [
+      ...boxes("cut-off", cutOff),
+      ...boxes("differs", inSigned),
+    ]),
   );
 
   const toggle = element("input", { type: "checkbox", checked: true });
@@ -59,15 +67,15 @@ export function showPair(copy, signed, comparison) {
     "div",
     { className: "comparison" },
     pair,
-    legend(comparison),
+    legend(comparison, isDisputed ? "compare.cutOffDisputed" : "compare.cutOff"),
     wholeChanges(comparison),
-    hint(sentences(marks.length === 0 && say("compare.noMarks"), say("compare.limit"))),
+    hint(sentences(marks.length === 0 && say(unmarked), say("compare.limit"))),
     hasCovers && element("label", { className: "toggle" }, toggle, say("compare.show")),
   );
 }
 
-/** The legend is also the text for readers who can't see the pictures. @param {Comparison} comparison */
-function legend({ marks, cutOff, notCompared, shared }) {
+/** The legend is also the text for readers who can't see the pictures. @param {Comparison} comparison @param {Key} lack */
+function legend({ marks, cutOff, notCompared, shared }, lack) {
   /** @param {string} className @param {Node} text */
   const line = (className, text) => element("li", {}, element("span", { className }), text);
   const places = [...new Set(marks.map(({ copy }) => placeOf(copy)))].map((place) => say(place));
@@ -75,7 +83,7 @@ function legend({ marks, cutOff, notCompared, shared }) {
     "ul",
     { className: "legend" },
     marks.length > 0 && line("differs", say("compare.differs", { places: listOf(places) })),
-    cutOff.length > 0 && line("cut-off", say("compare.cutOff", { share: outside(shared.signed) })),
+    cutOff.length > 0 && line("cut-off", say(lack, { share: outside(shared.signed) })),
     notCompared.length > 0 && line("not-compared", say("compare.outside", { share: outside(shared.copy) })),
   );
 }
@@ -87,8 +95,8 @@ function placeOf({ left, top, right, bottom }) {
 }
 
 /** The share of a picture that lies outside an area. Some languages write it with marks of direction. @param {Area} area */
-function outside({ left, top, right, bottom }) {
-  const share = Math.max(0.01, 1 - (right - left) * (bottom - top));
+function outside(area) {
+  const share = Math.max(0.01, 1 - sizeOf(area));
   return element("bdi", { textContent: share.toLocaleString(locale, { style: "percent" }) });
 }
 

@@ -5,14 +5,15 @@ import { MAX_HISTORY_BYTES } from "../../../js/src/history.js";
 import { byId, element, explanationOf, hint, paragraph, sentences } from "../dom.js";
 import { card, notice, stressed } from "../explain.js";
 import { Task } from "../files.js";
-import { unchecked } from "../headline.js";
-import { ReaderError, say } from "../language.js";
+import { isUnknownPicture, unchecked } from "../headline.js";
+import { listOf, ReaderError, say } from "../language.js";
 import { reservationNote } from "../notes.js";
 import { logFailure, report } from "../report.js";
-import { logAddresses } from "../settings.js";
+import { logAddresses, logHosts } from "../settings.js";
 import { offerSearch } from "../similar/panel.js";
 import { council, extendHistory, hasOwnAnchor, joinAnchor } from "../trust.js";
 import { checkAll } from "./checks.js";
+import { reportWithoutFile } from "./gone.js";
 import { loadLinked } from "./link.js";
 import { beginning, classify, extend } from "./selection.js";
 import { Sources } from "./sources.js";
@@ -70,10 +71,21 @@ export class Checker {
   /** Checks the file that a link names. It is public, so the log is asked at once. @param {URLSearchParams} link */
   follow(link) {
     this.show(async (signal) => {
-      const { chosen, remark } = await loadLinked(link, this.task, signal);
+      const { chosen, remark, absence } = await loadLinked(link, this.task, signal);
+      if (absence) return [await this.checkWithoutFile(chosen, absence, signal)];
       this.selection = Promise.resolve(chosen);
       return [...(await this.check(chosen, signal, true)), remark && notice(remark)];
     });
+  }
+
+  /** Returns the bad news about a missing file, or throws. @param {Chosen[]} chosen @param {ReaderError} absence @param {AbortSignal} signal */
+  async checkWithoutFile(chosen, absence, signal) {
+    if (!council.anchor) throw absence;
+    const sources = logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined;
+    const { results } = await checkAll(chosen, this.task, { signal, sources });
+    const news = results.length > 0 && reportWithoutFile(results[0], absence.said);
+    if (!news) throw absence;
+    return news;
   }
 
   /** @param {string[]} remarks They stand above the answer. */
@@ -102,6 +114,12 @@ export class Checker {
 
   /** @param {Result[]} results */
   unasked(results) {
+    if (results.length === 1 && isUnknownPicture(results[0])) {
+      const privacy = hint(say("log.privacyOfPicture", { hosts: listOf(logHosts) }));
+      const ask = this.askButton(say("button.ask"), "");
+      return element("div", { className: "reservation second" }, paragraph(say("log.mayKnowPicture")), ask, privacy);
+    }
+
     const hasReceipt = results.some(({ ruling }) => ruling?.decisive);
     const words = paragraph(
       sentences(stressed("log.unasked"), say(hasReceipt ? "log.mayHaveNews" : "log.mayHaveReceipt")),
@@ -114,8 +132,8 @@ export class Checker {
   }
 
   /** @param {Node} text */
-  askButton(text) {
-    return element("button", { type: "button", id: "ask", className: "primary", onclick: () => this.ask() }, text);
+  askButton(text, className = "primary") {
+    return element("button", { type: "button", id: "ask", className, onclick: () => this.ask() }, text);
   }
 
   /** @param {(signal: AbortSignal) => Promise<Child[]>} work */

@@ -21,7 +21,7 @@ class Missing extends ReaderError {}
  * @param {URLSearchParams} link
  * @param {Task} task
  * @param {AbortSignal} signal
- * @returns {Promise<{ chosen: Chosen[], remark?: Node }>}
+ * @returns {Promise<{ chosen: Chosen[], remark?: Node, absence?: ReaderError }>} With `absence`, the file is only a digest from its receipt.
  */
 export async function loadLinked(link, task, signal) {
   const address = allowed(link.get("file") ?? "");
@@ -33,13 +33,25 @@ export async function loadLinked(link, task, signal) {
       task.report(signal, say("progress.loading", { host: url.host }), share),
     );
 
-  const [hashed] = await task.hash([await load(address)], signal);
+  const beside = withPath(address, `${address.pathname}.jurat`);
+  const loaded = await load(address).catch((error) => {
+    if (error instanceof ReaderError) return error;
+    throw error;
+  });
+  if (loaded instanceof ReaderError) {
+    for (const url of receiptAddress ? [beside, receiptAddress] : [beside]) {
+      const chosen = await loadWithoutFile(address, url, load).catch(() => null);
+      if (chosen) return { chosen, absence: loaded };
+    }
+    throw loaded;
+  }
+
+  const [hashed] = await task.hash([loaded], signal);
   const { picture } = await classify(hashed, "document");
   /** @type {Chosen} */
   const file = { ...hashed, picture, kind: "document" };
 
   const sha256 = hashed.sha256 ?? "";
-  const beside = withPath(address, `${address.pathname}.jurat`);
   /** @type {Node | undefined} */
   let remark;
   const own = await loadReceipt(beside, load).catch((error) => {
@@ -76,12 +88,41 @@ async function loadEvidence(url, sha256, load) {
   const chosen = await loadReceipt(url, load);
   if (chosen.receipt?.digests.includes(sha256)) return [chosen];
 
+  const listing = await loadManifest(url, chosen, load);
+  return listing?.subjects.some((subject) => subject.sha256 === sha256) ? [listing.manifest, chosen] : [];
+}
+
+/** Loads the public manifest that a receipt is named after. @param {URL} url @param {Chosen} chosen @param {Load} load */
+async function loadManifest(url, { receipt }, load) {
   const path = url.pathname.replace(RECEIPT_SUFFIX, "");
-  if (!chosen.receipt?.type || !MANIFEST_SUFFIX.test(path)) return [];
+  if (!receipt?.type || !MANIFEST_SUFFIX.test(path)) return null;
   const manifest = await classify(await load(withPath(url, path)), "manifest");
   const { subjects, summary } = parseManifest(unedited(await beginning(manifest.file, MAX_DOWNLOAD_BYTES)));
   // A private manifest would keep the page from asking for findings about the file.
-  return !summary.private && subjects.some((subject) => subject.sha256 === sha256) ? [manifest, chosen] : [];
+  return summary.private ? null : { manifest, subjects };
+}
+
+/**
+ * Loads the evidence for a file that can't be loaded, and takes the file's digest from it.
+ * @param {URL} address
+ * @param {URL} receiptAddress
+ * @param {Load} load
+ * @returns {Promise<Chosen[] | null>}
+ */
+async function loadWithoutFile(address, receiptAddress, load) {
+  const path = nameOf(address);
+  const chosen = await loadReceipt(receiptAddress, load);
+  const listing = await loadManifest(receiptAddress, chosen, load);
+  const { digests = [], names = [] } = chosen.receipt ?? {};
+  const subjects = listing?.subjects ?? digests.map((sha256, at) => ({ sha256, name: names[at] }));
+
+  const [named] = subjects
+    .filter(({ name }) => name && decodeURIComponent(address.pathname).endsWith(`/${name}`))
+    .sort((one, other) => String(other.name).length - String(one.name).length);
+  // A site may rename a file. The files of a photo share their fate, but those of a folder don't.
+  const sha256 = named?.sha256 ?? (listing ? null : digests[0]);
+  if (!sha256) return null;
+  return [{ path, sha256, file: new File([], path), kind: "document" }, ...(listing ? [listing.manifest] : []), chosen];
 }
 
 /** Returns `null` for a text that a browser can't read as an address. @param {string | null} text */
@@ -133,7 +174,8 @@ export async function download(url, maxBytes, signal, progress = () => {}) {
   signal.addEventListener("abort", abort);
   try {
     // With cookies, a link could make the page tell the log the digest of something private.
-    const response = await inTime(fetch(url, { credentials: "omit", signal: control.signal }));
+    // The copy that an article left in the cache may be outdated, or lack the header that lets this page read it.
+    const response = await inTime(fetch(url, { credentials: "omit", cache: "no-store", signal: control.signal }));
     // The content security policy stops other redirects, but has to allow the log's origin.
     const { host } = allowed(response.url);
     if (response.status === 404) throw new Missing("link.missing", { host });
