@@ -9,17 +9,20 @@ use crate::{
     releases::compare_items,
     steps::Step,
     tasks::{
-        DIST, chaos, install, install_packages, interop, package, package_dir, sim, step, stories,
-        target_dir, tests_of, upgrade,
+        DIST, build_program, chaos, install, install_packages, interop, package, package_dir, sim, step,
+        stories, target_dir, tests_of, upgrade, with_binary,
     },
-    tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, path_with_peers},
+    tools::{
+        CARGO_FUZZ, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, WEBKIT, geckodriver,
+        path_with_peers,
+    },
 };
 
 /// Creates the steps of one part.
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 13] = [
+const PARTS: [(&str, Part); 14] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -28,6 +31,7 @@ const PARTS: [(&str, Part); 13] = [
     ("interop", slow_interop),
     ("release", release),
     ("platforms", || platforms(&[])),
+    ("browsers", || Ok(browsers())),
     ("fuzz", fuzz),
     ("stories", || Ok(fresh_stories())),
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
@@ -56,6 +60,16 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
 /// Returns the step that compiles each crate alone, and programs outside the workspace that use them.
 fn single_crates() -> Step {
     step("crates", &format!("packaging/crates.sh {}", target_dir().display()))
+}
+
+/// Runs the pages' main flows in Firefox and WebKit, on a network that has only loopback.
+fn browsers() -> Vec<Step> {
+    let (download, driver) = geckodriver();
+    let inside = "ip link set lo up && xvfb-run -a node --test packages/page/test/engines/flows.test.js";
+    let line =
+        with_binary("unshare --map-root-user --net sh -c").args(&[inside.into()]).env("GECKODRIVER", driver);
+    let run = vec![build_program(), Step::new("Firefox and WebKit", line)];
+    [install(&[NODE_JS, IPROUTE, FIREFOX, WEBKIT]), download, run].concat()
 }
 
 fn documentation() -> Vec<Step> {

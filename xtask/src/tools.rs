@@ -51,6 +51,27 @@ pub(crate) const CHROMIUM: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends chromium",
 };
 
+/// Opens the pages in a second engine.
+pub(crate) const FIREFOX: Tool = Tool {
+    name: "firefox-esr",
+    probe: "firefox-esr --version",
+    install: "apt-get install --yes --no-install-recommends firefox-esr",
+};
+
+/// Drives Firefox. Debian lacks it.
+const GECKODRIVER: Tool = Tool {
+    name: "geckodriver",
+    probe: "geckodriver --version",
+    install: "cargo install --locked --debug geckodriver",
+};
+
+/// Opens the pages in Safari's engine, which needs a display.
+pub(crate) const WEBKIT: Tool = Tool {
+    name: "webkit2gtk-driver",
+    probe: "which WebKitWebDriver xvfb-run xauth",
+    install: "apt-get install --yes --no-install-recommends webkit2gtk-driver xvfb xauth",
+};
+
 /// Creates a clean Debian system for installing the package.
 pub(crate) const DEBOOTSTRAP: Tool = Tool {
     name: "debootstrap",
@@ -116,6 +137,17 @@ pub(crate) fn cargo_deny() -> (Vec<Step>, &'static str) {
     }
     let download = "micromamba create --yes --prefix ./target/tools --channel conda-forge cargo-deny";
     (vec![Step::new("install cargo-deny", CommandLine::new(download))], "target/tools/bin/cargo-deny")
+}
+
+/// Returns the steps that install geckodriver if it is missing, and the command that runs it. It comes from
+/// conda-forge where micromamba is present.
+pub(crate) fn geckodriver() -> (Vec<Step>, &'static str) {
+    let compile = GECKODRIVER.install_if_missing();
+    if compile.is_empty() || !CommandLine::new("micromamba --version").succeeds() {
+        return (compile, "geckodriver");
+    }
+    let download = "micromamba create --yes --prefix ./target/gecko --channel conda-forge geckodriver";
+    (vec![Step::new("install geckodriver", CommandLine::new(download))], "target/gecko/bin/geckodriver")
 }
 
 /// Returns the step that installs SeaweedFS, unless it is present. Debian lacks it, so this needs micromamba.
