@@ -12,7 +12,7 @@ use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
     manifests,
     photo::inheritance::Lineage,
-    place::{Kept, Place},
+    place::{Fresh, Place},
     standing::{LogView, Repetition, Repetitions, retractions::forewarnings},
 };
 
@@ -161,20 +161,17 @@ impl Attested {
         let parsed = Receipt::parse(receipt.as_bytes()).ok();
         let checkpoint = parsed.and_then(|parsed| checkpoint(parsed.checkpoint()));
         let checkpoint = checkpoint.ok_or_else(|| Failure::Usage("the receipt was altered".into()))?;
-        let Kept { path, earlier } = Place::beside(&file).keep(
-            &self.attestation,
+        let fresh = Fresh {
+            attestation: &self.attestation,
             receipt,
-            checkpoint.origin(),
-            None,
-            self.anchor.as_ref(),
-        )?;
-        Ok(Saved {
-            file,
-            receipt: path,
-            earlier_receipt: earlier,
-            logged: self.logged.clone(),
-            warnings: self.warnings.clone(),
-            other_sizes: Vec::new(),
-        })
+            origin: checkpoint.origin(),
+            anchor: self.anchor.as_ref(),
+            // Saving makes no requests, so only the receipts themselves can show a fork.
+            is_disowned: &|_| false,
+        };
+        let place = Place::beside(&file);
+        let mut saved = Saved::write(file, &place, &fresh, None, &self.logged)?;
+        saved.warnings.extend_from_slice(&self.warnings);
+        Ok(saved)
     }
 }

@@ -6,8 +6,10 @@
 //! FILE.ID.jurat           further ones, by 8 hex digits of a hash of log and entry
 //! .FILE.ID.jurat          that of earlier content, out of the way of DIR/*
 //! .FILE.jurat.ID          one that was replaced by a later receipt
+//! .FILE.jurat.ID.fork     one of an entry that the log has lost
 //! ```
 
+mod dead;
 mod merge;
 pub(crate) mod named;
 mod room;
@@ -29,7 +31,10 @@ use jurat_verify::Anchor;
 use tempfile::TempPath;
 
 use self::merge::{is_earlier, merged, origin_of, says_the_same};
-pub(crate) use self::room::{Sent, retain_writable};
+pub(crate) use self::{
+    dead::Fresh,
+    room::{Sent, retain_writable},
+};
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},

@@ -43,6 +43,19 @@ pub enum Warning {
         /// The file that the statement is about.
         file: PathBuf,
     },
+    /// An earlier receipt of the file is not in the log's present history, and was moved out of the verifiers' way.
+    #[error(
+        "{}: the log has lost or changed the history in the earlier receipt, which is kept as evidence in {}",
+        shown(receipt),
+        shown(evidence)
+    )]
+    #[non_exhaustive]
+    DeadReceipt {
+        /// The former path of that receipt.
+        receipt: PathBuf,
+        /// Its new path.
+        evidence: PathBuf,
+    },
     /// This many statements were logged before, and it is not known whether they still stand.
     #[error("statements that were logged before, and were not checked for withdrawals and corrections: {0}")]
     NotLookedUp(usize),

@@ -184,8 +184,7 @@ impl<'a> Pipeline<'a> {
             // All drafts that are ready share one sync.
             let ready = once(first).chain(drafts.try_iter().take(OPEN_REQUESTS));
             let (ready, busy): (Vec<_>, Vec<_>) = ready.map(|Drafts { drafts, busy }| (drafts, busy)).unzip();
-            let outcomes =
-                receipts::keep_all(ready.into_iter().flatten().collect(), self.log.anchor.as_ref());
+            let outcomes = receipts::keep_all(ready.into_iter().flatten().collect(), self.log);
             drop(busy);
             let _ = next.send(outcomes);
         }
@@ -199,7 +198,11 @@ impl<'a> Pipeline<'a> {
             let mut receipts = Vec::with_capacity(outcomes.len());
             for outcome in outcomes {
                 match outcome {
-                    Ok((saved, attestation)) => {
+                    Ok((mut saved, attestation)) => {
+                        self.reporter.warn_of(std::mem::take(&mut saved.warnings));
+                        for size in &mut saved.other_sizes {
+                            self.reporter.warn_of(std::mem::take(&mut size.warnings));
+                        }
                         let index = saved.logged.index;
                         if self.log.had(index) {
                             repetitions.add(Repetition { file: saved.file.clone(), index, attestation });

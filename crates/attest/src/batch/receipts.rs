@@ -9,10 +9,10 @@ use tempfile::TempPath;
 
 use super::Prepared;
 use crate::{
-    Anchor, Council, Failure, Warning,
+    Council, Failure, Warning,
     council::checked_log::{CheckedLog, SignatureChecker},
     files::{self, directory_of},
-    place::Kept,
+    place::{Fresh, Kept, Place},
     threads::{busy_threads, in_parallel},
 };
 
@@ -71,7 +71,7 @@ pub(super) fn draft_all(
 /// Syncs drafts and puts them in their places. Returns the result of each, with its attestation.
 pub(super) fn keep_all(
     drafts: Vec<Result<Draft, Failure>>,
-    anchor: Option<&Anchor>,
+    log: &CheckedLog,
 ) -> Vec<Result<(Saved, Attestation), Failure>> {
     // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
@@ -80,7 +80,7 @@ pub(super) fn keep_all(
     // Renaming locks the directory, so several threads would only wait for each other.
     let threads = if are_synced && is_all_new { 1 } else { WRITERS };
     in_parallel(threads, drafts, |drafts| {
-        drafts.into_iter().map(|draft| keep(draft?, are_synced, anchor)).collect()
+        drafts.into_iter().map(|draft| keep(draft?, are_synced, log)).collect()
     })
 }
 
@@ -117,38 +117,53 @@ fn draft(
 }
 
 /// Puts a receipt in its place.
-fn keep(draft: Draft, is_synced: bool, anchor: Option<&Anchor>) -> Result<(Saved, Attestation), Failure> {
+fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attestation), Failure> {
     let Draft { prepared, line, origin, text } = draft;
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
     let Prepared { file, place, attestation, sizes } = prepared;
-    let kept = synced.and_then(|()| place.keep(&attestation, &line.receipt, &origin, text, anchor));
-    let kept = kept.map_err(|failure| with_advice(failure, line.index))?;
+    synced.map_err(|failure| with_advice(failure, line.index))?;
 
-    let mut other_sizes = Vec::new();
+    let anchor = log.anchor.as_ref();
+    let fresh = Fresh {
+        attestation: &attestation,
+        receipt: &line.receipt,
+        origin: &origin,
+        anchor,
+        is_disowned: &|known| log.disowns(known),
+    };
+    let save = |file, place: Place, draft| {
+        Saved::write(file, &place, &fresh, draft, &line).map_err(|failure| with_advice(failure, line.index))
+    };
+    let mut saved = save(file, place, text)?;
     for (file, place) in sizes {
-        let kept = place.keep(&attestation, &line.receipt, &origin, None, anchor);
-        other_sizes.push(Saved::new(
-            file,
-            kept.map_err(|failure| with_advice(failure, line.index))?,
-            line.clone(),
-        ));
+        saved.other_sizes.push(save(file, place, None)?);
     }
-    Ok((Saved { other_sizes, ..Saved::new(file, kept, line) }, attestation))
+    Ok((saved, attestation))
 }
 
 impl Saved {
-    fn new(file: PathBuf, Kept { path, earlier }: Kept, logged: LoggedReceipt) -> Self {
-        Self {
+    /// Puts a file's receipt in its place, after moving dead ones away.
+    pub(crate) fn write(
+        file: PathBuf,
+        place: &Place,
+        fresh: &Fresh<'_>,
+        draft: Option<TempPath>,
+        logged: &LoggedReceipt,
+    ) -> Result<Self, Failure> {
+        let warnings = place.set_dead_aside(fresh)?;
+        let Kept { path, earlier } =
+            place.keep(fresh.attestation, fresh.receipt, fresh.origin, draft, fresh.anchor)?;
+        Ok(Self {
             file,
             receipt: path,
             earlier_receipt: earlier,
-            logged,
-            warnings: Vec::new(),
+            logged: logged.clone(),
+            warnings,
             other_sizes: Vec::new(),
-        }
+        })
     }
 }
 

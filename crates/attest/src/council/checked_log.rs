@@ -27,6 +27,8 @@ pub struct CheckedLog {
     discredited: AtomicUsize,
     /// The council's tree, once a receipt from the days of a sole operator has needed it.
     tree: Mutex<Option<Result<Lookup, Failure>>>,
+    /// The node's tree, once an earlier receipt has been compared with it.
+    present: Mutex<Option<Result<Lookup, Failure>>>,
 }
 
 impl CheckedLog {
@@ -37,7 +39,14 @@ impl CheckedLog {
             Some(anchor) => checks::check_log(&choice, anchor).await?,
             None => checks::size_of_log(&choice.first).await?,
         };
-        Ok(Self { anchor, size, choice, discredited: AtomicUsize::new(0), tree: Mutex::default() })
+        Ok(Self {
+            anchor,
+            size,
+            choice,
+            discredited: AtomicUsize::new(0),
+            tree: Mutex::default(),
+            present: Mutex::default(),
+        })
     }
 
     /// Returns true if an entry was logged before the submission. A log takes a statement only once, and answers a
@@ -73,6 +82,16 @@ impl CheckedLog {
                 return checked;
             }
         }
+    }
+
+    /// Returns true if the node proves that a checkpoint is not in its log's history.
+    pub(crate) fn disowns(&self, checkpoint: &Checkpoint) -> bool {
+        let mut present = self.present.lock().unwrap_or_else(PoisonError::into_inner);
+        // The log grows during a batch. A node that has failed is not asked again.
+        present.take_if(|tree| tree.as_ref().is_ok_and(|tree| tree.mismatch(checkpoint).is_some()));
+        let tree =
+            present.get_or_insert_with(|| Lookup::of_log(source_at(self.node())?, self.anchor.as_ref()));
+        tree.as_ref().is_ok_and(|tree| tree.has_in_history(checkpoint) == Ok(false))
     }
 
     /// Refuses a checkpoint that only the founder has signed, unless the council's log extends it. The founder's key can

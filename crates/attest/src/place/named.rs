@@ -6,6 +6,7 @@ use jurat_log::Receipt;
 
 use super::{
     cant_write,
+    dead::{are_forked, evidence_path},
     merge::{has_line, is_earlier, joined, note_of, origin_of},
     read,
     room::{ROOM_FOR_CHECKPOINT, check_room},
@@ -35,7 +36,7 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
-/// the same checkpoint stay. The old receipt is set aside if it is about another entry, proves an earlier time, or
+/// the same checkpoint stay. The old receipt is set aside if it is about another entry or history, proves an earlier time, or
 /// has cosignatures that the new one lacks. Returns the path at which it is kept then.
 pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Failure> {
     if !path.exists() && files::write_new(path, receipt.as_bytes())? {
@@ -47,6 +48,11 @@ pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Fail
     let Some(known) = known.filter(|known| !known.is_empty()) else {
         return files::write_whole(path, receipt.as_bytes()).map(|()| None);
     };
+    if origin_of(&known) == origin_of(receipt) && are_forked(&known, receipt) {
+        let evidence = evidence_path(path, &known);
+        files::write_whole(&evidence, known.as_bytes())?;
+        return files::write_whole(path, receipt.as_bytes()).map(|()| Some(evidence));
+    }
     let parts = |receipt: &str| {
         let parsed = Receipt::parse(receipt.as_bytes()).ok()?;
         Some(((parsed.index(), parsed.extra().to_vec(), origin_of(receipt)), note_of(receipt)?))

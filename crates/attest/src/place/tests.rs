@@ -6,7 +6,7 @@ use jurat_log::{
     TreeSize,
 };
 
-use super::{named::add_signatures, room::check_free, *};
+use super::{dead::are_forked, named::add_signatures, room::check_free, *};
 use crate::batch::Prepared;
 
 fn key(seed: u8) -> SigningKey {
@@ -244,4 +244,28 @@ fn a_receipt_that_appears_in_a_vacant_directory_stays() {
     }
     assert_eq!(names(dir.path()).len(), 2);
     assert!(!beside("other").is_vacant && !beside("missing/file").is_vacant);
+}
+
+#[test]
+fn receipts_are_forked_if_the_entries_before_theirs_differ() {
+    let said = attestation(1, "content", "https://example.org/kind");
+    // The two histories differ in the entry at `odd`, which is beyond the tree for the unchanged one.
+    let receipt_in = |size: u64, index: u64, odd: u64| {
+        let mut tree = jurat_log::Tree::new();
+        tree.extend((0..size).map(|at| Digest::of(format!("{at} {}", at == odd).as_bytes())));
+        let text = Checkpoint::new(Origin::new("log").unwrap(), tree.size(), tree.root()).to_text();
+        let note = Note::new(text.clone(), text.sign(name("log"), &key(10)));
+        let index = LeafIndex::new(index).unwrap();
+        Receipt::new(&said, index, InclusionProof::generate(&tree, index, tree.size()).unwrap(), &note)
+            .to_string()
+    };
+    for index in 0..9 {
+        let first = receipt_in(index + 1, index, u64::MAX);
+        for size in index + 1..12 {
+            assert!(!are_forked(&first, &receipt_in(size, index, u64::MAX)), "{index} of {size}");
+            for odd in 0..index {
+                assert!(are_forked(&first, &receipt_in(size, index, odd)), "{odd} before {index} of {size}");
+            }
+        }
+    }
 }
