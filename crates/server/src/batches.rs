@@ -1,11 +1,12 @@
 //! The parts of a solo log that its tiles lack: each batch's time, decision and checkpoint.
 //!
-//! A member of a council copies these from the others. A solo log has no others, so its backup keeps them in a file:
-//! without the checkpoints its entries would lose their dates, and without the decisions no other node could join it.
+//! A member of a council copies these from the others. A solo log has no others, so its backup and its published copy
+//! keep them: without the checkpoints its entries would lose their dates, and without the decisions no other node could
+//! join it.
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read as _, Write},
+    io::{self, BufRead, BufReader, Cursor, Read as _, Write},
     path::{Path, PathBuf},
 };
 
@@ -21,6 +22,10 @@ const PAGE_BATCHES: usize = 1024;
 const PAGE_BYTES: usize = 1 << 20;
 /// Maximum size of a line in the file, in bytes.
 const MAX_LINE_BYTES: u64 = 64 << 20;
+/// Number of batches in a full file of a published copy. The last file is uploaded again in each round, so it is small.
+pub(crate) const PUBLISHED_BATCHES: u64 = 64;
+/// Maximum size of such a file, in bytes. The largest batches fill a third of it.
+const MAX_PUBLISHED_BYTES: usize = 16 << 20;
 
 /// An executed batch without its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,10 +45,32 @@ pub struct StoredBatch {
 }
 
 impl StoredBatch {
+    /// Reads the batch with a sequence, unless the log ends before it.
+    pub(crate) fn of(log: &LogReader, sequence: u64) -> Result<Option<Self>, LogError> {
+        let Some(stored) = log.sequence_record(sequence)? else { return Ok(None) };
+        let first = stored.first.value();
+        let end = first + stored.count;
+        let record = BASE64.encode(&stored.record);
+        let mut batch = Self { sequence, first, end, time: 0, record, checkpoint: None };
+
+        if end > first
+            && let Ok(last) = LeafIndex::new(end - 1)
+        {
+            batch.time = log.batch_of(last)?.time.0;
+            let own = log.checkpoint_covering(last)?.filter(|(size, _)| size.value() == end);
+            batch.checkpoint = own.map(|(_, note)| note.to_string());
+        }
+        Ok(Some(batch))
+    }
+
     /// Writes the batch as a line: the digest of its JSON, a space, and the JSON.
     pub fn write_line(&self, to: &mut impl Write) -> io::Result<()> {
-        let json = serde_json::to_string(self)?;
-        writeln!(to, "{} {json}", Digest::of(json.as_bytes()))
+        to.write_all(self.to_line().as_bytes())
+    }
+
+    pub(crate) fn to_line(&self) -> String {
+        let json = serde_json::json!(self).to_string();
+        format!("{} {json}\n", Digest::of(json.as_bytes()))
     }
 
     fn from_line(line: &str) -> Option<Self> {
@@ -60,19 +87,7 @@ pub fn stored_batches(log: &LogReader, from: u64) -> Result<Vec<StoredBatch>, Lo
     let mut page = Vec::new();
     let mut bytes = 0;
     for sequence in (from..u64::MAX).take(PAGE_BATCHES) {
-        let Some(stored) = log.sequence_record(sequence)? else { break };
-        let first = stored.first.value();
-        let end = first + stored.count;
-        let record = BASE64.encode(&stored.record);
-        let mut batch = StoredBatch { sequence, first, end, time: 0, record, checkpoint: None };
-
-        if end > first
-            && let Ok(last) = LeafIndex::new(end - 1)
-        {
-            batch.time = log.batch_of(last)?.time.0;
-            let own = log.checkpoint_covering(last)?.filter(|(size, _)| size.value() == end);
-            batch.checkpoint = own.map(|(_, note)| note.to_string());
-        }
+        let Some(batch) = StoredBatch::of(log, sequence)? else { break };
         bytes += batch.record.len();
         page.push(batch);
         if bytes >= PAGE_BYTES {
@@ -83,14 +98,53 @@ pub fn stored_batches(log: &LogReader, from: u64) -> Result<Vec<StoredBatch>, Lo
 }
 
 /// Returns the batches in a file's content, up to the first one that is missing or damaged.
-pub fn read_batches(mut content: impl BufRead) -> impl Iterator<Item = StoredBatch> {
-    let mut expected = (1, 0);
+pub fn read_batches(content: impl BufRead) -> impl Iterator<Item = StoredBatch> {
+    read_from(content, Some((1, 0)))
+}
+
+/// Like [`read_batches`], for content that may begin anywhere in the log.
+pub(crate) fn read_run(content: impl BufRead) -> impl Iterator<Item = StoredBatch> {
+    read_from(content, None)
+}
+
+/// Reads consecutive batches. `expected` has the sequence and the first index of the first one.
+fn read_from(
+    mut content: impl BufRead,
+    mut expected: Option<(u64, u64)>,
+) -> impl Iterator<Item = StoredBatch> {
     let next = move || {
         let mut line = String::new();
         content.by_ref().take(MAX_LINE_BYTES).read_line(&mut line).ok()?;
-        let batch =
-            StoredBatch::from_line(&line).filter(|batch| (batch.sequence, batch.first) == expected)?;
-        expected = (batch.sequence + 1, batch.end);
+        let batch = StoredBatch::from_line(&line)?;
+        if expected.is_some_and(|expected| expected != (batch.sequence, batch.first)) {
+            return None;
+        }
+        expected = Some((batch.sequence.checked_add(1)?, batch.end));
+        Some(batch)
+    };
+    std::iter::from_fn(next).fuse()
+}
+
+/// Returns the path of a published copy's file of batches.
+pub(crate) fn published_path(number: u64) -> String {
+    format!("decisions/{number}")
+}
+
+/// Returns a published copy's batches from a sequence on, unverified, up to the first one that is missing, damaged or
+/// without a decision. `get` reads the file at a path, up to a size.
+pub fn published_batches(
+    mut sequence: u64,
+    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
+) -> impl Iterator<Item = StoredBatch> {
+    let mut file = None;
+    let next = move || {
+        let before = sequence.checked_sub(1)?;
+        if file.is_none() || before.is_multiple_of(PUBLISHED_BATCHES) {
+            let content = get(&published_path(before / PUBLISHED_BATCHES), MAX_PUBLISHED_BYTES)?;
+            file = Some(read_run(Cursor::new(content)));
+        }
+        let batch = file.as_mut()?.find(|batch| batch.sequence == sequence && !batch.record.is_empty())?;
+        sequence += 1;
         Some(batch)
     };
     std::iter::from_fn(next).fuse()
@@ -108,7 +162,7 @@ impl BatchFile {
     }
 
     /// Returns the batches up to the first one that is missing or damaged.
-    pub(crate) fn read(&self) -> impl Iterator<Item = StoredBatch> + use<> {
+    pub fn read(&self) -> impl Iterator<Item = StoredBatch> + use<> {
         // Opening a pipe would wait for its writer.
         let file = self.0.is_file().then(|| File::open(&self.0).ok()).flatten();
         file.map(BufReader::new).into_iter().flat_map(read_batches)

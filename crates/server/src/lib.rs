@@ -75,7 +75,7 @@ pub mod internal {
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
     pub use crate::config::{later::LaterSettings, read_settings};
-    pub use crate::directory::{admin_keys::KnownAdmins, last_run::LastRun, layout};
+    pub use crate::directory::{admin_keys::KnownAdmins, last_backup::LastBackup, last_run::LastRun, layout};
 
     pub use jurat_api::internal::{
         HostJson, ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
@@ -83,7 +83,7 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
-    pub use crate::batches::{BatchFile, StoredBatch, read_batches, stored_batches};
+    pub use crate::batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
     pub use crate::directory::council_files::policy_for_epoch;
     pub use crate::directory::last_stop::last_stop;
     pub use crate::directory::restored::Restored;
@@ -95,7 +95,8 @@ pub mod internal {
     pub use crate::problems::{
         Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
     };
+    pub use crate::publisher::BucketReader;
     pub use crate::redactions::Withheld;
-    pub use crate::salvage::{LogCopy, Salvage};
+    pub use crate::salvage::{LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint};
     pub use crate::succession::{Succession, predecessor_of};
 }

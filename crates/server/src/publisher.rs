@@ -7,7 +7,9 @@
 //! 536 entries.
 
 mod bucket;
+mod bucket_reader;
 mod conditions;
+mod decisions;
 mod keys;
 mod photos;
 mod place;
@@ -35,6 +37,7 @@ use tokio::{
 };
 use tracing::{info, warn};
 
+pub use bucket_reader::BucketReader;
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
@@ -50,6 +53,8 @@ use source::{Page, Source, There};
 
 /// Longest delay after failures, in milliseconds.
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
+/// Longest delay after failures for a solo log, whose unpublished entries are on one disk only.
+const LONGEST_SOLO_REST: Duration = Duration::from_secs(10);
 /// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it.
 const IDLE_ROUNDS: u32 = 30;
 /// Interval at which a resting publisher looks for newly withheld or erased entries.
@@ -95,6 +100,7 @@ impl Publisher {
                 log,
                 minimum,
                 cosigners,
+                is_follower: config.follow.is_some(),
                 own_list: WithheldFile::of(config),
                 withheld: Withheld::default(),
                 applied: None,
@@ -153,7 +159,11 @@ impl Publisher {
                 Err(error) => {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
-                    Duration::from_millis(backoff.failed(rand::random())).max(error.retry_after())
+                    let mut rest = Duration::from_millis(backoff.failed(rand::random()));
+                    if self.source.is_solo() {
+                        rest = rest.min(LONGEST_SOLO_REST.max(self.interval));
+                    }
+                    rest.max(error.retry_after())
                 }
             };
 
@@ -195,12 +205,13 @@ impl Publisher {
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
-        if !is_known || self.source.has_new_redactions() {
-            self.progress.fall_behind();
-        } else if self.idle_rounds < IDLE_ROUNDS && !self.source.photos.is_behind {
+        let is_idle = is_known && !self.source.has_new_redactions() && !self.source.photos.is_behind;
+        if is_idle && self.idle_rounds < IDLE_ROUNDS {
             self.idle_rounds += 1;
             return Ok(());
         }
+        // The check of an idle copy counts too: if it hangs or fails, new entries wait unnoticed.
+        self.progress.fall_behind();
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(&self.progress, tasks, stop)?;
@@ -230,6 +241,9 @@ impl Publisher {
                     writer.put_page(STORED, reached.as_str().into())?;
                 }
                 at = end;
+            }
+            if self.source.is_solo() {
+                self.source.add_decisions(&mut *writer, shown, size, stop)?;
             }
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
             let (epochs, pages) = self.source.pages();

@@ -4,6 +4,7 @@
 //! since a directory that is half restored looks like a sound one with a shorter log.
 
 mod import;
+mod survey;
 
 use std::{
     fs::{self, File},
@@ -22,14 +23,26 @@ use jurat_member::{
     internal::{Absence, Incarnation},
 };
 use jurat_store::{
-    DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogStore, StdFs, catch_damage,
+    DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogStore, ScratchFs, StdFs,
+    catch_damage,
 };
+pub use survey::{Survey, VerifiedBatches, certified_checkpoint};
 
 use crate::{Config, NodeFiles, RunError, bulletins, examine};
 
 const MARKER: &str = "recovering";
 const LOG: [&str; 3] = ["index.redb", "index", "log"];
 const JOURNAL: [&str; 2] = ["journal", "synced"];
+
+/// The end of a log's executed batches.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct LogEnd {
+    /// Number of entries.
+    pub size: u64,
+    sequence: u64,
+    /// Time of the last batch, in milliseconds.
+    time: u64,
+}
 
 /// A locked data directory that is being recovered.
 #[derive(Debug)]
@@ -57,6 +70,18 @@ impl Salvage {
         Ok(unless_lost(index.and_then(|()| examine(config, files)))?.flatten().is_some())
     }
 
+    /// Returns the end of a stopped node's log, if it can be continued. Nothing is changed.
+    pub fn usable_log(config: &Config, network: NetworkId) -> Result<Option<LogEnd>, RunError> {
+        let dir = DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network)?;
+        dir.map_or(Ok(None), |dir| usable_end(&dir))
+    }
+
+    /// Returns true if a node has a journal, which may hold entries beyond its log.
+    #[must_use]
+    pub fn has_journal(config: &Config) -> bool {
+        JOURNAL.iter().any(|name| config.data.join(name).exists())
+    }
+
     /// Locks or creates a node's data directory. The node doesn't start again until the recovery has finished.
     pub fn begin(config: &Config, network: NetworkId, owner: &Vkey) -> Result<Self, RunError> {
         let dir = DataDir::open_for(Arc::new(StdFs), &config.data, network, owner)?;
@@ -74,11 +99,10 @@ impl Salvage {
         Ok(self.aside.exists().then_some(self.aside))
     }
 
-    /// Returns the directories of tiles that this recovery and earlier ones have set aside.
+    /// Returns the directories of tiles that recoveries have set aside.
     #[must_use]
-    pub fn logs_aside(&self) -> Vec<PathBuf> {
-        let logs =
-            numbers_aside(self.dir.path()).map(|number| self.dir.path().join(format!("lost-{number}/log")));
+    pub fn logs_aside(config: &Config) -> Vec<PathBuf> {
+        let logs = numbers_aside(&config.data).map(|number| config.data.join(format!("lost-{number}/log")));
         logs.filter(|log| log.join("checkpoint").exists()).collect()
     }
 
@@ -105,19 +129,13 @@ impl Salvage {
         bulletins::replace_lost(&self.dir)
     }
 
-    /// Replaces the log by an empty one, unless it can be continued.
-    pub fn discard_unusable_log(&self) -> Result<(), RunError> {
-        let data = self.dir.path();
-        // Opening the log with an old index would replace the checkpoint that shows how long it was.
-        if LogStore::outdated_index(data).is_some() {
-            return self.empty_log();
+    /// Replaces the log by an empty one, unless it can be continued. Returns the new place of the replaced tiles.
+    pub fn discard_unusable_log(&self) -> Result<Option<PathBuf>, RunError> {
+        if usable_end(&self.dir)?.is_some() {
+            return Ok(None);
         }
-        let opened =
-            catch_damage(|| LogStore::check_index(data).map_err(Into::into).and_then(|()| self.open_log()));
-        match opened.map(unless_lost).transpose()?.flatten() {
-            Some(_) => Ok(()),
-            None => self.empty_log(),
-        }
+        self.empty_log()?;
+        Ok(Some(self.aside.join("log")))
     }
 
     /// Continues a solo log if it contains all these checkpoints, with an entry that records the restoration. Returns
@@ -127,7 +145,7 @@ impl Salvage {
         if records.is_none() {
             self.set_aside(&JOURNAL)?;
         }
-        let (store, state) = self.open_log()?;
+        let (store, state) = open_log(&self.dir)?;
         let ledger = StoredLedger::new(store)?;
         let records = records.unwrap_or_default();
         let mut core = jurat_engine::recover(
@@ -160,16 +178,7 @@ impl Salvage {
 
     /// Fails unless the stored log contains all these checkpoints.
     pub fn check_reached(&self, minimum: &[Checkpoint]) -> Result<(), RunError> {
-        check_contains(&StoredLedger::new(self.open_log()?.0)?, minimum.iter().map(tree))
-    }
-
-    fn open_log(&self) -> Result<(LogStore, Option<State>), RunError> {
-        let (store, state) = LogStore::open_existing(&self.dir)?;
-        if state.is_empty() {
-            return Ok((store, None));
-        }
-        let state = State::decode(&state, store.snapshot()?.as_deref()).map_err(RunError::State)?;
-        Ok((store, Some(state)))
+        check_contains(&StoredLedger::new(open_log(&self.dir)?.0)?, minimum.iter().map(tree))
     }
 
     fn empty_log(&self) -> Result<(), RunError> {
@@ -201,6 +210,29 @@ impl Salvage {
         }
         Ok(())
     }
+}
+
+fn open_log(dir: &DataDir) -> Result<(LogStore, Option<State>), RunError> {
+    let (store, state) = LogStore::open_existing(dir)?;
+    if state.is_empty() {
+        return Ok((store, None));
+    }
+    let state = State::decode(&state, store.snapshot()?.as_deref()).map_err(RunError::State)?;
+    Ok((store, Some(state)))
+}
+
+/// Returns the end of the stored log, unless it is missing, old or damaged.
+fn usable_end(dir: &DataDir) -> Result<Option<LogEnd>, RunError> {
+    // Opening the log with an old index would replace the checkpoint that shows how long it was.
+    if LogStore::outdated_index(dir.path()).is_some() {
+        return Ok(None);
+    }
+    let opened =
+        catch_damage(|| LogStore::check_index(dir.path()).map_err(Into::into).and_then(|()| open_log(dir)));
+    let Some((store, state)) = opened.map(unless_lost).transpose()?.flatten() else { return Ok(None) };
+    let head = store.reader().head();
+    let time = state.map_or(0, |state| state.position.time);
+    Ok(Some(LogEnd { size: head.size.value(), sequence: head.sequence.unwrap_or(0), time }))
 }
 
 fn tree(checkpoint: &Checkpoint) -> (u64, Digest) {

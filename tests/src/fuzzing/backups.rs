@@ -1,6 +1,6 @@
-//! The file of batches in a solo log's backup.
+//! The files of batches in a solo log's backup and published copy.
 
-use jurat::runtime::internal::read_batches;
+use jurat::runtime::internal::{published_batches, read_batches};
 use jurat_crypto::Digest;
 
 use super::{Seed, seed};
@@ -17,6 +17,10 @@ pub(super) fn batches(input: &[u8]) -> Option<()> {
 
 /// The batches must follow each other, and be written so that they are read again.
 fn read(file: &[u8]) -> Option<()> {
+    for (batch, sequence) in published_batches(2, |_, _| Some(file.into())).zip(2_u64..) {
+        assert_eq!(batch.sequence, sequence);
+    }
+
     let batches: Vec<_> = read_batches(file).collect();
     assert!(batches.is_sorted_by_key(|batch| batch.end));
     let mut written = Vec::new();

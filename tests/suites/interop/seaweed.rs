@@ -1,15 +1,18 @@
-//! Three members publish to one bucket of a real S3 store, SeaweedFS.
+//! Publishing to a real S3 store, SeaweedFS, and restoring from it.
 
 use std::{
     fs,
+    os::unix::fs::PermissionsExt as _,
     path::Path,
     process::{Child, Command, Stdio},
 };
 
 use jurat_tests::{Attestor, Council, Http, Ports, jurat, path, until, until_true};
 
+use crate::recovery::published::{found_publishing, outlives_its_disk_and_grows};
+
 const IDENTITIES: &str = r#"{"identities": [
-    {"name": "anonymous", "actions": ["Read"]},
+    {"name": "anonymous", "actions": ["Read:bucket"]},
     {"name": "node", "actions": ["Admin", "Read", "Write"], "credentials": [{"accessKey": "id", "secretKey": "example"}]}
 ]}"#;
 
@@ -98,4 +101,28 @@ fn a_log_with_three_publishers_only_grows() {
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), &url, "--council", &url]).success();
     assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], entries);
+}
+
+#[test]
+fn a_solo_log_comes_back_from_a_private_bucket_and_grows() {
+    let ports = Ports::reserve();
+    let dir = tempfile::tempdir().unwrap();
+    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::interop::skipped("weed") };
+    let store = Http::new(([127, 0, 0, 1], ports.base()).into());
+    until_true("the store to answer", || store.get("/healthz").is_ok());
+
+    let solo =
+        found_publishing(&format!("to = 'http://127.0.0.1:{}/private/log'\nkeys = 's3.keys'", ports.base()));
+    let keys = solo.members()[0].dir.join("s3.keys");
+    fs::write(&keys, "aws_access_key_id = id\naws_secret_access_key = example\n").unwrap();
+    fs::set_permissions(keys, fs::Permissions::from_mode(0o600)).unwrap();
+    outlives_its_disk_and_grows(&solo);
+    assert_eq!(store.get("/private/log/checkpoint").unwrap().status, 403);
+
+    // A store that refuses the keys is not an empty one.
+    let saved = solo.dir().join("saved");
+    fs::write(saved.join("publish.keys"), "aws_access_key_id = id\naws_secret_access_key = expired\n")
+        .unwrap();
+    let refused = jurat(["council", "rejoin", path(&saved), "--accept-risk"]);
+    assert!(refused.stderr.contains("403") && !saved.join("data").exists(), "{refused:?}");
 }

@@ -8,6 +8,7 @@ mod hung_disk;
 mod long_journal;
 mod members;
 mod moved_files;
+pub(crate) mod published;
 mod solo;
 
 use std::{fs, path::Path};

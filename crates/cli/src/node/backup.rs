@@ -11,7 +11,8 @@ pub(crate) mod losses;
 mod solo_log;
 
 use std::{
-    fs, io,
+    fs,
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -21,7 +22,7 @@ use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
     internal::{
-        Restored,
+        LastBackup, Restored,
         layout::{BACKUP_LOG, FROM_BACKUP, VARIABLES},
     },
 };
@@ -34,7 +35,7 @@ use self::{
     solo_log::SoloLog,
 };
 pub(crate) use self::{
-    copying::{add_withheld, carry_over, sync_folders},
+    copying::{add_withheld, carry_over, sync_folders, withhold_also},
     examination::{Examined, KeyState, examine},
     key_text::KeyText,
 };
@@ -148,6 +149,11 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sync_folders(staging.path())?;
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
+    if let Some(log) = examined.log
+        && let Err(failure) = record_backup(config, log.size)
+    {
+        output.complain(&format!("warning: the node won't know of this backup: {failure}"));
+    }
 
     output.complain_of(
         examined.doubts().into_iter().map(|(_, doubt)| format!("warning about the backup: {doubt}")),
@@ -162,6 +168,20 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     output.result(&saved, || describe(&saved));
     Ok(())
+}
+
+/// Tells a solo node how many of its entries a backup has.
+pub(crate) fn record_backup(config: &Config, size: u64) -> Result<(), Failure> {
+    let LastBackup(path) = LastBackup::of(config);
+    // Root may run this in the node's directory. So it follows no link there, and lets the node's user read the file.
+    let write = || {
+        let mut file = tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&path))?;
+        #[cfg(unix)]
+        file.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+        writeln!(file, "{size}")?;
+        file.persist(&path)?.sync_all()
+    };
+    write().map_err(|error| files::unwritable(&path, &error))
 }
 
 /// Returns true if a backup lies where a node was or is expected, as it does during a restoration.

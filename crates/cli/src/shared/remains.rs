@@ -1,22 +1,29 @@
-//! The remains of a log outside its node: receipts, checkpoints, mirrors and backups.
+//! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
 
-use std::{cmp::Reverse, ffi::OsStr, path::Path, sync::Arc};
+mod merged;
+mod plan;
+mod published;
+
+use std::{collections::BTreeMap, ffi::OsStr, path::Path, sync::Arc};
 
 use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, TreeSize};
+use jurat_log::{Attestation, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt};
 use jurat_member::CouncilHistory;
 use jurat_server::{
-    Config, RunError,
-    internal::{BatchFile, LogCopy, Salvage},
+    Config,
+    internal::{BatchFile, Salvage, certified_checkpoint},
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
+use jurat_verify::Source;
 
+pub(crate) use self::{plan::Plan, published::Published};
 use crate::{
     Failure, names,
     shared::{
+        files,
         history::read_history,
-        log_source::{LogArguments, OpenedLog, read_checkpoint},
+        log_source::{LogArguments, OpenedLog, Tiles, read_checkpoint, source},
         output::Output,
     },
 };
@@ -29,6 +36,10 @@ pub(crate) struct Remains {
     copies: Vec<OpenedLog>,
     /// The batches of those copies that are backups, each with its checkpoint.
     batches: Vec<(Checkpoint, BatchFile)>,
+    /// The other copies, which may have published batches and a list of redactions.
+    pub(crate) sources: Vec<Arc<dyn Source>>,
+    /// The entries in the receipts, by leaf hash.
+    entries: BTreeMap<Digest, Vec<u8>>,
 }
 
 impl Remains {
@@ -44,24 +55,46 @@ impl Remains {
 
     /// Adds a receipt, a checkpoint or a log, which the council must have certified.
     pub(crate) fn add(&mut self, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
-        let copy = (!place.is_file()).then(|| LogArguments::latest_of(place).open_certified()).transpose()?;
-        let note = copy.as_ref().map_or_else(|| read_checkpoint(place), |copy| Ok(copy.note.clone()))?;
+        if place.is_file() {
+            self.entries.extend(entry_in(place).map(|entry| (entry.leaf_hash(), entry.encode())));
+            return self.add_note(read_checkpoint(place)?, history);
+        }
 
-        let checkpoint = Checkpoint::parse(note.text()).ok().filter(|checkpoint| {
-            let policy = history.policy_of(history.epoch_at(checkpoint.size())).ok().flatten();
-            policy.is_some_and(|policy| policy.check(&note).is_ok())
-        });
+        let copy = LogArguments::latest_of(place).open_certified()?;
+        self.add_note(copy.note.clone(), history)?;
+        let batches = BatchFile::beside(place);
+        if batches.0.is_file() {
+            self.batches.push((copy.checkpoint.clone(), batches));
+        } else {
+            self.sources.push(source(place.as_os_str())?);
+        }
+        self.copies.push(copy);
+        Ok(())
+    }
+
+    /// Adds the node's published copy. Returns false if it has no log.
+    pub(crate) fn add_published(
+        &mut self,
+        copy: &Arc<Published>,
+        history: &CouncilHistory,
+    ) -> Result<bool, Failure> {
+        if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() {
+            return Ok(false);
+        }
+        let mut tiles = Tiles::new(copy.clone());
+        let note = tiles.latest()?;
+        self.add_note(note.clone(), history)?;
+        self.sources.push(copy.clone());
+        self.copies.push(OpenedLog::new(tiles, &note, note.clone())?);
+        Ok(true)
+    }
+
+    fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<(), Failure> {
         let uncertified =
             "this council has not certified the checkpoint; if members have changed, name a newer history";
-        self.checkpoints.push(checkpoint.ok_or_else(|| Failure::False(uncertified.into()))?);
+        self.checkpoints
+            .push(certified_checkpoint(&note, history).ok_or_else(|| Failure::False(uncertified.into()))?);
         self.notes.push(note);
-        let batches = BatchFile::beside(place);
-        if let Some(copy) = &copy
-            && batches.0.is_file()
-        {
-            self.batches.push((copy.checkpoint.clone(), batches));
-        }
-        self.copies.extend(copy);
         Ok(())
     }
 
@@ -73,48 +106,13 @@ impl Remains {
             output.complain(&format!("warning: {}: {}", names::shown(place), failure.message()));
         }
     }
-
-    /// Extends a solo log as far as the copies and its own old tiles reach.
-    pub(crate) fn restore(
-        &mut self,
-        salvage: &Salvage,
-        history: &CouncilHistory,
-        output: Output,
-    ) -> Result<(), RunError> {
-        salvage.discard_unusable_log()?;
-        // A checkpoint counts even if its tiles are damaged.
-        for place in salvage.logs_aside().into_iter().flat_map(|log| [log.join("checkpoint"), log]) {
-            self.add_own(&place, history, output);
-        }
-
-        self.copies.sort_by_key(|copy| Reverse(copy.checkpoint.size()));
-        self.batches.sort_by_cached_key(|(_, batches)| Reverse(batches.reach()));
-        for copy in self.copies.iter().map(Importable) {
-            let batches = self.batches.iter().find(|(end, _)| copy.extends(end.size(), end.root()));
-            match salvage.import(history, &copy, &self.notes, batches.map(|(_, batches)| batches)) {
-                Err(RunError::Stopped(reason)) => output.complain(&format!("warning: {reason}")),
-                imported => imported?,
-            }
-        }
-        Ok(())
-    }
 }
 
-/// An opened log, as the store imports it.
-struct Importable<'a>(&'a OpenedLog);
-
-impl LogCopy for Importable<'_> {
-    fn checkpoint(&self) -> &Checkpoint {
-        &self.0.checkpoint
-    }
-
-    fn extends(&self, size: TreeSize, root: &Digest) -> bool {
-        self.0.reader.confirm(size, root).is_ok()
-    }
-
-    fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
-        self.0.proven_bundle(bundle).map_err(|failure| failure.message().to_owned())
-    }
+/// Returns the attestation in a file, if that is the receipt of one.
+fn entry_in(file: &Path) -> Option<Entry> {
+    let bytes = files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt").ok()?;
+    let receipt = Receipt::parse(&files::restore_signed(bytes, files::is_receipt)).ok()?;
+    Attestation::from_envelope(receipt.extra()).ok().map(Entry::Attestation)
 }
 
 /// Returns the council's history in a node's directory, or its genesis alone.
@@ -151,11 +149,23 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
     drop(dir);
 
     let history = kept_history(config)?;
-    let remains = (history.council().size() == 1).then(|| Remains::open(from, &history)).transpose()?;
+    let mut solo = None;
+    if history.council().size() == 1 {
+        let mut remains = Remains::open(from, &history)?;
+        // The tiles have the entries, so only the batches come from the published copy.
+        let published = Published::of(config);
+        remains.sources.extend(published.clone().map(|copy| copy as Arc<dyn Source>));
+        let plan = remains.plan(config, &history, output)?;
+        if let Some(copy) = published {
+            copy.check().map_err(|failure| copy.unusable(&failure))?;
+        }
+        output.complain_of(plan.losses());
+        solo = Some((remains, plan));
+    }
     let rebuild = || {
         let salvage = Salvage::begin(config, network, &owner)?;
-        if let Some(mut remains) = remains {
-            remains.restore(&salvage, &history, output)?;
+        if let Some((mut remains, plan)) = solo {
+            remains.restore(&plan, &salvage, &history)?;
             salvage.check_reached(&remains.checkpoints)?;
         } else {
             salvage.rejoin(false, Vec::new(), &[])?;

@@ -32,6 +32,7 @@ pub const FROM_BACKUP: Sibling = Sibling::OfCouncil("from-backup");
 /// The lock of the commands that change the withheld list.
 pub const WITHHELD_LOCK: Sibling = Sibling::OfWitness("withheld.lock");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
+pub(crate) const LAST_BACKUP: Sibling = Sibling::OfWitness("last-backup");
 pub(crate) const LAST_STOP: Sibling = Sibling::OfWitness("last-stop");
 pub(crate) const ADMIN_KEYS: Sibling = Sibling::OfCouncil("admin-keys");
 pub(crate) const CALLED_OFF: Sibling = Sibling::OfCouncil("called-off");
@@ -58,6 +59,7 @@ pub const FILES: &[NodeFile] = &[
 
     file(LAST_RUN, Directory, "the places that the node last used"),
     file(LAST_RUN, InData, "that record, if the directory is read-only"),
+    LAST_BACKUP.file("the size of a solo log at its last backup").only_read(),
     LAST_STOP.file("the reason why the node stopped by itself"),
     file("has-run-*", Beside(Setting::Key), "the mark of a key that has signed"),
     file("has-run-*", Beside(Setting::Witness), "that mark, if the key's folder is read-only"),

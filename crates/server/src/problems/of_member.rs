@@ -6,6 +6,7 @@ use std::{
 };
 
 use jurat_api::internal::{NodeStatus, Trouble, Urgency};
+use jurat_log::LeafIndex;
 use jurat_store::DataDir;
 use tokio::{task::spawn_blocking, time::timeout};
 
@@ -15,7 +16,7 @@ use super::{
 };
 use crate::{
     Config,
-    directory::admin_keys::KnownAdmins,
+    directory::{admin_keys::KnownAdmins, last_backup::LastBackup},
     http::{Shared, read, upkeep},
     succession::Succession,
 };
@@ -28,6 +29,7 @@ pub(crate) struct MemberProblems {
     pub(crate) disk: DiskWatch,
     admins: KnownAdmins,
     succession: Succession,
+    last_backup: LastBackup,
     /// The problems that the registry showed when it was last read.
     of_registry: Mutex<Vec<Trouble>>,
     /// Lets only one thread wait for the registry.
@@ -40,6 +42,7 @@ impl MemberProblems {
             disk: DiskWatch::new(dir),
             admins: KnownAdmins::of(config),
             succession: Succession::of(config),
+            last_backup: LastBackup::of(config),
             of_registry: Mutex::default(),
             turn: Arc::default(),
         }
@@ -86,6 +89,14 @@ impl Shared {
         *self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner) = found;
     }
 
+    /// Asks for a backup of the last withheld entry. An erased one needs none, since the log proves its stand-in.
+    fn problem_of_backup(&self) -> Option<Trouble> {
+        let log = &self.member.reader;
+        let redacted = self.log.withheld.redacted(log).ok()?;
+        let (last, _) = redacted.range(..log.head().size.value()).rfind(|(_, row)| row.decision.is_none())?;
+        self.problems.last_backup.problem_of(LeafIndex::new(*last).ok()?)
+    }
+
     /// Returns the status, with the last known problems of the registry.
     pub(crate) fn status(&self) -> NodeStatus {
         let detail = self.member.detail();
@@ -113,6 +124,9 @@ impl Shared {
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.succession.not_carried_over());
+        if status.role == "solo" {
+            problems.extend(self.problem_of_backup());
+        }
         problems.extend_from_slice(&self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner));
         NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) }
     }

@@ -79,14 +79,7 @@ impl Bucket {
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Session<'_>, PublishError> {
-        let keys = Keys::read(self.config.keys.as_deref())?;
-        let store = match self.last.take() {
-            Some((known, store)) if known == keys => store,
-            _ => self.connect(&keys, progress).map_err(|error| failed("publish.to", &error))?,
-        };
-        self.last = Some((keys, store.clone()));
-
-        let client = Client { store, progress: progress.clone() };
+        let client = self.client(progress)?;
         Ok(Session {
             client,
             bucket: self,
@@ -94,6 +87,17 @@ impl Bucket {
             tasks: tasks.clone(),
             stop: stop.clone(),
         })
+    }
+
+    /// Returns a client with the present keys.
+    pub(super) fn client(&mut self, progress: &Progress) -> Result<Client, PublishError> {
+        let keys = Keys::read(self.config.keys.as_deref())?;
+        let store = match self.last.take() {
+            Some((known, store)) if known == keys => store,
+            _ => self.connect(&keys, progress).map_err(|error| failed("publish.to", &error))?,
+        };
+        self.last = Some((keys, store.clone()));
+        Ok(Client { store, progress: progress.clone() })
     }
 
     fn connect(&self, keys: &Keys, progress: &Progress) -> Result<AmazonS3, Error> {
@@ -292,7 +296,7 @@ impl Client {
     }
 }
 
-fn failed(name: &str, error: &Error) -> PublishError {
+pub(super) fn failed(name: &str, error: &Error) -> PublishError {
     PublishError::Store(name.into(), StoreError::of(error))
 }
 

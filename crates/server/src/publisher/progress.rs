@@ -70,7 +70,7 @@ impl Progress {
         Some(format!("the published log has been behind for {} s: {reason}", lag.as_secs()))
     }
 
-    /// Records that a round has something new to publish.
+    /// Records that a round has something to publish or to check.
     pub(super) fn fall_behind(&self) {
         self.lock().behind_since.get_or_insert_with(Instant::now);
     }

@@ -34,6 +34,7 @@ pub(super) struct Source {
     /// Index of the first published entry.
     pub(super) minimum: TreeSize,
     pub(super) cosigners: Cosigners,
+    pub(super) is_follower: bool,
     pub(super) own_list: Arc<WithheldFile>,
     /// The entries that any node keeps from the place.
     pub(super) withheld: Withheld,
@@ -78,8 +79,11 @@ impl Source {
 
     /// Returns false if a checkpoint is known not to belong to this log.
     fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
-        let is_newer = checkpoint.size() > self.log.head().size;
-        Ok(is_newer || self.log.root_at(checkpoint.size())? == *checkpoint.root())
+        if checkpoint.size() > self.log.head().size {
+            // Nobody is ahead of a solo node, unless it has lost entries.
+            return Ok(!self.is_solo());
+        }
+        Ok(self.log.root_at(checkpoint.size())? == *checkpoint.root())
     }
 
     /// Copies the files that the log has at size `new` but not at size `old`. Both are in the same run.

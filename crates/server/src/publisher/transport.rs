@@ -9,14 +9,17 @@ use jurat_client::{
     internal::{Next, Servers, retry_after},
     outgoing::{Outgoing, root_cause},
 };
+use jurat_log::{MAX_ENTRY_BYTES, TILE_WIDTH};
 use object_store::{
     ClientOptions,
     client::{HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService},
 };
 use tokio::time::timeout;
 
-use super::{place::MAX_PAGE_BYTES, progress::Progress};
+use super::progress::Progress;
 
+/// Maximum size of an answer in bytes: that of a bundle, which is larger than any page.
+const MAX_ANSWER_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 /// Minimum speed in bytes per second. A large file gets additional time at this speed.
 const LEAST_BYTES_PER_SECOND: usize = 16 * 1024;
 /// Maximum length of a store's error message in characters.
@@ -84,8 +87,11 @@ impl Transport {
     async fn exchange(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, String> {
         let answer = self.outgoing.request(request.clone().map(Full::new)).await;
         let (mut head, body) = answer.map_err(|error| root_cause(&error))?.into_parts();
-        let body =
-            Limited::new(body, MAX_PAGE_BYTES).collect().await.map_err(|error| error.to_string())?.to_bytes();
+        let body = Limited::new(body, MAX_ANSWER_BYTES)
+            .collect()
+            .await
+            .map_err(|error| error.to_string())?
+            .to_bytes();
         // The library needs the length, which an answer in chunks lacks.
         head.headers.insert(header::CONTENT_LENGTH, body.len().into());
         Ok(Response::from_parts(head, body))

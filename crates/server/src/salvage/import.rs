@@ -1,7 +1,7 @@
 //! Extending a solo log by the entries of a copy, which has tiles but no index.
 //!
-//! A backup has the batches too. Tiles alone don't show where most batches ended, so an entry beyond those is dated with
-//! the next time that is known, from a checkpoint or an ordered time: never earlier than it was logged.
+//! A backup and a published copy have the batches too. Tiles alone don't show where most batches ended, so an entry beyond
+//! those is dated with the next time that is known, from a checkpoint or an ordered time: never earlier than it was logged.
 
 use std::{collections::BTreeMap, fmt::Display};
 
@@ -13,8 +13,8 @@ use jurat_pbft::Sequence;
 use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
-use super::Salvage;
-use crate::{RunError, batches::BatchFile, council_proofs::fold};
+use super::{Salvage, VerifiedBatches, open_log};
+use crate::{RunError, council_proofs::fold};
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;
@@ -77,15 +77,14 @@ struct Import<'h> {
 
 impl Salvage {
     /// Appends the entries that a copy has beyond this log. `notes` are certified checkpoints, among them the copy's.
-    /// `batches` must belong to the copy, or to a beginning of it.
     pub fn import(
         &self,
         history: &CouncilHistory,
         copy: &dyn LogCopy,
         notes: &[Note],
-        batches: Option<&BatchFile>,
+        batches: &VerifiedBatches,
     ) -> Result<(), RunError> {
-        let (mut store, state) = self.open_log()?;
+        let (mut store, state) = open_log(&self.dir)?;
         store.obey_erasures()?;
         store.accept_any_batch();
         let head = store.reader().head();
@@ -96,24 +95,12 @@ impl Salvage {
         if head.size > TreeSize::EMPTY && !copy.extends(head.size, &head.root) {
             return Err(refused("it does not continue this node's log"));
         }
-        if stamp_of(last)?.epoch != history.epoch().0 {
+        // A successor's log ends with the change that admitted it, until it takes an entry.
+        let ends_epoch = history.steps().last().is_some_and(|step| step.size == last.size());
+        if stamp_of(last)?.epoch != history.epoch().0 && !ends_epoch {
             return Err(refused(
                 "it is of another epoch than the council's history: name a newer one with --council",
             ));
-        }
-
-        let mut bounds = Bounds::of_entries(copy, head.size.value())?;
-        let mut certified = Vec::new();
-        for note in notes {
-            let known = Checkpoint::parse(note.text()).map_err(refused)?;
-            if head.size < known.size()
-                && known.size() <= last.size()
-                && copy.extends(known.size(), known.root())
-            {
-                let stamp = stamp_of(&known)?;
-                bounds.add(stamp.sequence, known.size().value(), stamp.time);
-                certified.push((known.size(), note.to_string()));
-            }
         }
 
         let registry = state
@@ -126,21 +113,33 @@ impl Salvage {
             size: head.size.value(),
             sequence: head.sequence.unwrap_or(0),
         };
-        batches.map_or(Ok(()), |batches| import.append_stored(copy, batches))?;
+        import.append_stored(copy, batches)?;
+
+        let mut bounds = Bounds::of_entries(copy, import.size)?;
+        let mut certified = Vec::new();
+        for note in notes {
+            let known = Checkpoint::parse(note.text()).map_err(refused)?;
+            // A batch keeps its own checkpoint, since a copy's may have been cosigned again much later.
+            if import.size < known.size().value()
+                && known.size() <= last.size()
+                && copy.extends(known.size(), known.root())
+            {
+                let stamp = stamp_of(&known)?;
+                bounds.add(stamp.sequence, known.size().value(), stamp.time);
+                certified.push((known.size(), note.to_string()));
+            }
+        }
+
         import.append_all(copy, bounds)?;
         import.conclude(last, certified)
     }
 }
 
 impl Import<'_> {
-    /// Appends batches exactly as they were executed, as far as they continue the log.
-    fn append_stored(&mut self, copy: &dyn LogCopy, batches: &BatchFile) -> Result<(), RunError> {
+    /// Appends batches exactly as they were executed.
+    fn append_stored(&mut self, copy: &dyn LogCopy, batches: &VerifiedBatches) -> Result<(), RunError> {
         let mut entries = entries_from(copy, self.size);
-        let executed = self.sequence;
-        for batch in batches.read().skip_while(|batch| batch.sequence <= executed) {
-            if batch.first != self.size || batch.end > copy.checkpoint().size().value() {
-                break;
-            }
+        for batch in batches.read().map_err(refused)? {
             self.flush_if_due()?;
 
             let own = (batch.first..batch.end).zip(&mut entries).map(|(_, entry)| entry);
@@ -199,7 +198,7 @@ impl Import<'_> {
     fn stamp(&mut self) -> BatchStamp {
         let time = UnixMillis(self.registry.time().0);
         BatchStamp {
-            epoch: self.history.epoch().0,
+            epoch: self.history.epoch_at(self.store.reader().head().size).0,
             sequence: self.sequence,
             time,
             registry: self.registry.settle(),

@@ -10,7 +10,7 @@ use jurat_log::{
     LeafIndex,
     internal::{Erasure, MAX_REASON_BYTES, is_reason},
 };
-use jurat_server::internal::{Withheld, layout};
+use jurat_server::internal::{LastBackup, Withheld, layout};
 use serde::Serialize;
 
 use crate::{
@@ -20,6 +20,7 @@ use crate::{
         log_source::{LogArguments, redactions::warn_of_tile_readers},
         node_dir::NodeDir,
         output::Output,
+        remains::kept_history,
     },
 };
 
@@ -83,6 +84,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::False(format!("entry {index} is not withheld")));
     }
     files::write_whole(&path, withheld.to_text().as_bytes())?;
+
+    let is_solo =
+        config.follow.is_none() && kept_history(&config).is_ok_and(|history| history.council().size() == 1);
+    if is_solo
+        && !undo
+        && let Some(problem) = LastBackup::of(&config).problem_of(*index)
+    {
+        output.complain(&format!("warning: {}: {}", problem.found, problem.advice));
+    }
 
     output.result(
         &Shown { index: index.value(), withheld: !undo, reason: reason.as_deref() },

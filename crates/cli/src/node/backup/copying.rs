@@ -49,7 +49,12 @@ pub(crate) fn carry_over(
 
 /// Adds one node's withheld entries to another's. Returns the number of those that were new.
 pub(crate) fn add_withheld(from: &Config, to: &Config) -> Result<usize, Failure> {
-    let (mut withheld, own) = (read_withheld(from)?, read_withheld(to)?);
+    withhold_also(read_withheld(from)?, to)
+}
+
+/// Adds entries to a node's withheld list. Returns the number of those that were new.
+pub(crate) fn withhold_also(mut withheld: Withheld, to: &Config) -> Result<usize, Failure> {
+    let own = read_withheld(to)?;
     let known = own.0.len();
     withheld.0.extend(own.0);
     let added = withheld.0.len() - known;

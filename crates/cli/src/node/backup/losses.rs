@@ -26,20 +26,26 @@ pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Out
         restored.time,
         counts::entries(withheld)
     ));
-    output.complain_of(since_backup(dir, config, dir));
+    output.complain_of(since_backup(dir, config));
     Ok(())
 }
 
-/// Returns a line for each thing that a backup can't give a node.
-pub(crate) fn since_backup(backup: &Path, config: &Config, node: &Path) -> Vec<String> {
-    let mut lines = vec![
-        format!(
-            "lost: later withholdings. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you \
-             start it",
-            names::shown(node)
-        ),
-        "lost: messages, files, gates, and later changes of the settings".into(),
-    ];
+/// Returns the line about the withholdings after a backup. A published copy has all but the very last ones.
+pub(crate) fn of_withholdings(node: &Path, has_copy: bool) -> String {
+    let lost = if has_copy {
+        "withholdings that had not reached the published copy, if any"
+    } else {
+        "later withholdings"
+    };
+    format!(
+        "lost: {lost}. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you start it",
+        names::shown(node)
+    )
+}
+
+/// Returns a line for each thing, other than withholdings, that a backup can't give a node.
+pub(crate) fn since_backup(backup: &Path, config: &Config) -> Vec<String> {
+    let mut lines = vec!["lost: messages, files, gates, and later changes of the settings".to_owned()];
     if fs::read_dir(&config.witness).is_ok_and(|mut logs| logs.next().is_some()) {
         lines.push(
             "lost: later checkpoints that the node has witnessed. It could cosign a fork of them: tell the operators and \

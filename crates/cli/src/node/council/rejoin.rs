@@ -1,5 +1,7 @@
 //! `jurat council rejoin`
 
+mod solo;
+
 use std::{
     ffi::OsString,
     path::{Path, PathBuf},
@@ -10,10 +12,11 @@ use jurat_api::internal::counts;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
-    internal::{BatchFile, Restored, Salvage, layout},
+    internal::{Restored, Salvage, layout},
 };
 use serde::Serialize;
 
+use self::solo::Restoration;
 use super::{leave, presence};
 use crate::{
     Failure, names,
@@ -26,7 +29,7 @@ use crate::{
         node_data::denied_access,
         node_dir::NodeDir,
         output::Output,
-        remains::{Remains, describe_rejoin, kept_history},
+        remains::{Plan, Published, Remains, describe_rejoin, kept_history},
     },
 };
 
@@ -39,6 +42,7 @@ const QUORUM_RISK: &str = "lost members will vote with keys whose promises are f
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council rejoin council/node-2\n\
     Then start the node: it copies the log from the other members, and gets a new voting key. No policy changes.\n\
+    A solo log takes its entries from its backup and its published copy, and first says what is lost.\n\
     A solo log, or a council without a quorum of survivors, needs --accept-risk: read docs/recovery.md first.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml, genesis and key
@@ -86,6 +90,9 @@ struct Prepared {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let node = NodeDir::in_force(&arguments.dir)?;
     warn_of_other_places(&node, output);
+    // The service may have named its copy in variables.
+    let started = node.clone().with_variables();
+    let published = Published::of(&started.as_ref().unwrap_or(&node).config);
     let config = node.config;
     if let Some(obstacle) = denied_access(&config) {
         return Err(Failure::Unreachable(obstacle));
@@ -98,7 +105,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
 
-    let history = newest_history(arguments, &config, output)?;
+    let history = newest_history(arguments, &config, published.as_deref(), output)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
 
@@ -109,24 +116,23 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut remains = Remains::open(&arguments.reach, &history)?;
     let tiles =
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
-    let is_solo = history.council().size() == 1;
-    if is_solo {
+    let mut solo = None;
+    if history.council().size() == 1 {
         output.complain(
             "warning: if this log has grown into a council since, this command forks it: name a member with --council",
         );
+        solo = Some(Restoration::announce(
+            &config,
+            &history,
+            tiles.as_deref(),
+            published.as_ref(),
+            &mut remains,
+            output,
+        )?);
     }
-    if let Some(tiles) = tiles.as_ref().filter(|_| is_solo) {
-        output
-            .complain("lost: later entries that no copy in --reach has, with their erasures and revocations");
-        // The log must reach the backup's checkpoint, even if its tiles are damaged.
-        remains.add(&tiles.join("checkpoint"), &history)?;
-        let size = remains.checkpoints.last().map_or(0, |checkpoint| checkpoint.size().value());
-        if BatchFile::beside(tiles).reach() < size {
-            output.complain(
-                "lost: the dates that only `data` had. Existing receipts keep theirs; new ones prove later times",
-            );
-        }
-        remains.add_own(tiles, &history, output);
+    if restored.is_some() {
+        let has_copy = solo.as_ref().is_some_and(|solo| solo.has_published_copy);
+        output.complain(&losses::of_withholdings(&arguments.dir, has_copy));
     }
     if lost.is_empty() {
         confirm(&describe_rejoin(config.name.as_str(), false))?;
@@ -140,8 +146,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain(&format!("warning: {risk}"));
     }
 
+    if let Some(solo) = &solo {
+        solo.begin(&config)?;
+    }
+    let plan = solo.as_ref().map(|solo| &solo.plan);
     let prepared =
-        prepare(&config, &files, &history, lost, &mut remains, output).map_err(Failure::unreachable)?;
+        prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
     restored.as_ref().map_or(Ok(()), |restored| losses::accept(restored, &arguments.dir))?;
     if let Some(tiles) = tiles {
         // The log has these entries again, and later erasures would not reach this copy.
@@ -189,6 +199,7 @@ fn warn_of_other_places(node: &NodeDir, output: Output) {
 
 /// Lets a restored follower start. It has no vote, and copies the log by itself.
 fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
+    output.complain(&losses::of_withholdings(dir, false));
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
     losses::accept(restored, dir)?;
@@ -202,6 +213,7 @@ fn prepare(
     history: &CouncilHistory,
     lost: Vec<MemberName>,
     remains: &mut Remains,
+    plan: Option<&Plan>,
     output: Output,
 ) -> Result<Prepared, jurat_server::RunError> {
     let disaster = !lost.is_empty();
@@ -210,13 +222,13 @@ fn prepare(
     let is_sound = Salvage::is_sound(config, files)?;
     let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
 
-    let restored_size = if history.council().size() == 1 {
-        remains.restore(&salvage, history, output)?;
+    let restored_size = if let Some(plan) = plan {
+        remains.restore(plan, &salvage, history)?;
         Some(salvage.continue_alone(files, &remains.checkpoints)?)
     } else {
         if disaster {
             // An ordinary rejoin may have set the log aside before the disaster was known.
-            for log in salvage.logs_aside().into_iter().chain([config.data.join("log")]) {
+            for log in Salvage::logs_aside(config).into_iter().chain([config.data.join("log")]) {
                 remains.add_own(&log.join("checkpoint"), history, output);
             }
         }
@@ -235,9 +247,24 @@ fn prepare(
 }
 
 /// Returns the longer of the node's own history and the given one. The node needs it to know whom to link with.
-fn newest_history(arguments: &Arguments, config: &Config, output: Output) -> Result<CouncilHistory, Failure> {
+fn newest_history(
+    arguments: &Arguments,
+    config: &Config,
+    published: Option<&Published>,
+    output: Output,
+) -> Result<CouncilHistory, Failure> {
     let kept = kept_history(config)?;
-    let Some(given) = arguments.council.as_ref().map(read_history).transpose()? else { return Ok(kept) };
+    let mut given = arguments.council.as_ref().map(read_history).transpose()?;
+    // A solo log that has grown or changed its key since its backup must not continue alone.
+    if given.is_none()
+        && kept.council().size() == 1
+        && let Some(later) = published.and_then(Published::history)
+        && later.epoch() > kept.epoch()
+    {
+        output.complain("the published copy shows that the members have changed since: using its history");
+        given = Some(later);
+    }
+    let Some(given) = given else { return Ok(kept) };
     if given.genesis() != kept.genesis() {
         return Err(Failure::False(format!(
             "the given history is of network {}, and this node belongs to {}",

@@ -92,7 +92,8 @@ impl Successor<'_> {
     fn tell_of_gaps(&self, from: &Path, former: &Config, config: &Config) {
         if let Some(restored) = Restored::of(former) {
             self.output.complain(&format!("{} is a backup of {}", names::shown(from), restored.time));
-            self.output.complain_of(losses::since_backup(from, former, self.dir));
+            self.output.complain(&losses::of_withholdings(self.dir, false));
+            self.output.complain_of(losses::since_backup(from, former));
         } else if !variables().is_empty() {
             self.output.complain(
                 "warning: settings in JURAT_ variables are not carried over: set them for the new node too",

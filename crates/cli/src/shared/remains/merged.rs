@@ -1,0 +1,76 @@
+//! Several copies of a log, read as one. A backup lacks the later entries, and a published copy the withheld ones.
+
+use std::{cell::RefCell, collections::BTreeMap};
+
+use jurat_crypto::Digest;
+use jurat_log::{Checkpoint, TILE_WIDTH, TreeSize, internal::Cause};
+use jurat_server::internal::{LogCopy, Withheld};
+
+use super::Remains;
+use crate::shared::log_source::OpenedLog;
+
+/// The log at one checkpoint, with each entry from the first copy that has it.
+pub(super) struct Merged<'a> {
+    checkpoint: &'a Checkpoint,
+    /// The copies that the checkpoint extends. The shortest comes first, so that a backup saves downloads.
+    copies: Vec<&'a OpenedLog>,
+    in_receipts: &'a BTreeMap<Digest, Vec<u8>>,
+    /// Number of entries that the node still has. No copy needs to have them, and they are read as empty.
+    kept: u64,
+    /// The withheld entries in the bundles that were read.
+    pub(super) withheld: RefCell<Withheld>,
+}
+
+impl<'a> Merged<'a> {
+    pub(super) fn new(remains: &'a Remains, checkpoint: &'a Checkpoint, kept: u64) -> Self {
+        let whole: Vec<_> =
+            remains.copies.iter().filter(|copy| copy.checkpoint.root() == checkpoint.root()).collect();
+        let is_part = |copy: &&OpenedLog| whole.iter().any(|whole| whole.confirm(&copy.checkpoint).is_ok());
+        let mut copies: Vec<_> = remains.copies.iter().filter(is_part).collect();
+        copies.sort_by_key(|copy| copy.size());
+        Self { checkpoint, copies, in_receipts: &remains.entries, kept, withheld: RefCell::default() }
+    }
+
+    /// Returns an entry, or the proven stand-in of an erased one. Nothing proves the stand-in of a withheld one.
+    fn proven(&self, copy: &OpenedLog, item: Vec<u8>) -> Result<Vec<u8>, String> {
+        let Some(stand_in) = copy.redaction(&item) else { return Ok(item) };
+        let Cause::Withheld(reason) = stand_in.cause else { return Ok(item) };
+        let index = stand_in.tombstone.index;
+        self.withheld.borrow_mut().0.insert(index, reason);
+        self.in_receipts.get(&stand_in.tombstone.leaf_hash).cloned().ok_or_else(|| {
+            format!("entry {index} is withheld: name a backup or a mirror that has it, or its receipt, with --reach")
+        })
+    }
+}
+
+impl LogCopy for Merged<'_> {
+    fn checkpoint(&self) -> &Checkpoint {
+        self.checkpoint
+    }
+
+    fn extends(&self, size: TreeSize, root: &Digest) -> bool {
+        self.copies.iter().any(|copy| copy.reader.confirm(size, root).is_ok())
+    }
+
+    fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
+        let indexes = (bundle * TILE_WIDTH as u64..self.checkpoint.size().value()).take(TILE_WIDTH);
+        let unread = |index| {
+            if index < self.kept { Ok(Vec::new()) } else { Err(format!("no copy has entry {index}")) }
+        };
+        let mut entries: Vec<_> = indexes.map(unread).collect();
+
+        for copy in self.copies.iter().filter(|copy| bundle < copy.bundles()) {
+            let items = match copy.bundle(bundle) {
+                Ok(items) => items.into_iter().map(|item| self.proven(copy, item)).collect(),
+                Err(failure) => vec![Err(failure.message().to_owned()); entries.len()],
+            };
+            for (entry, item) in entries.iter_mut().zip(items).filter(|(entry, _)| entry.is_err()) {
+                *entry = item;
+            }
+            if entries.iter().all(Result::is_ok) {
+                break;
+            }
+        }
+        entries.into_iter().collect()
+    }
+}

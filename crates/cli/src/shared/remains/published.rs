@@ -1,0 +1,71 @@
+//! The copy that a node's `[publish]` names, as a source for its restoration.
+
+use std::sync::{Arc, OnceLock};
+
+use jurat_client::internal::without_passwords;
+use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
+use jurat_server::{Config, internal::BucketReader};
+use jurat_verify::{Location, Source};
+
+use crate::{Failure, names};
+
+/// A node's published copy.
+pub(crate) struct Published {
+    /// The directory or URL, for messages.
+    pub(crate) name: String,
+    files: Result<Files, Failure>,
+    /// The first error. An outage must not pass for missing files, or the log would give up what they hold.
+    failure: OnceLock<Failure>,
+}
+
+#[expect(clippy::large_enum_variant, reason = "a command has one")]
+enum Files {
+    Absent,
+    Directory(Location),
+    Bucket(BucketReader),
+}
+
+impl Published {
+    /// Returns `None` if the node doesn't publish.
+    pub(crate) fn of(config: &Config) -> Option<Arc<Self>> {
+        let to = &config.publish.as_ref()?.to;
+        let files = BucketReader::of(config).map_err(Failure::unreachable).and_then(|bucket| match bucket {
+            Some(bucket) => Ok(Files::Bucket(bucket)),
+            None if matches!(to.try_exists(), Ok(false)) => Ok(Files::Absent),
+            None => Location::new(to).map(Files::Directory),
+        });
+        Some(Arc::new(Self { name: without_passwords(&names::shown(to)), files, failure: OnceLock::new() }))
+    }
+
+    /// Returns the council's history, if the copy has a valid one.
+    pub(crate) fn history(&self) -> Option<CouncilHistory> {
+        CouncilHistory::from_json(&self.get("api/v1/council", MAX_HISTORY_BYTES).ok()??).ok()
+    }
+
+    /// Explains why a recovery doesn't go on without this copy.
+    pub(crate) fn unusable(&self, failure: &Failure) -> Failure {
+        Failure::Unreachable(format!(
+            "the published copy in {} can't be used: {failure}; nothing was changed. Try again, or remove [publish] from \
+             node.toml to do without it",
+            self.name
+        ))
+    }
+
+    /// Fails if any file so far could not be read.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        self.failure.get().cloned().map_or(Ok(()), Err)
+    }
+}
+
+impl Source for Published {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        self.check()?;
+        let found = match &self.files {
+            Ok(Files::Absent) => Ok(None),
+            Ok(Files::Directory(directory)) => directory.get(path, limit),
+            Ok(Files::Bucket(bucket)) => bucket.get(path, limit).map_err(Failure::Unreachable),
+            Err(failure) => Err(failure.clone()),
+        };
+        found.map_err(|failure| self.failure.get_or_init(|| failure).clone())
+    }
+}

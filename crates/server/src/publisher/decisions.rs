@@ -1,0 +1,83 @@
+//! The dates and decisions of a solo log in its published copy. With them, the copy continues the last backup.
+//!
+//! A decision has a time, the hashes of its entries and a signature, so it needs no redaction.
+
+use jurat_engine::Cosigners;
+use jurat_log::{LeafIndex, TreeSize};
+use jurat_store::LogError;
+use tokio::sync::watch;
+
+use super::{
+    place::{File, PublishError, Writer},
+    source::Source,
+};
+use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path};
+
+/// File with the number of full files. The checkpoint doesn't tell, since its publisher may have stored no decisions.
+const STORED: &str = "decisions/stored";
+/// Maximum number of files that are stored together.
+const FILES_AT_ONCE: u64 = 16;
+
+impl Source {
+    /// Returns true if this node is the log's only member, so that nobody else has its decisions.
+    pub(super) fn is_solo(&self) -> bool {
+        let Cosigners::Council(history) = &self.cosigners else { return false };
+        let history = history.borrow();
+        !self.is_follower
+            && history.members_of(history.epoch()).all(|seat| seat.member.name.as_str() == self.own_list.node)
+    }
+
+    /// Stores the batches that a copy of size `shown` needs before it shows `size`.
+    pub(super) fn add_decisions(
+        &self,
+        writer: &mut dyn Writer,
+        shown: TreeSize,
+        size: TreeSize,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<(), PublishError> {
+        let last = self.sequence_at(size)?;
+        let full = last / PUBLISHED_BATCHES;
+        let stored =
+            writer.page(STORED)?.and_then(|text| str::from_utf8(&text).ok()?.trim().parse::<u64>().ok());
+        // Batches beyond the checkpoint may be those that a restored log has lost.
+        let mut next = stored.unwrap_or(0).min(self.sequence_at(shown)? / PUBLISHED_BATCHES);
+
+        while next < full {
+            if stop.has_changed().unwrap_or(true) {
+                return Err(PublishError::Stopped);
+            }
+            let end = full.min(next + FILES_AT_ONCE);
+            writer.put((next..end).map(|number| self.decisions(number, last)).collect::<Result<_, _>>()?)?;
+            writer.put_page(STORED, format!("{end}\n").into_bytes())?;
+            next = end;
+        }
+
+        // Reading the growing file makes its replacement conditional, so that a slow request can't shorten it later.
+        let (path, content) = self.decisions(full, last)?;
+        if writer.page(&path)?.unwrap_or_default() != content {
+            writer.put_page(&path, content)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the sequence of the batch that brought the log to a size.
+    fn sequence_at(&self, size: TreeSize) -> Result<u64, LogError> {
+        let last = size.value().checked_sub(1).and_then(|index| LeafIndex::new(index).ok());
+        last.map_or(Ok(0), |index| Ok(self.log.batch_of(index)?.sequence))
+    }
+
+    /// Creates the file with this number, without the batches after `last`.
+    fn decisions(&self, number: u64, last: u64) -> Result<File, LogError> {
+        let before = number * PUBLISHED_BATCHES;
+        let mut content = String::new();
+        for sequence in before + 1..=last.min(before + PUBLISHED_BATCHES) {
+            // The hashes of pruned entries are not public.
+            if let Some(batch) = StoredBatch::of(&self.log, sequence)?
+                && batch.first >= self.minimum.value()
+            {
+                content += &batch.to_line();
+            }
+        }
+        Ok((published_path(number), content.into_bytes()))
+    }
+}
