@@ -125,9 +125,9 @@ impl<'a> Batch<'a> {
         self.submit_if(council, |_| Ok(()))
     }
 
-    /// Like [`submit`](Self::submit), but sends nothing if `agree` fails. It is called after the warnings that the key is
-    /// [not enrolled](Warning::NotEnrolled), or that a lone file [was withdrawn](Warning::VouchesAgain) or
-    /// [may have been](Warning::NotChecked), and gets them too.
+    /// Like [`submit`](Self::submit), but sends nothing if `agree` fails. It gets the warnings that the key is
+    /// [not enrolled](Warning::NotEnrolled), or that a lone file [may have been withdrawn](Warning::NotChecked), after their
+    /// events. It also gets [`Warning::VouchesAgain`], whose event comes only once the statement is logged.
     pub fn submit_if(
         self,
         council: &Council,
@@ -154,9 +154,14 @@ impl<'a> Batch<'a> {
         }
         let log = council.check(signer)?;
         let warnings = rounds.revival().forewarnings(council, &log, &first);
-        reporter.warn_of(warnings.iter().cloned());
+        let (results, cautions): (Vec<_>, Vec<_>) =
+            warnings.iter().cloned().partition(|warning| matches!(warning, Warning::VouchesAgain { .. }));
+        reporter.warn_of(cautions);
         agree(&warnings)?;
         Pipeline::run(council, &log, &reporter, &pause, first, rounds)?;
+        if !reporter.has_failure() {
+            reporter.warn_of(results);
+        }
         reporter.finish()
     }
 }
