@@ -7,7 +7,7 @@ use std::{
 
 use jurat_log::{
     Attestation, Entry,
-    internal::{Redaction, withdrawal_subject},
+    internal::{Redaction, Tombstone, withdrawal_subject},
 };
 use jurat_verify::internal::{Seen, each_entry};
 
@@ -67,7 +67,8 @@ pub(crate) struct Sieve<'a> {
     council: &'a Council,
     log: &'a CheckedLog,
     revival: Revival,
-    /// The digests of which anybody claims to withdraw a statement, if the whole log was read. Only these need a question.
+    /// The files of which a statement may be withdrawn, by their keys in the subject map, if the whole log was read. Only
+    /// these need a question.
     suspects: Option<HashSet<Digest>>,
 }
 
@@ -125,7 +126,8 @@ impl<'a> Sieve<'a> {
 
     fn may_be_retracted(&self, attestation: &Attestation) -> bool {
         let Some(suspects) = &self.suspects else { return true };
-        !suspects.is_empty() && digests_in(attestation).iter().any(|digest| suspects.contains(digest))
+        !suspects.is_empty()
+            && digests_in(attestation).iter().any(|digest| suspects.contains(&Tombstone::key_of(digest)))
     }
 
     /// Returns the warning about each file that is to be skipped.
@@ -190,7 +192,7 @@ impl LogView {
         Ok(None)
     }
 
-    /// Reads the whole log, and returns the digests in the statements that anybody may have withdrawn.
+    /// Reads the whole log, and returns the keys of the files in the statements that anybody may have withdrawn.
     fn suspects(mut self) -> Result<HashSet<Digest>, Failure> {
         self.lookup.lag().map_or(Ok(()), Err)?;
         let mut withdrawals = Seen::default();
@@ -204,13 +206,16 @@ impl LogView {
             return Ok(suspects);
         }
         each_entry(&mut self.lookup.log, 0, |_, entry| {
-            if Redaction::decode(entry).is_some_and(|stand_in| stand_in.decision().is_none()) {
-                return Err(Failure::unreachable("a withheld entry may be about any file"));
+            // A withheld entry may be a withdrawn one. Its subjects are the node's word, but they decide only about a warning.
+            if let Some(stand_in) = Redaction::decode(entry)
+                && stand_in.decision().is_none()
+            {
+                suspects.extend(stand_in.tombstone.keys());
             }
             if let Ok(Entry::Attestation(attestation)) = Entry::decode(entry)
                 && !withdrawals.about(&withdrawal_subject(&attestation)).is_empty()
             {
-                suspects.extend(digests_in(&attestation));
+                suspects.extend(digests_in(&attestation).iter().map(Tombstone::key_of));
             }
             Ok(())
         })?;
