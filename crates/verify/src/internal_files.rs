@@ -4,7 +4,7 @@ pub use crate::{
     evidence::Evidence,
     left_out::LeftOut,
     matching::Matcher,
-    omissions::{Omissions, Root, is_litter},
+    omissions::{Omissions, Root, clutter},
     secrets::without_values,
     targets::{Request, Target, Targets},
 };

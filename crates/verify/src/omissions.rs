@@ -1,7 +1,10 @@
 //! Exclusions as people type them. Each is a pattern inside the named folders, and also a path from the working
 //! directory, as a shell completes it.
 
-use std::path::{Path, PathBuf};
+use std::{
+    ffi::OsStr,
+    path::{Path, PathBuf},
+};
 
 use crate::{
     Failure,
@@ -20,6 +23,12 @@ const LITTER: [&str; 8] = [
     ".Spotlight-V100",
     ".Trashes",
 ];
+
+/// The folders in which Windows and NAS systems keep deleted files. Manifests cover them as any other.
+const BINS: [&str; 6] =
+    ["$RECYCLE.BIN", "$Recycle.Bin", "RECYCLER", "#recycle", "@Recycle", "Network Trash Folder"];
+/// The folders in which NAS systems keep thumbnails, unless they are hidden anyway.
+const THUMBNAILS: [&str; 2] = ["@eaDir", "@__thumb"];
 
 /// The exclusions of one command, and which of them had an effect.
 #[derive(Debug, Default)]
@@ -176,10 +185,22 @@ impl Part {
 }
 
 /// Returns true if a name is one that file managers and systems leave behind.
-pub fn is_litter(name: &str) -> bool {
+pub(crate) fn is_litter(name: &str) -> bool {
     LITTER
         .iter()
         .any(|litter| litter.strip_suffix('*').map_or(name == *litter, |start| name.starts_with(start)))
+}
+
+/// Describes a file or folder that a system has added to an archive, and that nobody means to publish.
+pub fn clutter(name: &OsStr) -> Option<&'static str> {
+    let name = name.to_str()?;
+    if BINS.contains(&name) {
+        Some("a recycle bin")
+    } else if THUMBNAILS.contains(&name) {
+        Some("thumbnails")
+    } else {
+        is_litter(name).then_some("made by the system")
+    }
 }
 
 /// Returns true if a path begins with these parts, and there are any.

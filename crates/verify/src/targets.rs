@@ -17,7 +17,7 @@ use crate::{
     },
     files,
     left_out::LeftOut,
-    omissions::{Omissions, Root},
+    omissions::{Omissions, Root, clutter},
 };
 
 /// The files that a reader asks about, and the places of their evidence.
@@ -33,6 +33,8 @@ pub struct Request<'a> {
     pub receipt: Option<&'a Path>,
     /// The only manifest to use.
     pub manifest: Option<&'a Path>,
+    /// Leaves out the files without evidence in recycle bins and among thumbnails.
+    pub skips_clutter: bool,
 }
 
 /// A file or folder to check.
@@ -62,6 +64,7 @@ pub struct Targets {
     places: HashMap<(PathBuf, Option<Digest>), usize>,
     /// The named folder that is being walked.
     root: Root,
+    skips_clutter: bool,
 }
 
 impl Target {
@@ -86,7 +89,12 @@ impl Target {
 impl Targets {
     pub fn of(request: &Request<'_>) -> Result<Self, Failure> {
         let omissions = Omissions::new(request.exclude)?;
-        let mut targets = Self { omissions, evidence: Evidence::new(request.store), ..Self::default() };
+        let mut targets = Self {
+            omissions,
+            evidence: Evidence::new(request.store),
+            skips_clutter: request.skips_clutter,
+            ..Self::default()
+        };
         for path in request.paths {
             targets.name(path, request);
         }
@@ -241,12 +249,44 @@ impl Targets {
                 kind if kind.is_dir() && self.evidence.is_store(&path) => {
                     self.left_out.add(&path, "the receipts");
                 }
+                kind if (kind.is_dir() || kind.is_file()) && self.skips(&path) => self.clutter(&path, &name),
                 kind if kind.is_dir() => self.folder(&path, &name),
                 kind if kind.is_file() => self.file(&path, below),
                 kind => self.left_out.add(&path, if kind.is_symlink() { "a link" } else { "not a file" }),
             }
         }
         Ok(())
+    }
+
+    /// Returns true for a recycle bin or the like, unless the manifest of a folder above it decides about its files.
+    fn skips(&mut self, path: &Path) -> bool {
+        self.skips_clutter
+            && path.file_name().and_then(clutter).is_some()
+            && self.evidence.enclosing(path).is_empty()
+    }
+
+    /// Adds only those files of a recycle bin or the like that have evidence, and names it if it has others.
+    fn clutter(&mut self, path: &Path, name: &Path) {
+        let known = self.list.len();
+        if path.is_dir() {
+            self.folder(path, name);
+        } else {
+            self.file(path, parent(name));
+        }
+
+        let mut has_others = false;
+        for target in self.list.split_off(known) {
+            self.places.remove(&(target.file.clone(), target.digest));
+            // A bin also has the receipts of files that are elsewhere.
+            if target.named.is_empty() || !target.is_open {
+                has_others = true;
+            } else {
+                self.add(target);
+            }
+        }
+        if has_others && let Some(what) = path.file_name().and_then(clutter) {
+            self.left_out.add(path, &format!("{what}, without receipts"));
+        }
     }
 
     fn add(&mut self, target: Target) {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root};
+use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
 
 use crate::{
     Claim, Failure, Warning, checksums,
@@ -30,7 +30,7 @@ pub struct Files {
     pub paths: Vec<PathBuf>,
     /// A list such as `SHA256SUMS`, whose digests are attested without reading the files (`--checksums`).
     pub checksums: Option<PathBuf>,
-    /// Attests every file in the folders, except receipts, links, hidden files and secret keys (`-r`).
+    /// Attests every file in the folders, except receipts, links, hidden files, recycle bins, thumbnails and secret keys (`-r`).
     pub recursive: bool,
     /// Names and paths to leave out, with wildcards (`--exclude`).
     pub exclude: Vec<String>,
@@ -216,6 +216,8 @@ impl Selection {
                 "excluded"
             } else if is_hidden(&path) {
                 "hidden"
+            } else if let Some(what) = clutter(&name) {
+                what
             } else if kind.is_dir() {
                 self.add_directory(root, &path, &below.join(&name));
                 continue;

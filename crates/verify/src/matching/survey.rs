@@ -41,6 +41,9 @@ pub struct Selection {
     pub receipt: Option<PathBuf>,
     /// The only manifest to use.
     pub manifest: Option<PathBuf>,
+    /// Leaves out files without evidence in recycle bins and among thumbnails, as `jurat verify` does without `--strict`.
+    /// Anyone who can add a file can give its folder such a name.
+    pub skips_clutter: bool,
 }
 
 /// The files and folders that a [`Selection`] means, ready to be verified. This is `jurat verify`.
@@ -90,6 +93,7 @@ impl Survey {
             store: selection.receipts.as_deref(),
             receipt: selection.receipt.as_deref(),
             manifest: selection.manifest.as_deref(),
+            skips_clutter: selection.skips_clutter,
         })?;
         Ok(Self { targets, receipt: selection.receipt.clone() })
     }

@@ -26,7 +26,7 @@ use crate::{
     },
     matching::Matcher,
     names,
-    omissions::is_litter,
+    omissions::clutter,
     report::Report,
     statement::Nature,
     targets::Target,
@@ -153,7 +153,7 @@ impl Selection {
                 _ if kind.is_file() && Sidecar::of(&path).is_some() => {
                     self.left_out.receipts += usize::from(is_named_like(Kind::Receipt, &path));
                 }
-                Some(text) if is_hidden(&path) || is_litter(text) => self.left_out.add(&path, "excluded"),
+                _ if is_hidden(&path) || clutter(&own_name).is_some() => self.left_out.add(&path, "excluded"),
                 _ if kind.is_dir() && evidence.is_store(&path) => self.left_out.add(&path, "the receipts"),
                 Some(text) => self.find(&path, &name.join(text), evidence, found)?,
             }

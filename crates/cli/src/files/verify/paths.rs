@@ -20,6 +20,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     selection.receipts.clone_from(&arguments.receipts);
     selection.receipt.clone_from(&arguments.receipt);
     selection.manifest.clone_from(&arguments.manifest);
+    selection.skips_clutter = !arguments.strict;
     let (packs, paths) = find_packs(arguments, &selection, output);
     selection.paths = paths;
     let mut survey = Survey::of(&selection)?;
