@@ -229,12 +229,17 @@ impl PhotoLists {
 
     /// Returns the enrolled attestors that have rows. Any other key can be searched only by pinning it.
     pub(crate) fn signers(&self) -> PhotoSigners {
+        self.signers_below(self.size())
+    }
+
+    /// Like [`signers`](Self::signers), for the rows of the first `size` entries.
+    pub(crate) fn signers_below(&self, size: u64) -> PhotoSigners {
         let lists = self.read();
         PhotoSigners {
-            log_size: lists.size,
+            log_size: size,
             published: false,
-            signers: lists.signers(PhotoKind::Photo, MAX_SIGNERS),
-            finding_signers: Some(lists.signers(PhotoKind::Finding, MAX_FINDING_SIGNERS)),
+            signers: lists.signers(PhotoKind::Photo, size, MAX_SIGNERS),
+            finding_signers: Some(lists.signers(PhotoKind::Finding, size, MAX_FINDING_SIGNERS)),
         }
     }
 
@@ -248,8 +253,12 @@ impl PhotoLists {
 }
 
 impl Lists {
-    fn signers(&self, kind: PhotoKind, limit: usize) -> Vec<PhotoSigner> {
-        let has_rows = |key: &KeyBytes| self.runs.values().any(|run| !run.rows_of(&kind.of(*key)).is_empty());
+    fn signers(&self, kind: PhotoKind, size: u64, limit: usize) -> Vec<PhotoSigner> {
+        let has_rows = |key: &KeyBytes| {
+            self.runs
+                .values()
+                .any(|run| run.rows_of(&kind.of(*key)).first().is_some_and(|row| row.index() < size))
+        };
         let next = |key: &KeyBytes| self.attestors.get(key)?.replaced_by;
 
         // Strangers can enrol any number of keys, but can't push out those of the council or of earlier federations.

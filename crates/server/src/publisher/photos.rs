@@ -48,8 +48,7 @@ impl Source {
         let lists = self.photos.lists.clone();
         // The lists report a log that can't be read, and what they have so far is still published.
         let _ = lists.catch_up();
-        let current = lists.signers();
-        let end = size.value().min(current.log_size);
+        let end = size.value().min(lists.size());
         self.photos.is_behind = end < size.value();
         if lists.count() == 0 {
             return Ok(());
@@ -82,7 +81,7 @@ impl Source {
             self.photos.there = Some(there);
             return Ok(());
         }
-        let next = PhotoSigners { log_size: reached, published: true, ..current };
+        let next = PhotoSigners { published: true, ..lists.signers_below(reached) };
         // Readers compare its size with the checkpoint's, so it is written even if no photo was added.
         if next != there && read_signers(writer)?.log_size <= reached {
             writer.put_page(PhotoSigners::PATH, serde_json::json!(next).to_string().into_bytes())?;
@@ -134,10 +133,11 @@ impl Source {
                 .is_ok_and(|index| !self.minimum.contains(index) && !self.withheld.0.contains_key(&index))
         });
         let new: Vec<u8> = rows.values().flat_map(|row| row.to_bytes()).collect();
-        if new != old {
+        if new != old || (old.is_empty() && !added.is_empty()) {
             writer.put_page(&path, new)?;
         }
-        if rows.is_empty() {
+        // The signers name a key even if all its rows are withheld, and readers expect the lists of such a key.
+        if rows.is_empty() && added.is_empty() {
             return Ok(());
         }
 
