@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod archives;
+mod bad_news;
 mod corrections;
 
 use std::{
@@ -21,6 +23,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 const GUIDE: &str = include_str!("../../docs/photos.md");
+/// The heading from which the guide needs other programs.
+const RECIPES: &str = "## With other tools";
 
 /// A photo desk with a solo log, which is published in `public`.
 struct Desk {
@@ -86,6 +90,18 @@ impl Desk {
         finish(command)
     }
 
+    /// Runs the commands in a part of the guide.
+    fn follow(&self, guide: &str) -> Finished {
+        let script: String =
+            guide.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap()).collect();
+        let mut shell = Command::new("sh");
+        shell.args(["-euxc", &script]).current_dir(self.dir.path());
+        shell.env("NODE", &self.url).env("JURAT_CONFIG", self.at("settings/config.toml"));
+        shell.env("PATH", format!("{}:{}", path(binary().parent().unwrap()), std::env::var("PATH").unwrap()));
+        shell.stdin(std::process::Stdio::null());
+        finish(shell)
+    }
+
     #[track_caller]
     fn refuses(&self, line: &str, code: i32, words: &str) {
         let refused = self.run(line);
@@ -136,6 +152,10 @@ struct Site {
 
 impl Site {
     fn serve(dir: &Path) -> Self {
+        Self::with_status_for_missing(dir, "404 Not Found")
+    }
+
+    fn with_status_for_missing(dir: &Path, missing: &'static str) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let site =
             Self { url: format!("http://{}", listener.local_addr().unwrap()), requests: Arc::default() };
@@ -151,7 +171,7 @@ impl Site {
                         (format!("302 Found\r\nLocation: {}", String::from_utf8_lossy(&to)), Vec::new())
                     }
                     Ok(body) => ("200 OK".into(), body),
-                    Err(_) => ("404 Not Found".into(), Vec::new()),
+                    Err(_) => (missing.into(), Vec::new()),
                 };
                 let head = format!(
                     "HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
@@ -185,14 +205,9 @@ fn every_command_of_the_guide_does_what_it_says() {
     desk.write("screenshot.png", edited.crop(area(0.05, 0.05, 0.95, 0.95)).png());
     let site = Site::serve(&desk.at("site"));
 
-    let script: String =
-        GUIDE.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap()).collect();
-    let mut shell = Command::new("sh");
-    shell.args(["-euxc", &script.replace("https://images.example", &site.url)]).current_dir(desk.dir.path());
-    shell.env("NODE", &desk.url).env("JURAT_CONFIG", desk.at("settings/config.toml"));
-    shell.env("PATH", format!("{}:{}", path(binary().parent().unwrap()), std::env::var("PATH").unwrap()));
-    shell.stdin(std::process::Stdio::null());
-    let finished = finish(shell);
+    desk.write("viral.jpg", Drawing::new(3, 480, 320).png());
+    let guide = GUIDE.split_once(RECIPES).unwrap().0;
+    let finished = desk.follow(&guide.replace("https://images.example", &site.url));
     let Finished { stdout, stderr, .. } = finished.success();
 
     let shown = GUIDE.split("```text\n").nth(1).unwrap().split("```").next().unwrap();
@@ -204,6 +219,7 @@ fn every_command_of_the_guide_does_what_it_says() {
     assert_eq!(site.take_requests(), ["/2026/harbour-640.jpg"]);
     assert_eq!(desk.outcome("harbour.jpg --online"), "withdrawn");
     assert_eq!(desk.outcome("archive/1998/bridge.png --online"), "trusted");
+    assert_eq!(desk.outcome("viral.jpg --online"), "disputed");
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::{
     steps::Step,
     test_programs, tidy,
     tools::{
-        CHROMIUM, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool, path_with_peers, seaweedfs,
+        CHROMIUM, EXIFTOOL, IMAGEMAGICK, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool,
+        path_with_peers, seaweedfs,
     },
 };
 
@@ -220,7 +221,7 @@ pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
 pub(crate) fn peers() -> Vec<Step> {
     // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
-    let mut steps = install(&[IPROUTE, NGINX, OPENSSH, STRACE]);
+    let mut steps = install(&[EXIFTOOL, IMAGEMAGICK, IPROUTE, NGINX, OPENSSH, STRACE]);
     steps.extend(seaweedfs());
     steps.extend([
         build_tests(),

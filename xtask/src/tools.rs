@@ -107,6 +107,20 @@ pub(crate) const NGINX: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends nginx-light",
 };
 
+/// Converts a HEIC picture in a recipe of the manual.
+pub(crate) const IMAGEMAGICK: Tool = Tool {
+    name: "imagemagick",
+    probe: "convert -version",
+    install: "apt-get install --yes --no-install-recommends imagemagick",
+};
+
+/// Reads embedded captions in a recipe of the manual.
+pub(crate) const EXIFTOOL: Tool = Tool {
+    name: "exiftool",
+    probe: "exiftool -ver",
+    install: "apt-get install --yes --no-install-recommends libimage-exiftool-perl",
+};
+
 /// Signs attestations through its agent.
 pub(crate) const OPENSSH: Tool = Tool {
     name: "openssh-client",

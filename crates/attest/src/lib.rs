@@ -38,7 +38,7 @@ pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Vkey};
 pub mod internal {
     pub use crate::{
         council::{checked_log::CheckedLog, nodes_in},
-        photo::{format_of, read_picture},
+        photo::format_of,
         place::named::{add_signatures, check_receipt_place, write_receipt},
         secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},
         signer::public_key::PublicKey,

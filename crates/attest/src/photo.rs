@@ -10,7 +10,7 @@ use std::{
 
 use jurat_client::internal::{escape, origin_of};
 use jurat_photo::{Error, Format, MAX_FILE_BYTES, MAX_PIXELS, Picture, internal::held_pixels};
-use jurat_verify::internal::MAX_RENDITIONS;
+use jurat_verify::internal::{MAX_RENDITIONS, read_picture};
 use serde::Serialize;
 
 use crate::{Claim, Digest, Failure, Warning, files, names::shown};
@@ -39,12 +39,12 @@ pub(crate) struct Described {
     pub(crate) warnings: Vec<Warning>,
 }
 
-/// A file that is a picture.
+/// A file of a photo.
 struct Decoded<'a> {
     path: &'a Path,
     digest: Digest,
-    /// Its pixels, or its format if there is no decoder for that.
-    picture: Result<Picture, Format>,
+    /// Its pixels, or the reason why it was not decoded.
+    picture: Result<Picture, Error>,
 }
 
 #[derive(Serialize)]
@@ -164,9 +164,14 @@ impl Photo {
                     warnings.push(Warning::Position(file.path.into()));
                 }
                 Ok(_) => {}
-                Err(format) => {
+                Err(Error::Unsupported(format)) => {
                     warnings.push(Warning::NotDecoded { file: file.path.into(), format: format.to_string() });
                 }
+                // An original may be a camera's raw file or a huge scan, but readers must be able to open a rendition.
+                Err(_) if file.path == original => {
+                    warnings.push(Warning::NotDecoded { file: file.path.into(), format: "this file".into() });
+                }
+                Err(error) => return Err(Failure::False(format!("{}: {error}", shown(file.path)))),
             }
 
             let is_original = subjects.is_empty();
@@ -198,14 +203,15 @@ impl Photo {
 /// Returns the picture that is hashed: the original, or else its largest rendition that can be decoded.
 fn model_among<'a>(all: &'a [Decoded<'_>]) -> Result<(&'a Path, &'a Picture), Failure> {
     let original = &all[0];
-    let format = match &original.picture {
+    let problem = match &original.picture {
         Ok(picture) => return Ok((original.path, picture)),
-        Err(format) => format,
+        Err(Error::Unsupported(format)) => format!("{format} can't be decoded"),
+        Err(error) => error.to_string(),
     };
     let decoded = all.iter().filter_map(|file| Some((file.path, file.picture.as_ref().ok()?)));
     decoded.max_by_key(|(_, picture)| u64::from(picture.width()) * u64::from(picture.height())).ok_or_else(|| {
         Failure::False(format!(
-            "{}: {format} can't be decoded; attest it alone, with a JPEG, PNG or WebP of it as a rendition (--rendition), \
+            "{}: {problem}; you can attest it alone, with a JPEG, PNG or WebP of it as a rendition (--rendition), \
              which is hashed in its place",
             shown(original.path)
         ))
@@ -214,23 +220,21 @@ fn model_among<'a>(all: &'a [Decoded<'_>]) -> Result<(&'a Path, &'a Picture), Fa
 
 impl<'a> Decoded<'a> {
     fn read(path: &'a Path) -> Result<Self, Failure> {
-        let refused = |error: Error| Failure::False(format!("{}: {error}", shown(path)));
         let start = files::read_start(path, START_BYTES, "picture")?;
-        match Format::of(&start) {
-            None => Err(refused(Error::NotAPicture)),
-            // An original in such a format may be far larger than any file that is decoded.
-            Some(format) if !format.is_supported() => {
-                Ok(Self { path, digest: files::digest(path)?, picture: Err(format) })
+        let error = match Format::of(&start) {
+            None if files::holds_secret(path) => {
+                return Err(Failure::False(format!("{} is a secret key, and not a picture", shown(path))));
             }
+            None => Error::NotAPicture,
+            Some(format) if !format.is_supported() => Error::Unsupported(format),
+            Some(_) if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) => Error::FileTooLarge,
             Some(_) => {
                 let content = read_picture(path)?;
-                Ok(Self {
-                    path,
-                    digest: Digest::of(&content),
-                    picture: Ok(decode_in_turn(&content).map_err(refused)?),
-                })
+                return Ok(Self { path, digest: Digest::of(&content), picture: decode_in_turn(&content) });
             }
-        }
+        };
+        // Such a file may be far larger than any that is decoded, so it is never held in memory.
+        Ok(Self { path, digest: files::digest(path)?, picture: Err(error) })
     }
 }
 
@@ -245,14 +249,6 @@ fn decode_in_turn(content: &[u8]) -> Result<Picture, Error> {
         let _shared = MEMORY.read();
         Picture::decode(content)
     }
-}
-
-/// Reads a file that is small enough to be decoded.
-pub fn read_picture(path: &Path) -> Result<Vec<u8>, Failure> {
-    if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
-        return Err(Failure::False(format!("{}: {}", shown(path), Error::FileTooLarge)));
-    }
-    files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")
 }
 
 /// Returns the format of a file, if it is a picture. One that can't be read has none.

@@ -1,6 +1,7 @@
 //! The present state of statements that were logged earlier: whether they were withdrawn or corrected.
 
 pub(crate) mod authorship;
+mod look_alikes;
 pub(crate) mod retractions;
 
 use std::{collections::BTreeSet, iter::once_with, path::PathBuf, sync::Arc};

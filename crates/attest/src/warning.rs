@@ -100,7 +100,7 @@ pub enum Warning {
     NotDecoded {
         /// The file.
         file: PathBuf,
-        /// The name of its format.
+        /// The name of its format, or "this file".
         format: String,
     },
     /// The statement about a file takes over the files of an earlier photo statement.
@@ -220,6 +220,30 @@ pub enum Warning {
     /// The log could not be asked whether colleagues vouch for a file that is withdrawn, for this reason.
     #[error("can't look up whether a colleague still vouches for the file: {0}")]
     ColleaguesUnknown(String),
+    /// The author has another standing photo that resembles one that is withdrawn. It may be another size of it, or the
+    /// next frame of a burst.
+    #[error(
+        "a look-alike still stands: {} (entry {index} of {}, {distance} of 256 bits differ); if it is the same picture, \
+         withdraw that file or sha256:{digest} too",
+        name.as_deref().map_or_else(|| "a photo".into(), shortened),
+        shortened(attestor.name().as_str())
+    )]
+    #[non_exhaustive]
+    LookAlike {
+        /// Its statement's place in the log.
+        index: u64,
+        /// Its signer.
+        attestor: Box<Vkey>,
+        /// The name under which it was signed.
+        name: Option<String>,
+        /// The digest of its original.
+        digest: Digest,
+        /// Number of bits in which the hashes differ, of 256.
+        distance: u32,
+    },
+    /// Some look-alikes of a photo that is withdrawn may not have been named, for this reason.
+    #[error("can't tell whether further look-alikes of the photo still stand: {0}")]
+    LookAlikesUnknown(String),
 
     /// One of several files was not attested, because the signer or their federation has withdrawn it.
     #[error(

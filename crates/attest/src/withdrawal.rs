@@ -29,7 +29,7 @@ pub struct Withdrawal<'a> {
     pub targets: Vec<Target>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
-    /// The receipts beside the file whose statements are withdrawn afterwards. Offline, they still vouch for it.
+    /// The receipts of the file and its other sizes whose statements are withdrawn afterwards. Offline, they still vouch for it.
     pub receipts: Vec<PathBuf>,
     council: &'a Council,
     log: CheckedLog,
@@ -59,7 +59,7 @@ pub struct Withdrawn {
     pub statements: Vec<(Target, LoggedReceipt)>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
-    /// The receipts beside the file whose statements are withdrawn. Offline, they still vouch for it.
+    /// The receipts of the file and its other sizes whose statements are withdrawn. Offline, they still vouch for it.
     pub receipts: Vec<PathBuf>,
 }
 
@@ -73,7 +73,7 @@ impl Attester {
     /// manifest, and a file's only receipt is withdrawn even if it is a finding.
     ///
     /// If a colleague or an earlier key vouches for the file too, it stays trusted, and a [warning](Warning::StillStands)
-    /// names each such statement.
+    /// names each such statement. The author's [look-alikes](Warning::LookAlike) of a photo stay too, and are named.
     ///
     /// The node learns the file's digest, unless the evidence beside or above the file shows that it is private. If the node
     /// doesn't prove its list, the call withdraws the statements that it has found, and then fails.
@@ -105,10 +105,12 @@ impl Attester {
             return self.prepare(reason, |chooser| chooser.by_digest(&digest));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self
-                .prepare(reason, |chooser| Ok(chooser.with_receipts(chooser.by_receipt(&held)?, [&*held]))),
-            Named::File(file) => self
-                .prepare(reason, |chooser| Ok(chooser.with_receipts(chooser.by_file(&file)?, file.held()))),
+            Named::Receipt(held) => self.prepare(reason, |chooser| {
+                Ok(chooser.with_receipts(chooser.by_receipt(&held)?, path, [&*held]))
+            }),
+            Named::File(file) => self.prepare(reason, |chooser| {
+                Ok(chooser.with_receipts(chooser.by_file(&file)?, path, file.held()))
+            }),
         }
     }
 

@@ -75,6 +75,7 @@ pub struct Getter {
     room: Arc<Semaphore>,
     /// The servers of a command, which can't wait for a later round as a mirror does.
     servers: Option<Servers>,
+    is_forbidden_missing: bool,
 }
 
 impl Source {
@@ -99,7 +100,13 @@ impl Getter {
     /// Creates a getter. `timeout` limits the time until a source answers, and the time for each part of the
     /// answer.
     pub fn new(outgoing: Outgoing, timeout: Duration) -> Self {
-        Self { outgoing, timeout, room: Arc::new(Semaphore::new(MAX_AT_ONCE)), servers: None }
+        Self {
+            outgoing,
+            timeout,
+            room: Arc::new(Semaphore::new(MAX_AT_ONCE)),
+            servers: None,
+            is_forbidden_missing: false,
+        }
     }
 
     /// Sends all HTTP requests to these servers, with retries and failover.
@@ -107,6 +114,13 @@ impl Getter {
     #[must_use]
     pub fn among(self, servers: Option<Servers>) -> Self {
         Self { servers, ..self }
+    }
+
+    /// Takes any status 403 to mean that a file is missing. A CDN may drop the header by which a bucket's own is known.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn forbidden_as_missing(self) -> Self {
+        Self { is_forbidden_missing: true, ..self }
     }
 
     /// Returns the time limit for downloads that are usually short.
@@ -212,6 +226,7 @@ impl Getter {
             // An S3-compatible store gives this answer for missing objects if readers may not list the
             // bucket.
             StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => return Ok(None),
+            StatusCode::FORBIDDEN if self.is_forbidden_missing => return Ok(None),
             status => {
                 let retry_after = asked_for(answer.headers());
                 return Err(GetFailure { error: format!("{url}: the answer is {status}"), retry_after });

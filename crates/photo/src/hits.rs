@@ -11,7 +11,7 @@ const EARLIEST: usize = 4;
 /// Rows with one hash get this many places before every other hit has one. Each new caption adds such a row.
 const MAX_REPEATS: usize = 4;
 /// Unrelated photos hardly ever come nearer than this many bits.
-const RELATED_DISTANCE: u32 = 60;
+pub const RELATED_DISTANCE: u32 = 60;
 /// The most hits that are held. Then a quarter is kept for being near, and a quarter for being early.
 const MAX_HITS: usize = 4096;
 

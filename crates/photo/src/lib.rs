@@ -48,7 +48,7 @@ pub use comparison::{Comparison, Region};
 pub use error::Error;
 pub use format::Format;
 pub use hash::Hash;
-pub use hits::{Candidate, Candidates};
+pub use hits::{Candidate, Candidates, RELATED_DISTANCE};
 pub use picture::{MAX_FILE_BYTES, MAX_PIXELS, Picture};
 pub use row::{Row, Rows, Shape};
 pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};

@@ -1,8 +1,8 @@
 //! The verdict on a file: its receipts, manifests and packs, and what a Jurat log says about it today.
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
-// The examples need the feature `online`.
-#![cfg(any(not(doctest), feature = "online"))]
+// The examples need the feature `photos`, which includes `online`.
+#![cfg(any(not(doctest), feature = "photos"))]
 
 mod account;
 mod advice;
@@ -21,6 +21,8 @@ mod outcome;
 #[cfg(feature = "pack")]
 mod pack;
 mod pack_scope;
+#[cfg(feature = "photos")]
+mod photos;
 mod pinned_log;
 mod query;
 mod secrets;
@@ -50,8 +52,6 @@ mod nodes;
 #[doc(hidden)]
 mod omissions;
 #[doc(hidden)]
-mod photos;
-#[doc(hidden)]
 mod replay;
 #[doc(hidden)]
 mod report;
@@ -76,6 +76,8 @@ pub use outcome::{Doubt, Outcome, Question};
 #[cfg(feature = "pack")]
 pub use pack::{Draft, Pack, PackError, PackEvent, Packer};
 pub use pack_scope::PackScope;
+#[cfg(feature = "photos")]
+pub use photos::{PhotoSearch, Resemblance, Scanned, Searched, SignedPhoto, Similar};
 pub use pinned_log::PinnedLog;
 pub use query::{Extent, Found, Listing, Missing, Query, Warning};
 pub use source::Source;
@@ -85,6 +87,8 @@ pub use verifier::Verifier;
 pub use watch::{Sighting, Watch};
 
 pub use jurat_crypto::{Digest, VerifyingKey, Vkey};
+#[cfg(feature = "photos")]
+pub use jurat_photo::Comparison;
 pub use jurat_trust::FederationId;
 
 /// Items for the other crates of this workspace. They may change in any version.
@@ -115,7 +119,8 @@ pub mod internal {
     pub use crate::internal_files::*;
     #[cfg(feature = "online")]
     pub use crate::online::poll::{GRACE, choose};
-    pub use crate::photos::{PhotoSource, Searched, SignedPhoto};
+    #[cfg(feature = "photos")]
+    pub use crate::photos::{lists::scan_photos_of, originals::read_picture};
     pub use jurat_api::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 
     pub mod names {

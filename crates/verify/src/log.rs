@@ -50,6 +50,10 @@ impl<S: Source + ?Sized> Source for Arc<S> {
         (**self).get(path, limit)
     }
 
+    fn get_if_any(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        (**self).get_if_any(path, limit)
+    }
+
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         (**self).ask(path)
     }

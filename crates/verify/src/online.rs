@@ -42,7 +42,7 @@ pub struct Location {
 
 /// The threads that make requests. Unlike a bare runtime, they can be used and dropped inside another one.
 #[derive(Debug)]
-struct Workers {
+pub(crate) struct Workers {
     handle: Handle,
     runtime: Option<Runtime>,
 }
@@ -60,13 +60,12 @@ impl Location {
         let url = log.to_str().filter(|_| servers.is_some());
 
         let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
-        let runtime = Builder::new_multi_thread().enable_all().build().map_err(Failure::unreachable)?;
         Ok(Self {
             place,
             client: url.map(|url| Client::new(url, TIMEOUT)).transpose()?,
             getter: Getter::new(outgoing, TIMEOUT).among(servers),
             room: Arc::new(Semaphore::new(OPEN_REQUESTS)),
-            workers: Arc::new(Workers { handle: runtime.handle().clone(), runtime: Some(runtime) }),
+            workers: Arc::new(Workers::start()?),
         })
     }
 
@@ -93,6 +92,10 @@ impl Source for Location {
         })
     }
 
+    fn get_if_any(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        Self { getter: self.getter.clone().forbidden_as_missing(), ..self.clone() }.get(path, limit)
+    }
+
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client =
             self.client.clone().ok_or_else(|| Failure::unreachable("a directory answers no questions"))?;
@@ -114,7 +117,12 @@ impl Source for Location {
 }
 
 impl Workers {
-    fn run<T: Send + 'static>(
+    pub(crate) fn start() -> Result<Self, Failure> {
+        let runtime = Builder::new_multi_thread().enable_all().build().map_err(Failure::unreachable)?;
+        Ok(Self { handle: runtime.handle().clone(), runtime: Some(runtime) })
+    }
+
+    pub(crate) fn run<T: Send + 'static>(
         &self,
         request: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Failure> {

@@ -1,294 +1,230 @@
-//! The photos of the signers whom a reader searches. A source's lists are unsigned, so each hit is proven before it counts.
+//! The search for the signed and the disputed pictures that a copy resembles.
 
-mod lists;
+pub(crate) mod lists;
+pub(crate) mod originals;
+mod ranking;
+mod signed;
+mod source;
 
-use std::{collections::BTreeSet, path::Path, time::SystemTime};
+use std::{cmp::Reverse, collections::BTreeSet, ffi::OsStr, path::Path, sync::Arc, time::SystemTime};
 
-use jurat_api::internal::{PhotoFile, PhotoSigners, PhotoStatement};
-use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{Attestation, Entry, InclusionProof, LeafIndex, Receipt};
-use jurat_photo::{Hash, Row, Rows, Shape};
-use jurat_trust::{KeyBytes, KeyRole};
-use serde::Serialize;
+use jurat_api::internal::PhotoKind;
+use jurat_photo::{CLOSE_DISTANCE, Picture, RELATED_DISTANCE, Search};
 
-use crate::{
-    Account, Author, Failure, Log, Outcome, Statement, Verifier,
-    lookup::{Answers as _, Lookup},
-    outcome::Fate,
-    source::SharedSource,
-    tiles::{prove_failure, scan::each_entry},
+use self::{
+    originals::{Compared, Originals, read_picture},
+    source::PhotoSource,
 };
+pub use self::{
+    ranking::Resemblance,
+    signed::{Searched, SignedPhoto},
+};
+use crate::{Failure, Outcome, Source, Verifier, names};
 
-/// One source of a log, as one reader searches it.
-pub struct PhotoSource {
-    verifier: Verifier,
-    source: SharedSource,
-    /// True if the whole log may be read, as for a published one, which proves nothing else.
-    may_replay: bool,
-    /// The log, once it is needed. A search without a hit reads only the lists.
-    log: Option<Log>,
+/// A search for the pictures that one copy resembles. This is `jurat find --similar`.
+///
+/// The copy and its hash stay on this machine. A source learns whose lists are read, and which hits are checked. It can hide
+/// a picture, but can't forge one, so ask several if you can.
+#[derive(Debug)]
+#[must_use]
+pub struct PhotoSearch {
+    photos: Search,
+    /// Findings have candidates of their own, so that they crowd out no photo.
+    findings: Search,
+    originals: Originals,
+    hits: Vec<Hit>,
+    /// The counts so far.
+    similar: Similar,
 }
 
-/// The reason why a signer's photos are searched.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Searched {
-    /// The reader trusts the key, or its federation.
-    Trusted,
-    /// A key that the reader trusts has replaced it.
-    Predecessor,
-    /// The reader trusts nobody, and the key's federation has a seat or was admitted.
-    Admitted,
+/// The result of a [`PhotoSearch`]. A resemblance never verifies a copy, and a miss proves nothing.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Similar {
+    /// The signed photos that the copy resembles, the best match first.
+    pub photos: Vec<Resemblance>,
+    /// The disputed pictures that it resembles, the best match first. A copy of a genuine photo resembles its fakes too.
+    pub findings: Vec<Resemblance>,
+    /// Withdrawn or disputed photos, and findings, that may be other pictures: they are 32 to 60 bits away, and no file
+    /// could be compared. The nearest is first.
+    pub possible: Vec<Resemblance>,
+    /// Number of other candidates that are too distant to be listed without a comparison.
+    pub distant: usize,
+    /// The origins that [`PhotoSearch::files_from`] would have to allow for further comparisons.
+    pub origins: BTreeSet<String>,
+    /// Number of candidates that were not checked, at the source that has the most.
+    pub left_out: u64,
+    /// Number of candidates whose entries or signers were not proven.
+    pub unproven: usize,
 }
 
-/// A proven photo statement, with what the log says about its original today.
-#[derive(Debug, Clone)]
-pub struct SignedPhoto {
-    pub photo: PhotoStatement,
-    pub statement: Statement,
-    pub searched: Searched,
-    /// The signer's federation.
-    pub federation: Option<String>,
-    pub origin: String,
-    /// The size of the log from which the outcome is known.
-    pub log_size: u64,
-    /// The outcome of the author's statements of this photo. It says nothing about a copy.
-    pub outcome: Outcome,
-    /// The finding, the withdrawal or the doubt, for people.
-    pub detail: Option<String>,
-    /// The account of the original.
-    pub account: Option<Account>,
-    /// The part of that account by the statement's author.
-    pub author: Option<Author>,
-    /// The statement with the author's last words. Only standing ones count, unless none stands.
-    pub latest: Statement,
-    /// The files in the statements that count, the latest first.
-    pub files: Vec<PhotoFile>,
+/// The size of the lists that one source has served.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Scanned {
+    /// Number of photo statements.
+    pub photos: usize,
+    /// Number of findings, or `None` if the source keeps no lists of them.
+    pub findings: Option<usize>,
 }
 
-impl SignedPhoto {
-    /// Returns false if the source has left the outcome open.
-    pub fn is_settled(&self) -> bool {
-        self.outcome != Outcome::Unchecked
+/// A proven picture whose hash is near that of the copy.
+#[derive(Debug)]
+struct Hit {
+    signed: SignedPhoto,
+    distance: u32,
+}
+
+impl PhotoSearch {
+    /// Reads a copy in JPEG, PNG or WebP. One with too little detail to search by is a [`Failure::False`].
+    pub fn of_file(copy: impl AsRef<Path>) -> Result<Self, Failure> {
+        Self::of_bytes(&names::shown(copy.as_ref()), &read_picture(copy.as_ref())?)
     }
-}
 
-impl PhotoSource {
-    pub const fn new(verifier: Verifier, source: SharedSource, may_replay: bool) -> Self {
-        Self { verifier, source, may_replay, log: None }
-    }
-
-    /// Shows the rows of all searched signers to `visit`, and returns their number. The source learns only the keys.
-    pub fn scan(&mut self, visit: &mut dyn FnMut(Rows<'_>)) -> Result<usize, Failure> {
-        match lists::signers(&*self.source)? {
-            Some(hints) => lists::read(&*self.source, &self.keys(&hints), hints.published, visit),
-            None if self.may_replay => self.scan_entries(visit),
-            None => Err(Failure::unreachable(
-                "it serves no complete lists of photos: ask another node, or read its whole log",
-            )),
+    /// Like [`of_file`](Self::of_file), for content in memory. The name is only for messages.
+    pub fn of_bytes(name: &str, content: &[u8]) -> Result<Self, Failure> {
+        let picture =
+            Picture::decode(content).map_err(|error| Failure::Unreachable(format!("{name}: {error}")))?;
+        let photos = Search::new(&picture);
+        if photos.is_plain() {
+            return Err(Failure::False(format!(
+                "{name} has too little detail to search by, which proves nothing"
+            )));
         }
+        Ok(Self {
+            photos,
+            findings: Search::new(&picture),
+            originals: Originals::default(),
+            hits: Vec::new(),
+            similar: Similar::default(),
+        })
     }
 
-    fn keys(&self, hints: &PhotoSigners) -> Vec<KeyBytes> {
-        let verifier = &self.verifier;
-        let pinned: BTreeSet<String> = verifier.pinned_keys().iter().map(ToString::to_string).collect();
-        let hinted = hints.signers.iter().filter(|signer| {
-            verifier.federations.contains(&signer.federation)
-                || signer.successors.iter().any(|key| pinned.contains(key))
-                || (signer.admitted && !verifier.trusts_anybody())
+    /// Compares hits with their signed files from a directory, or from an origin such as `https://images.example`, which
+    /// learns the file. Nothing is fetched from any other. Without signed files, the search misses many crops.
+    pub fn files_from(mut self, origin_or_directory: impl AsRef<OsStr>) -> Result<Self, Failure> {
+        self.originals.add(origin_or_directory.as_ref())?;
+        Ok(self)
+    }
+
+    /// Searches a node's lists, and proves each hit. It searches the signers whom the verifier trusts, or else the seated
+    /// and admitted federations. After a failure, the search can go on with another source.
+    pub fn ask(
+        &mut self,
+        verifier: &Verifier,
+        node: impl Source,
+        now: SystemTime,
+    ) -> Result<Scanned, Failure> {
+        self.add_from(PhotoSource::new(verifier.clone(), Arc::new(node), false), now)
+    }
+
+    /// Like [`ask`](Self::ask), for a published log. All of it is read to judge a hit, or if its lists are missing or behind.
+    pub fn replay(
+        &mut self,
+        verifier: &Verifier,
+        log: impl Source,
+        now: SystemTime,
+    ) -> Result<Scanned, Failure> {
+        self.add_from(PhotoSource::new(verifier.clone(), Arc::new(log), true), now)
+    }
+
+    fn add_from(&mut self, mut source: PhotoSource, now: SystemTime) -> Result<Scanned, Failure> {
+        let mut photos = 0;
+        let mut findings = 0;
+        let has_findings = source.scan(&mut |kind, rows| {
+            let (search, count) = match kind {
+                PhotoKind::Photo => (&mut self.photos, &mut photos),
+                PhotoKind::Finding => (&mut self.findings, &mut findings),
+            };
+            search.scan(rows);
+            *count += rows.len();
         });
-        // A key is spelt like a digest.
-        let hinted =
-            hinted.filter_map(|signer| Some(KeyBytes(*signer.key.parse::<Digest>().ok()?.as_bytes())));
-        hinted.chain(verifier.pinned_keys().iter().copied()).collect::<BTreeSet<_>>().into_iter().collect()
-    }
+        // The candidates of one source must not push out those of the next, even if it fails.
+        let all = [
+            (PhotoKind::Photo, self.photos.take_candidates()),
+            (PhotoKind::Finding, self.findings.take_candidates()),
+        ];
+        let scanned = Scanned { photos, findings: has_findings?.then_some(findings) };
+        let left_out = all.iter().map(|(_, candidates)| candidates.left_out).sum();
+        self.similar.left_out = self.similar.left_out.max(left_out);
 
-    /// Makes the rows from the entries, for a copy of a log whose lists are missing or behind.
-    fn scan_entries(&mut self, visit: &mut dyn FnMut(Rows<'_>)) -> Result<usize, Failure> {
-        let (verifier, _, lookup) = self.open()?;
-        let mut count = 0;
-        each_entry(&mut lookup.log.reopen()?, 0, |index, entry| {
-            if let Some((_, photo)) = PhotoStatement::of_entry(entry)
-                && let Ok(Entry::Attestation(attestation)) = Entry::decode(entry)
-                && searched(verifier, lookup, attestation.attestor().key(), index).is_some()
-                && let Some(row) = row_of(&photo, index)
-            {
-                visit(Rows::parse(&row.to_bytes()).map_err(Failure::unreachable)?);
-                count += 1;
+        // Each source is asked about its own hits, since another may be behind, or leave the outcome open.
+        for (kind, candidates) in all {
+            for candidate in candidates.kept {
+                match source.check(kind, candidate.row, now)? {
+                    Some(signed) => self.hits.push(Hit { signed, distance: candidate.distance }),
+                    None => self.similar.unproven += 1,
+                }
             }
-            Ok(())
-        })?;
-        Ok(count)
+        }
+        Ok(scanned)
     }
 
-    fn open(&mut self) -> Result<(&Verifier, &Log, &Lookup), Failure> {
-        let Self { verifier, source, may_replay, log } = self;
-        let log = log.get_or_insert_with(|| {
-            let replayed = may_replay.then(|| verifier.replay(source.clone()));
-            // A log that can't be replayed, such as a pruned one, still proves its entries.
-            replayed.filter(|log| log.failure().is_none()).unwrap_or_else(|| verifier.ask(source.clone()))
+    /// Compares the hits with their signed files, and ranks them.
+    pub fn finish(mut self) -> Similar {
+        let mut similar = self.similar;
+        let mut matches = Vec::new();
+        for (seniority, Hit { signed, distance }) in earliest(self.hits).into_iter().enumerate() {
+            if signed.is_finding() && signed.outcome == Outcome::Withdrawn {
+                continue;
+            }
+            let compared = match self.originals.compare(&signed, &mut self.photos) {
+                Compared::Resembles(file, comparison) => Ok((file, *comparison)),
+                Compared::Differs => continue,
+                Compared::Unavailable { reason, origin } => {
+                    similar.origins.extend(origin);
+                    Err(reason)
+                }
+            };
+
+            // Whoever retracts a picture also deletes it, so bad news is worth a rare false alarm.
+            let is_bad_news =
+                signed.is_finding() || matches!(signed.outcome, Outcome::Withdrawn | Outcome::Disputed);
+            let found = Resemblance { signed, distance, compared, seniority, rank: 0, mismatch: None };
+            if found.compared.is_ok() || distance <= CLOSE_DISTANCE {
+                matches.push(found);
+            } else if is_bad_news && distance <= RELATED_DISTANCE {
+                similar.possible.push(found);
+            } else {
+                similar.distant += 1;
+            }
+        }
+
+        ranking::sort(&mut matches);
+        similar.possible.sort_by_key(|found| found.distance);
+        for (found, rank) in matches.iter_mut().chain(&mut similar.possible).zip(1..) {
+            found.rank = rank;
+        }
+        (similar.findings, similar.photos) = matches.into_iter().partition(|found| found.signed.is_finding());
+        similar
+    }
+}
+
+/// Returns each finding and each author's photo once, with its first statement and the newest answer, the earliest first.
+fn earliest(mut hits: Vec<Hit>) -> Vec<Hit> {
+    hits.sort_by_key(|Hit { signed, .. }| {
+        (signed.origin.clone(), signed.statement.index(), !signed.is_settled(), Reverse(signed.log_size))
+    });
+    let mut seen = BTreeSet::new();
+    hits.retain(|Hit { signed, .. }| {
+        let federation = signed.author.as_ref().and_then(|author| author.federation.clone());
+        let key = federation.is_none().then(|| *signed.statement.attestor().key().as_bytes());
+        seen.insert((
+            signed.origin.clone(),
+            (federation, key, signed.searched == Searched::Trusted),
+            signed.photo.original.digest,
+            signed.photo.pdq,
+            signed.is_finding().then(|| signed.statement.index()),
+        ))
+    });
+
+    // Within a log the index decides. Between logs, only the times can.
+    let is_one_log = hits.iter().all(|hit| hit.signed.origin == hits[0].signed.origin);
+    if !is_one_log {
+        hits.sort_by_key(|hit| {
+            let time = hit.signed.statement.no_later_than();
+            (time.is_none(), time)
         });
-        Ok((verifier, log, log.lookup.as_ref().map_err(Failure::clone)?))
     }
-
-    /// Proves the entry of a row, and judges its original. Returns `None` if the row is false, or its entry is gone or not
-    /// certified yet. The source learns which photo it is.
-    pub fn check(&mut self, row: Row, now: SystemTime) -> Result<Option<SignedPhoto>, Failure> {
-        let (verifier, log, lookup) = self.open()?;
-        let index = row.index();
-        if index >= lookup.size() || lookup.redaction(index)?.is_some() {
-            return Ok(None);
-        }
-        let Ok(attestation) = lookup.attestation(index) else { return Ok(None) };
-        let key = attestation.attestor().key();
-        let photo =
-            PhotoStatement::parse(attestation.payload()).filter(|photo| row_of(photo, index) == Some(row));
-        let Some(photo) = photo else { return Ok(None) };
-        let Some(searched) = searched(verifier, lookup, key, index) else { return Ok(None) };
-
-        // Bad news counts for any signer who is searched. Good news counts only for a trusted one.
-        let judge = match searched {
-            Searched::Trusted => verifier.clone(),
-            Searched::Predecessor => verifier.clone().trust(key),
-            Searched::Admitted => with_admitted(verifier, lookup, &photo).trust(key),
-        };
-        let digest = photo.original.digest;
-        let name = photo.original.name.as_deref().unwrap_or_default();
-        let Some((receipt, statement)) = receipt_of(&judge, lookup, index, &attestation, &digest)? else {
-            return Ok(None);
-        };
-        let verdict = judge.confirm(judge.verify_digest(name, &digest, receipt.as_bytes()), log, now);
-
-        // A possible thief's statement borrows no standing from a colleague's.
-        let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && *fate == Fate::Stolen);
-        let by_key = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key);
-        let is_suspect = is_suspect && by_key.clone().all(|(_, fate)| *fate != Fate::Stands);
-        let author = by_key.filter(|_| !is_suspect).find_map(|(it, _)| verdict.account()?.author_of(it));
-        let is_own = |it: &Statement| author.map_or(it.attestor().key() == key, |author| author.has(it));
-
-        // The original may be trusted for somebody else's statement, or for one with another hash or other files.
-        let mut own: Vec<_> = verdict.theirs().iter().filter(|(it, _)| is_own(it)).collect();
-        let photo_in = |it: &Statement| PhotoStatement::parse(it.attestation.payload());
-        own.retain(|(it, _)| {
-            photo_in(it).is_some_and(|it| it.pdq == photo.pdq && it.original.digest == digest)
-        });
-        let has = |wanted: Fate| own.iter().any(|(_, fate)| *fate == wanted);
-        let stands = has(Fate::Stands);
-
-        let (outcome, detail) = match (verdict.outcome(), verdict.statement()) {
-            (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
-            _ if !stands && has(Fate::Stolen) => (Outcome::Stolen, None),
-            _ if !stands && has(Fate::Withdrawn) => {
-                let last = lookup.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
-                (Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))
-            }
-            (Outcome::Trusted, _) if !stands => {
-                (Outcome::Unchecked, Some("the statement is not one that counts".into()))
-            }
-            (Outcome::Trusted, _) if searched == Searched::Trusted => (Outcome::Trusted, None),
-            (Outcome::Trusted, _) => (Outcome::UnknownSigner, None),
-            (outcome, _) => (outcome, Some(verdict.reason().into())),
-        };
-
-        own.retain(|(_, fate)| !stands || *fate == Fate::Stands);
-        let mut current: Vec<&Statement> = own.into_iter().rev().map(|(it, _)| it).collect();
-        if current.is_empty() {
-            current.push(&statement);
-        }
-        let mut files: Vec<PhotoFile> = Vec::new();
-        for described in current.iter().filter_map(|it| photo_in(it)) {
-            let new: Vec<_> = described.files().filter(|file| !files.contains(file)).cloned().collect();
-            files.extend(new);
-        }
-        let latest = current.iter().find(|it| it.words().is_some()).map_or(current[0], |it| *it);
-        // A correction may name only the original, without its hash.
-        let latest = match author.and_then(|author| author.current.as_ref()) {
-            Some(correction) if stands && latest.is_plain() => correction.clone(),
-            _ => latest.clone(),
-        };
-        // The hit has a date even at a source without receipts.
-        let latest = if latest.index == index { statement.clone() } else { latest };
-
-        Ok(Some(SignedPhoto {
-            federation: lookup.key(key).and_then(|record| Some(record.answer.federation?.id.to_string())),
-            origin: lookup.log.checkpoint.origin().to_string(),
-            log_size: lookup.size(),
-            account: verdict.account().cloned(),
-            author: author.cloned(),
-            latest,
-            files,
-            photo,
-            statement,
-            searched,
-            outcome,
-            detail,
-        }))
-    }
-}
-
-fn row_of(photo: &PhotoStatement, index: u64) -> Option<Row> {
-    Row::new(Hash::from_bytes(photo.pdq), Shape::new(photo.size.0, photo.size.1)?, index)
-}
-
-/// Returns the reason why a key's entry is searched, if it is.
-fn searched(verifier: &Verifier, lookup: &Lookup, key: &VerifyingKey, index: u64) -> Option<Searched> {
-    if verifier.trusts(&key.into(), index, lookup.keys()) {
-        return Some(Searched::Trusted);
-    }
-    // On a node's mere word, any stranger could be made to claim a look-alike.
-    let standing = lookup.standing(key, index, None).filter(|standing| standing.proven)?;
-    let shown = &standing.shown;
-    if verifier.pinned_keys().iter().any(|pin| shown.successor == Some(pin.to_string())) {
-        return Some(Searched::Predecessor);
-    }
-
-    let is_admitted = shown.federation.as_ref().is_some_and(|federation| federation.admitted);
-    let was_attestor =
-        shown.role == Some(KeyRole::Attestor) && !standing.enrolled_later && !standing.federation_ended;
-    (is_admitted && was_attestor && !verifier.trusts_anybody()).then_some(Searched::Admitted)
-}
-
-/// Adds the attestors of seated and admitted federations who said something about a photo, so that their findings count.
-fn with_admitted(verifier: &Verifier, lookup: &Lookup, photo: &PhotoStatement) -> Verifier {
-    // The verdict asks again, and reports any gap.
-    let indexes: BTreeSet<u64> =
-        photo.files().flat_map(|file| lookup.entries_about(&file.digest, None).0).collect();
-    let mut wider = verifier.clone();
-    for index in indexes {
-        if let Ok(attestation) = lookup.attestation(index)
-            && searched(verifier, lookup, attestation.attestor().key(), index).is_some()
-        {
-            wider = wider.trust(attestation.attestor().key());
-        }
-    }
-    wider
-}
-
-/// Returns a receipt of an entry that holds, with its statement. A node's own proves the earliest time, but a node that
-/// damages it hides nothing.
-fn receipt_of(
-    verifier: &Verifier,
-    lookup: &Lookup,
-    index: u64,
-    attestation: &Attestation,
-    digest: &Digest,
-) -> Result<Option<(String, Statement)>, Failure> {
-    let checked = |receipt: String| {
-        let file = Path::new("");
-        let assessment =
-            verifier.assess(file, file, verifier.judge_bytes(file, receipt.as_bytes(), digest), None);
-        let checkpoint = &assessment.holds.as_ref()?.verified.endorsement.checkpoint;
-        let statement = Statement::of_receipt(&assessment)?;
-        let fits = statement.index == index && lookup.has_in_history(checkpoint) == Ok(true);
-        fits.then_some((receipt, statement))
-    };
-
-    let log = &lookup.log;
-    let served = log.source.receipt(&Entry::Attestation(attestation.clone()).leaf_hash()).unwrap_or_default();
-    if let Some(found) = served.and_then(checked) {
-        return Ok(Some(found));
-    }
-    let leaf = LeafIndex::new(index).map_err(Failure::unreachable)?;
-    let proof = InclusionProof::generate(&log.reader, leaf, log.checkpoint.size()).map_err(prove_failure)?;
-    Ok(checked(Receipt::new(attestation, leaf, proof, &log.note).to_string()))
+    hits
 }

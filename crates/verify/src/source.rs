@@ -16,6 +16,12 @@ pub trait Source: Send + Sync + 'static {
     /// source doesn't serve it (status 404, 410 or 451). More than `limit` bytes are an error.
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure>;
 
+    /// Like [`get`](Self::get), for a file that may never have been written. Return `None` for status 403 too, which is a
+    /// CDN's answer for such a file. By default, this calls `get`.
+    fn get_if_any(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        self.get(path, limit)
+    }
+
     /// Returns the answer to a question that only nodes answer. By default, this calls [`get`](Self::get).
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         self.get(path, MAX_ANSWER_BYTES)?

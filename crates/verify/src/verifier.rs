@@ -175,6 +175,7 @@ impl Verifier {
         self.requires_signer || self.trusts_anybody()
     }
 
+    #[cfg(feature = "photos")]
     pub(crate) fn pinned_keys(&self) -> &[KeyBytes] {
         &self.attestors
     }

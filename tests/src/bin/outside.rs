@@ -7,6 +7,8 @@
 mod attest;
 #[path = "../../outside/src/bin/download.rs"]
 mod download;
+#[path = "../../outside/src/bin/similar.rs"]
+mod similar;
 #[path = "../../outside/src/bin/watch.rs"]
 mod watch;
 
@@ -14,6 +16,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     match std::env::var("PROGRAM")?.as_str() {
         "attest" => attest::main(),
         "download" => download::main(),
+        "similar" => similar::main(),
         "watch" => watch::main(),
         other => Err(format!("there is no program {other}").into()),
     }

@@ -51,6 +51,7 @@ pub(super) fn pack_seeds() -> Vec<Seed> {
 
 pub(super) fn photo_statement(input: &[u8]) -> Option<()> {
     PhotoStatement::of_entry(input);
+    PhotoStatement::parse_any(input);
     let photo = PhotoStatement::parse(input)?;
     assert!(photo.renditions.len() <= MAX_RENDITIONS && photo.size.0 > 0 && photo.size.1 > 0);
     Some(())

@@ -5,11 +5,11 @@ use serde_json::json;
 use super::*;
 use crate::first_use::on_terminal;
 
-const ADMIN: &str = "--as fed:lab --key lab";
+pub(super) const ADMIN: &str = "--as fed:lab --key lab";
 
 impl Desk {
     /// Opens a log whose federation has a day desk and a night desk. Its readers trust that federation.
-    fn newsroom() -> Self {
+    pub(super) fn newsroom() -> Self {
         let desk = Self::open();
         desk.run(&format!("use {} --federation fed:lab", desk.url)).success();
         for name in ["day", "night"] {
@@ -105,7 +105,7 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
     assert_eq!(each(&withdrawn.json()["still_standing"], "index"), [correction]);
     assert_eq!(
         withdrawn.json()["withdrawn_receipts"],
-        json!([path(&Path::new("archive").join("a.png.jurat"))])
+        json!(["a.png.jurat", "a-s.png.jurat"].map(|name| Path::new("archive").join(name)))
     );
     assert_eq!(desk.news(), json!(["trusted", "Saturday", [], ["doubts"]]));
 

@@ -6,6 +6,7 @@ use std::{
     process::Command,
 };
 
+use jurat_photo::internal::Drawing;
 use jurat_tests::{Process, finish, until_true};
 
 use crate::verify::newsroom::Newsroom;
@@ -13,7 +14,9 @@ use crate::verify::newsroom::Newsroom;
 #[test]
 fn the_readme_shows_the_programs_that_are_tested() {
     let read = |path: &str| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
-    for (library, name) in [("attest", "attest"), ("verify", "download"), ("verify", "watch")] {
+    for (library, name) in
+        [("attest", "attest"), ("verify", "download"), ("verify", "similar"), ("verify", "watch")]
+    {
         let readme = read(&format!("../crates/{library}/README.md"));
         let program = read(&format!("outside/src/bin/{name}.rs"));
         assert!(readme.contains(&format!("```rust,no_run\n{program}```")), "{name}");
@@ -61,4 +64,13 @@ fn programs_attest_verify_and_watch() {
     let indexes: Vec<_> = seen.lines().map(|line| line.split(' ').nth(1).unwrap()).collect();
     assert_eq!(indexes, ["0", "1", "2", "4"], "{seen}");
     assert!(seen.starts_with("entry 0 is withheld"), "{seen}");
+
+    fs::write(room.path("fake.png"), Drawing::new(1, 480, 320).png()).unwrap();
+    fs::write(room.path("copy.png"), Drawing::new(1, 300, 200).png()).unwrap();
+    room.submit("attest --photo fake.png --finding generated --key desk.key");
+    let found = finish(program("similar", &["copy.png", &desk]));
+    assert!(
+        found.success().stdout.starts_with("disputed: entry 5") && found.stdout.contains("generated"),
+        "{found:?}"
+    );
 }

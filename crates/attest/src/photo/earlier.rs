@@ -52,7 +52,9 @@ impl EarlierPhotos {
             .as_ref()
             .and_then(|known| photo_about(known, digest))
             .is_some_and(|it| !it.renditions.is_empty());
-        let may_be_photo = || checksums::typed(file).is_some() || format_of(file).is_some();
+        // An original can have any format, but a run over documents must not ask about each.
+        let may_be_photo =
+            || !self.is_routine || checksums::typed(file).is_some() || format_of(file).is_some();
         let needs_log = has_renditions || (asks_always && may_be_photo());
 
         if needs_log && let Some(lineage) = self.lineage(signer, file, digest) {

@@ -1,6 +1,9 @@
 //! The choice of the statements that someone means. A withdrawal is final, so nothing is guessed.
 
-use std::{collections::BTreeSet, path::PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use jurat_log::internal::withdrawal_subject;
 use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
@@ -114,14 +117,26 @@ impl Chooser<'_> {
         Ok(Some(self.with_other_sizes(all, digest, &signers)))
     }
 
-    /// Notes those of the receipts that the choice withdraws, or that are withdrawn already.
+    /// Notes those of the receipts that the choice withdraws, or that are withdrawn already. It also looks for the
+    /// receipts of a photo's other sizes, beside `path`.
     pub(super) fn with_receipts<'h>(
         &self,
         mut choice: Choice,
+        path: &Path,
         at_hand: impl IntoIterator<Item = &'h Held>,
     ) -> Choice {
         let chosen = choice.subjects();
-        for held in at_hand.into_iter().filter(|held| self.is_of_this_log(held)) {
+        let mut all: Vec<Held> = at_hand.into_iter().cloned().collect();
+        let known = choice
+            .statements
+            .iter()
+            .map(|found| &found.attestation)
+            .chain(all.iter().map(|held| &held.attestation));
+        let mut others = Held::of_sizes(path, known);
+        others.retain(|other| all.iter().all(|held| held.path != other.path));
+        all.extend(others);
+
+        for held in all.iter().filter(|held| self.is_of_this_log(held)) {
             if chosen.contains(&withdrawal_subject(&held.attestation))
                 || self.log.is_withdrawn(&held.attestation)
             {
@@ -131,7 +146,8 @@ impl Chooser<'_> {
         choice
     }
 
-    /// Names the statements by which the author's other keys go on vouching. The log knows these digests already.
+    /// Names the statements by which the author's other keys go on vouching, and the author's look-alikes. The log knows
+    /// these digests already.
     pub(super) fn with_remainder(&self, mut choice: Choice) -> Choice {
         let mut seen = choice.subjects();
         let mut asked = BTreeSet::new();
@@ -157,6 +173,7 @@ impl Chooser<'_> {
             }
         }
         choice.warnings.dedup();
+        choice.warnings.extend(self.log.look_alikes(&choice.statements));
         choice
     }
 

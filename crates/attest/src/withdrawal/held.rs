@@ -8,7 +8,7 @@ use std::{
 
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
 use jurat_verify::internal::{
-    Evidence,
+    Evidence, PhotoStatement,
     evidence::privacy::Private,
     statement::{Nature, is_renamed, signed_name},
 };
@@ -111,6 +111,18 @@ impl AttestedFile {
 impl Held {
     fn read(path: &Path) -> Result<Self, Failure> {
         Self::of_bytes(path, files::read_up_to(path, MAX_RECEIPT_BYTES + 1, "receipt")?)
+    }
+
+    /// Reads the receipts beside a path that are named after the files in photo statements, even if those files are gone.
+    pub(super) fn of_sizes<'a>(path: &Path, statements: impl Iterator<Item = &'a Attestation>) -> Vec<Self> {
+        let mut evidence = Evidence::default();
+        let mut receipts = BTreeSet::new();
+        for photo in statements.filter_map(|statement| PhotoStatement::parse(statement.payload())) {
+            for name in photo.files().filter_map(|size| Path::new(size.name.as_ref()?).file_name()) {
+                receipts.extend(evidence.receipts_of(&path.with_file_name(name)));
+            }
+        }
+        receipts.iter().filter_map(|receipt| Self::read(receipt).ok()).collect()
     }
 
     pub(super) fn of_bytes(path: &Path, bytes: Vec<u8>) -> Result<Self, Failure> {

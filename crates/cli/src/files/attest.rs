@@ -59,7 +59,7 @@ pub(crate) struct Arguments {
     /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
-    /// Attest pictures so that readers can find them from a copy; the public hash reveals their outlines
+    /// Let readers find the pictures from a copy, also with --finding; the public hash reveals their outlines
     #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
     photo: bool,
     /// Another size of the photo, which shares its statement; repeat it for up to 16
@@ -71,7 +71,7 @@ pub(crate) struct Arguments {
     /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
     exclude: Vec<String>,
-    /// Attest every file in the directories except receipts, links, hidden files, secret keys and withdrawn files
+    /// Attest every file in the directories except receipts, links, hidden files, recycle bins, thumbnails, secret keys and withdrawn files
     #[arg(short, long)]
     recursive: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's

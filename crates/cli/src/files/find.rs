@@ -40,7 +40,7 @@ use crate::{
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
     reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.\n\n\
     Example: jurat find --similar screenshot.png --files-from https://images.example\n\
-    lists the signed photos that a copy resembles, with what became of each. The copy and its hash stay on this\n\
+    lists the signed photos and the disputed pictures that a copy resembles. The copy and its hash stay on this\n\
     machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
     Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
     shows everything that this key signs, under any name. A search for a key reads the whole log.")]
@@ -85,7 +85,7 @@ pub(crate) struct Arguments {
     /// the latest one
     #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     size: Option<u64>,
-    /// List the photos of trusted signers that the picture in FILE resembles, earliest first
+    /// List the pictures that FILE resembles and that trusted signers have signed or disputed, the best match first
     #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     similar: bool,
     /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory

@@ -27,7 +27,7 @@ use crate::{
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
     withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
     folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
-    A photo is withdrawn in all its sizes, with your earlier statements about each.\n\
+    A photo is withdrawn in all its sizes, with your earlier statements about each. Look-alikes are only named.\n\
     If a colleague's statement keeps the file trusted, the command names it. To correct a caption, only attest again.\n\
     To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
     Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
@@ -67,6 +67,36 @@ struct Logged {
     still_standing: Vec<StillStanding>,
     /// The receipts at hand whose statements are withdrawn. Offline, they still vouch for the file.
     withdrawn_receipts: Vec<String>,
+    /// The author's standing photos that resemble the withdrawn one, the nearest first. They may be other frames.
+    look_alikes: Vec<LookAlike>,
+}
+
+/// A photo that is not withdrawn.
+#[derive(Serialize)]
+struct LookAlike {
+    /// Its statement's place in the log.
+    index: u64,
+    /// Its signer's vkey.
+    attestor: String,
+    /// The name under which it was signed.
+    name: Option<String>,
+    /// The digest of its original, as 64 hex digits.
+    sha256: String,
+    /// Number of bits in which the hashes differ, of 256.
+    distance: u32,
+}
+
+impl LookAlike {
+    fn of(warning: &Warning) -> Option<Self> {
+        let Warning::LookAlike { index, attestor, name, digest, distance, .. } = warning else { return None };
+        Some(Self {
+            index: *index,
+            attestor: attestor.to_string(),
+            name: name.clone(),
+            sha256: digest.to_string(),
+            distance: *distance,
+        })
+    }
 }
 
 /// A statement of a colleague or an earlier key.
@@ -102,7 +132,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .warnings
         .iter()
         .cloned()
-        .partition(|warning| matches!(warning, Warning::StillStands { .. }));
+        .partition(|warning| matches!(warning, Warning::StillStands { .. } | Warning::LookAlike { .. }));
     let receipts = withdrawal.receipts.clone();
     output.complain_of(others.iter().map(ToString::to_string));
     let are_several = withdrawal.targets.len() > 1;
@@ -123,6 +153,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             leaf_hash: logged.leaf_hash,
             subject: target.subject.to_string(),
             still_standing: standing.iter().filter_map(StillStanding::of).collect(),
+            look_alikes: standing.iter().filter_map(LookAlike::of).collect(),
             withdrawn_receipts: receipts.iter().map(|path| path.to_string_lossy().into()).collect(),
         };
         output.result(&withdrawn, || {

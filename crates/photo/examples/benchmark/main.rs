@@ -1,7 +1,8 @@
 //! Measures the search for photos. `cargo xtask bench photos` runs it, and the crate's README explains it.
 //!
-//! `benchmark scan` measures speed, and `benchmark rates [FOLDER]` how many copies are found and marked. Each line of
-//! the output has a name, a figure and a unit, between tabs. Details go to the standard error.
+//! `benchmark scan` measures speed, `benchmark rates [FOLDER]` how many copies are found and marked, and
+//! `benchmark alarms FOLDER` how often an unrelated picture is listed without a comparison.
+//! Each line of the output has a name, a figure and a unit, between tabs. Details go to the standard error.
 
 #![expect(
     clippy::disallowed_methods,
@@ -10,6 +11,7 @@
     reason = "a benchmark reads the clock, and prints"
 )]
 
+mod alarms;
 mod rates;
 mod samples;
 mod scan;
@@ -26,7 +28,8 @@ fn main() -> Outcome {
         ["scan"] => scan::run(),
         ["rates"] => rates::run(Samples::drawn()),
         ["rates", folder] => rates::run(Samples::read(Path::new(folder))?),
-        _ => Err("usage: benchmark scan | benchmark rates [FOLDER]".into()),
+        ["alarms", folder] => alarms::run(Path::new(folder)),
+        _ => Err("usage: benchmark scan | benchmark rates [FOLDER] | benchmark alarms FOLDER".into()),
     }
 }
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoKind, PhotoSigners};
+use jurat_api::internal::{MAX_PHOTO_KEYS, PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
+use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LOOKUP_RUN, MAX_NOTE_BYTES, Note};
 use jurat_photo::{Row, Rows};
-use jurat_trust::KeyBytes;
+use jurat_trust::{FederationId, KeyBytes};
 
 use crate::{Failure, Source};
 
@@ -47,18 +48,38 @@ fn read_signers(source: &dyn Source) -> Result<Option<PhotoSigners>, Failure> {
     json.map(|json| serde_json::from_slice(&json).map_err(nonsense)).transpose()
 }
 
+/// Shows the rows of the photos of a key and its federation to `visit`. Nothing in them is proven.
+pub fn scan_photos_of(
+    node: &dyn Source,
+    key: KeyBytes,
+    federation: Option<&FederationId>,
+    visit: &mut dyn FnMut(Rows<'_>),
+) -> Result<usize, Failure> {
+    let hints = signers(node)?.ok_or_else(|| Failure::unreachable("the node serves no lists of photos"))?;
+    let colleagues = hints.signers.iter().filter(|signer| Some(&signer.federation) == federation);
+    read(node, &hints, PhotoKind::Photo, &colleagues.filter_map(key_of).chain([key]).collect(), visit)
+}
+
+pub(super) fn key_of(signer: &PhotoSigner) -> Option<KeyBytes> {
+    // A key is spelt like a digest.
+    Some(KeyBytes(*signer.key.parse::<Digest>().ok()?.as_bytes()))
+}
+
 /// Shows the rows of some keys to `visit`, and returns their number.
 pub(super) fn read(
     source: &dyn Source,
-    keys: &[KeyBytes],
-    is_published: bool,
+    hints: &PhotoSigners,
+    kind: PhotoKind,
+    keys: &BTreeSet<KeyBytes>,
     visit: &mut dyn FnMut(Rows<'_>),
 ) -> Result<usize, Failure> {
     let mut download = Download { source, visit, requests: 0, rows: 0 };
-    if is_published {
-        keys.iter().try_for_each(|key| download.files_of(key))?;
+    if hints.published {
+        let named: BTreeSet<_> = hints.of(kind).unwrap_or_default().iter().filter_map(key_of).collect();
+        keys.iter().try_for_each(|key| download.files_of(kind.of(*key), named.contains(key)))?;
     } else {
-        keys.chunks(MAX_PHOTO_KEYS).try_for_each(|keys| download.pages_of(keys))?;
+        let keys: Vec<_> = keys.iter().copied().collect();
+        keys.chunks(MAX_PHOTO_KEYS).try_for_each(|keys| download.pages_of(kind, keys))?;
     }
     Ok(download.rows)
 }
@@ -71,13 +92,14 @@ struct Download<'a> {
 }
 
 impl Download<'_> {
-    fn pages_of(&mut self, keys: &[KeyBytes]) -> Result<(), Failure> {
+    fn pages_of(&mut self, kind: PhotoKind, keys: &[KeyBytes]) -> Result<(), Failure> {
+        let route = kind.route();
         let query = keys.iter().map(|key| format!("key={key}")).collect::<Vec<_>>().join("&");
         let mut after = None;
         loop {
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
-            let page = self.get(&format!("api/v1/photos?{query}{from}"), PHOTO_PAGE_ROWS * Row::BYTES)?;
-            let page = page.ok_or_else(|| Failure::unreachable("it does not serve api/v1/photos"))?;
+            let page = self.get(&format!("{route}?{query}{from}"), PHOTO_PAGE_ROWS * Row::BYTES)?;
+            let page = page.ok_or_else(|| Failure::Unreachable(format!("it does not serve {route}")))?;
             let rows = self.show(&page)?;
             if rows.len() < PHOTO_PAGE_ROWS {
                 return Ok(());
@@ -91,24 +113,36 @@ impl Download<'_> {
         }
     }
 
-    fn files_of(&mut self, key: &KeyBytes) -> Result<(), Failure> {
-        let listed = self.get(&PhotoKind::Photo.of(*key).runs_path(), MAX_FILE_BYTES)?.unwrap_or_default();
+    /// `is_named` is true if the signers say that the list exists. A refusal to serve it must not pass for a miss.
+    fn files_of(&mut self, list: PhotoList, is_named: bool) -> Result<(), Failure> {
+        let path = list.runs_path();
+        let listed = if is_named {
+            self.get(&path, MAX_FILE_BYTES)?
+        } else {
+            self.request()?.get_if_any(&path, MAX_FILE_BYTES)?
+        };
+        let listed = listed.unwrap_or_default();
         let runs: Result<BTreeSet<u64>, _> =
             String::from_utf8_lossy(&listed).lines().map(str::parse).collect();
         let limit = usize::try_from(LOOKUP_RUN).map_or(MAX_FILE_BYTES, |rows| rows * Row::BYTES);
         for run in runs.map_err(nonsense)? {
-            let list = self.get(&PhotoKind::Photo.of(*key).rows_path(run), limit)?.unwrap_or_default();
-            self.show(&list)?;
+            let rows = self.get(&list.rows_path(run), limit)?.unwrap_or_default();
+            self.show(&rows)?;
         }
         Ok(())
     }
 
     fn get(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+        self.request()?.get(path, limit)
+    }
+
+    /// Counts a request, and returns the source unless a limit is reached.
+    fn request(&mut self) -> Result<&dyn Source, Failure> {
         self.requests += 1;
         if self.requests > MAX_REQUESTS || self.rows > MAX_ROWS {
             return Err(Failure::unreachable("its lists of photos are too long: search fewer signers"));
         }
-        self.source.get(path, limit)
+        Ok(self.source)
     }
 
     fn show<'l>(&mut self, list: &'l [u8]) -> Result<Rows<'l>, Failure> {

@@ -134,6 +134,7 @@ impl Verdict {
     }
 
     /// Returns the statements of trusted keys, oldest first, each with its fate.
+    #[cfg(feature = "photos")]
     pub(crate) fn theirs(&self) -> &[(Statement, Fate)] {
         &self.facts.theirs
     }

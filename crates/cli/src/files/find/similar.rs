@@ -1,57 +1,34 @@
-//! `jurat find --similar`: the signed photos that a copy resembles. The copy and its hash stay on this machine.
+//! `jurat find --similar`: the signed and the disputed pictures that a copy resembles. The copy and its hash stay on this machine.
 
-mod originals;
+mod json;
+mod pixels;
 mod words;
 
-use std::{
-    cmp::Reverse,
-    collections::BTreeSet,
-    ffi::{OsStr, OsString},
-    path::Path,
-    time::SystemTime,
-};
+use std::{ffi::OsString, path::Path, time::SystemTime};
 
-use jurat_attest::internal::{format_of, read_picture};
+use jurat_attest::internal::format_of;
 use jurat_client::internal::{Servers, without_passwords};
-use jurat_photo::{CLOSE_DISTANCE, Format, Picture, Search};
-use jurat_verify::{
-    Anchor, Verifier,
-    internal::{PhotoSource, Searched, SignedPhoto},
-};
+use jurat_photo::Format;
+use jurat_verify::{Anchor, PhotoSearch, Similar};
 
-use self::{
-    originals::{Compared, Originals},
-    words::Resemblance,
-};
 use super::Arguments;
 use crate::{
     Failure, names,
     shared::{history::read_pinned_history, log_source, output::Output},
 };
 
-const NEVER_A_YES: &str = "A resemblance does not verify this copy: small edits escape, and a second shot of one scene \
-    resembles it too. Only the signed bytes verify.";
-
 const ADMITTED: &str =
     "you trust no signer, so the seated and admitted federations are searched; --attestor names a key";
 
-/// A proven photo whose hash is near that of the copy.
-struct Hit {
-    signed: SignedPhoto,
-    distance: u32,
-}
-
-/// The results from all sources.
+/// The answers of all sources.
 #[derive(Default)]
-struct Hits {
-    all: Vec<Hit>,
+struct Coverage {
     /// Number of photos in the longest lists of each log.
-    searched: usize,
-    /// Number of further candidates at the source that has the most.
-    left_out: u64,
-    /// Number of candidates whose entries or signers were not proven.
-    unproven: usize,
+    photos: usize,
+    /// True if a log was searched only at sources without lists of findings.
+    lacks_findings: bool,
     has_answer: bool,
+    failures: Vec<Failure>,
 }
 
 /// Returns the advice for a file that nobody is known to have signed, if it is a picture that can be searched.
@@ -65,82 +42,80 @@ pub(crate) fn advice(file: &Path) -> Option<String> {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let copy = Path::new(&arguments.what);
-    let originals = Originals::new(&arguments.files_from)?;
-    let picture = Picture::decode(&read_picture(copy)?);
-    let picture =
-        picture.map_err(|error| Failure::Unreachable(format!("{}: {error}", names::shown(copy))))?;
-    let mut search = Search::new(&picture);
-    if search.is_plain() {
-        let copy = names::shown(copy);
-        return Err(Failure::False(format!(
-            "{copy} has too little detail to search by, which proves nothing"
-        )));
+    let mut search = PhotoSearch::of_file(copy)?;
+    for place in &arguments.files_from {
+        search = search.files_from(place).map_err(|failure| failure.about(&"--files-from"))?;
     }
+    let mut coverage = search_all(arguments, &mut search)?;
+    let similar = search.finish();
 
-    let hits = search_all(arguments, &mut search, output)?;
-    if hits.left_out > 0 {
-        output.complain(&format!(
-            "{} more look-alikes were not checked; --attestor narrows the search",
-            hits.left_out
-        ));
+    let has_bad_news = !similar.findings.is_empty() || !similar.possible.is_empty();
+    let fatal =
+        if coverage.has_answer || !similar.photos.is_empty() { None } else { coverage.failures.pop() };
+    output.complain_of(coverage.failures.iter().map(ToString::to_string));
+    if coverage.lacks_findings {
+        output.complain("disputed pictures were not searched, since the source keeps no lists of findings; ask a newer node");
     }
-
-    if hits.unproven > 0 {
-        output.complain(&format!(
-            "candidates that were left out, because they are not certified yet or their signers are not proven: {}",
-            hits.unproven
-        ));
-    }
-
-    let mut found = Vec::new();
-    let mut distant = 0;
-    let mut origins = BTreeSet::new();
-    for Hit { signed, distance } in earliest(hits.all) {
-        let compared = originals.compare(&signed, &mut search);
-        if let Compared::Unavailable { origin, .. } = &compared {
-            origins.extend(origin.clone());
-        }
-        match compared {
-            Compared::Differs => {}
-            // At this distance, one search in a large log meets several unrelated photos.
-            Compared::Unavailable { .. } if distance > CLOSE_DISTANCE => distant += 1,
-            compared => found.push(Resemblance::new(&signed, distance, &compared)),
+    if !similar.photos.is_empty() || has_bad_news {
+        if output.is_json() {
+            json::print(&similar, arguments.limit, output);
+        } else {
+            output.say(&words::describe(&similar, copy, arguments.limit));
         }
     }
+    tell_of_gaps(&similar, arguments, output);
 
-    for resemblance in found.iter().take(arguments.limit) {
-        output.result(resemblance, || resemblance.describe(copy));
+    let searched = coverage.photos;
+    match fatal {
+        Some(failure) => Err(Failure::unreachable(failure)),
+        None if !similar.photos.is_empty() => Ok(()),
+        None if has_bad_news => Err(Failure::False(format!(
+            "no signed photo is known to match (photos searched: {searched}), which proves nothing"
+        ))),
+        None => Err(Failure::False(format!(
+            "no resemblance found (photos searched: {searched}), which proves nothing: a tight crop or a heavy edit escapes \
+             the search, and a source can leave photos out; if the photo is only a part of the copy, as in a feed or a \
+             collage, crop the copy to it and search again"
+        ))),
     }
-    if !found.is_empty() {
-        output.say(NEVER_A_YES);
+}
+
+/// Says what was left out or not compared, and how to get it.
+fn tell_of_gaps(similar: &Similar, arguments: &Arguments, output: Output) {
+    let Similar { photos, findings, possible, distant, origins, left_out, unproven, .. } = similar;
+    if *left_out > 0 {
+        output.complain(&format!(
+            "{left_out} more look-alikes were not checked; --attestor narrows the search"
+        ));
     }
-    if found.len() > arguments.limit {
-        output.complain(&format!("the list stops at the oldest {}; raise --limit for more", arguments.limit));
+    if *unproven > 0 {
+        output.complain(&format!(
+            "candidates that were left out, because they are not certified yet or their signers are not proven: {unproven}"
+        ));
     }
-    if distant > 0 {
+    if photos.len() > arguments.limit {
+        let order = if output.is_json() { "oldest" } else { "best" };
+        output
+            .complain(&format!("the list stops at the {order} {}; raise --limit for more", arguments.limit));
+    }
+    if *distant > 0 {
         output.complain(&format!(
             "more distant candidates, which are shown only after a comparison: {distant}"
         ));
     }
+
+    let lacks_files =
+        *distant > 0 || photos.iter().chain(findings).chain(possible).any(|it| it.compared.is_err());
     if !origins.is_empty() {
         let flags: String = origins.iter().map(|origin| format!(" --files-from {origin}")).collect();
         output.complain(&format!("to compare, add{flags}; that server then learns which photo you look at"));
-    } else if distant > 0 {
+    } else if lacks_files {
         output.complain("to compare, add --files-from DIR, with a directory that has the signed files");
     }
-
-    if found.is_empty() {
-        return Err(Failure::False(format!(
-            "no resemblance found (photos searched: {}), which proves nothing: a tight crop or a heavy edit escapes the \
-             search, and a source can leave photos out",
-            hits.searched
-        )));
-    }
-    Ok(())
 }
 
 /// Searches each source of each log. A source can hide a photo, but can't forge one.
-fn search_all(arguments: &Arguments, search: &mut Search, output: Output) -> Result<Hits, Failure> {
+fn search_all(arguments: &Arguments, search: &mut PhotoSearch) -> Result<Coverage, Failure> {
     let offered = || -> Result<Anchor, Failure> {
         let Some(log) = &arguments.log else {
             return Ok(read_pinned_history(arguments.node.as_deref().unwrap_or_default(), None)?.into());
@@ -152,8 +127,7 @@ fn search_all(arguments: &Arguments, search: &mut Search, output: Output) -> Res
         )
     };
 
-    let mut hits = Hits::default();
-    let mut failures = Vec::new();
+    let mut coverage = Coverage::default();
     let logs = arguments.reader.searched_logs(arguments.log.is_some(), offered)?;
     for (verifier, remembered) in logs {
         if !verifier.trusts_anybody() {
@@ -169,77 +143,25 @@ fn search_all(arguments: &Arguments, search: &mut Search, output: Output) -> Res
                 .collect(),
         };
 
-        let mut searched = 0;
+        let mut answers = Vec::new();
         for place in places {
-            match hits.add_from(&verifier, &place, arguments.log.is_some(), search) {
-                Ok(count) => searched = searched.max(count),
+            let scanned = log_source::source(&place).and_then(|source| match arguments.log {
+                Some(_) => search.replay(&verifier, source, SystemTime::now()),
+                None => search.ask(&verifier, source, SystemTime::now()),
+            });
+            match scanned {
+                Ok(scanned) => answers.push(scanned),
                 Err(failure) => {
                     let place = without_passwords(&place.to_string_lossy());
-                    failures.push(failure.map(|reason| format!("can't search {place}: {reason}")));
+                    coverage.failures.push(failure.map(|reason| format!("can't search {place}: {reason}")));
                 }
             }
         }
-        hits.searched += searched;
-    }
-
-    let last = if hits.has_answer || !hits.all.is_empty() { None } else { failures.pop() };
-    output.complain_of(failures.iter().map(ToString::to_string));
-    last.map_or(Ok(hits), |failure| Err(Failure::unreachable(failure)))
-}
-
-impl Hits {
-    /// Searches one source, and returns the number of photos in its lists.
-    fn add_from(
-        &mut self,
-        verifier: &Verifier,
-        place: &OsStr,
-        may_replay: bool,
-        search: &mut Search,
-    ) -> Result<usize, Failure> {
-        let mut source = PhotoSource::new(verifier.clone(), log_source::source(place)?, may_replay);
-        let scanned = source.scan(&mut |rows| search.scan(rows));
-        // The candidates of one source must not push out those of the next, even if it fails.
-        let candidates = search.take_candidates();
-        let count = scanned?;
-        self.left_out = self.left_out.max(candidates.left_out);
-
-        for candidate in candidates.kept {
-            // Each source is asked about its own hits, since another may be behind, or leave the outcome open.
-            if let Some(signed) = source.check(candidate.row, SystemTime::now())? {
-                self.all.push(Hit { signed, distance: candidate.distance });
-            } else {
-                self.unproven += 1;
-            }
+        if let Some(longest) = answers.iter().map(|scanned| scanned.photos).max() {
+            coverage.photos += longest;
+            coverage.lacks_findings |= answers.iter().all(|scanned| scanned.findings.is_none());
+            coverage.has_answer = true;
         }
-        self.has_answer = true;
-        Ok(count)
     }
-}
-
-/// Returns each author's photo once, with its first statement and the newest answer, the earliest first.
-fn earliest(mut hits: Vec<Hit>) -> Vec<Hit> {
-    hits.sort_by_key(|Hit { signed, .. }| {
-        (signed.origin.clone(), signed.statement.index(), !signed.is_settled(), Reverse(signed.log_size))
-    });
-    let mut seen = BTreeSet::new();
-    hits.retain(|Hit { signed, .. }| {
-        let federation = signed.author.as_ref().and_then(|author| author.federation.clone());
-        let key = federation.is_none().then(|| *signed.statement.attestor().key().as_bytes());
-        seen.insert((
-            signed.origin.clone(),
-            (federation, key, signed.searched == Searched::Trusted),
-            signed.photo.original.digest,
-            signed.photo.pdq,
-        ))
-    });
-
-    // Within a log the index decides. Between logs, only the times can.
-    let is_one_log = hits.iter().all(|hit| hit.signed.origin == hits[0].signed.origin);
-    if !is_one_log {
-        hits.sort_by_key(|hit| {
-            let time = hit.signed.statement.no_later_than();
-            (time.is_none(), time)
-        });
-    }
-    hits
+    Ok(coverage)
 }

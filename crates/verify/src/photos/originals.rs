@@ -2,25 +2,26 @@
 
 use std::{
     cell::OnceCell,
-    ffi::OsString,
+    ffi::OsStr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use jurat_api::internal::{PhotoFile, PhotoStatement};
-use jurat_attest::internal::read_picture;
 use jurat_client::{
     internal::{NotFetched, origin_of},
     outgoing::{Outgoing, OutgoingConfig},
 };
 use jurat_crypto::Digest;
-use jurat_photo::{CLOSE_DISTANCE, Comparison, Hash, Picture, Search, Shape};
-use jurat_verify::internal::{
-    SignedPhoto,
-    manifest::{exclusions::Exclusions, folder::Folder},
-};
+use jurat_photo::{CLOSE_DISTANCE, Comparison, Error, Hash, MAX_FILE_BYTES, Picture, Search, Shape};
 
-use crate::{Failure, names};
+use super::SignedPhoto;
+use crate::{
+    Failure, files,
+    manifest::{exclusions::Exclusions, folder::Folder},
+    names,
+    online::Workers,
+};
 
 /// Maximum size of a file that is fetched, in bytes.
 const MAX_FETCHED_BYTES: usize = 32 << 20;
@@ -31,7 +32,8 @@ const MAX_REQUESTS: usize = 4;
 /// A file with this many pixels on its longer side has all the detail that a comparison uses.
 const AMPLE_PIXELS: u32 = 640;
 
-/// The places that `--files-from` names.
+/// The places from which the reader takes signed files.
+#[derive(Debug, Default)]
 pub(super) struct Originals {
     origins: Vec<String>,
     dirs: Vec<PathBuf>,
@@ -54,22 +56,19 @@ pub(super) enum Compared {
 }
 
 impl Originals {
-    pub(super) fn new(places: &[OsString]) -> Result<Self, Failure> {
-        let mut originals = Self { origins: Vec::new(), dirs: Vec::new(), local: OnceCell::new() };
-        for place in places {
-            let url = place.to_str().map(|url| url.trim_end_matches('/'));
-            // A path would suggest that files come only from that folder.
-            match url.filter(|url| url.matches('/').count() == 2).and_then(origin_of) {
-                Some(origin) => originals.origins.push(origin),
-                None if Path::new(place).is_dir() => originals.dirs.push(place.into()),
-                None => {
-                    return Err(Failure::Usage(
-                        "--files-from takes a directory, or an origin such as https://images.example, without a path".into(),
-                    ));
-                }
+    pub(super) fn add(&mut self, place: &OsStr) -> Result<(), Failure> {
+        let url = place.to_str().map(|url| url.trim_end_matches('/'));
+        // A path would suggest that files come only from that folder.
+        match url.filter(|url| url.matches('/').count() == 2).and_then(origin_of) {
+            Some(origin) => self.origins.push(origin),
+            None if Path::new(place).is_dir() => self.dirs.push(place.into()),
+            None => {
+                return Err(Failure::Usage(
+                    "give a directory, or an origin such as https://images.example, without a path".into(),
+                ));
             }
         }
-        Ok(originals)
+        Ok(())
     }
 
     pub(super) fn compare(&self, signed: &SignedPhoto, search: &mut Search) -> Compared {
@@ -110,7 +109,7 @@ impl Originals {
                     Err(error) => error.to_string(),
                 },
                 Err(NotFetched::Origin(refused)) => {
-                    let problem = format!("--files-from doesn't allow {refused}");
+                    let problem = format!("you haven't allowed files from {refused}");
                     origin.get_or_insert(refused);
                     problem
                 }
@@ -119,8 +118,7 @@ impl Originals {
             reason.get_or_insert(format!("{place}: {problem}"));
         }
 
-        let reason = reason
-            .unwrap_or_else(|| "the photo has no address; --files-from DIR finds it by its name".into());
+        let reason = reason.unwrap_or_else(|| "it has no address, and none of its files is at hand".into());
         with_crop.unwrap_or(Compared::Unavailable { reason, origin })
     }
 
@@ -145,9 +143,21 @@ impl Originals {
     fn fetch(&self, url: &str) -> Result<Vec<u8>, NotFetched> {
         let failed = |error: &dyn std::fmt::Display| NotFetched::Failed(error.to_string());
         let outgoing = Outgoing::new(&OutgoingConfig::default(), PATIENCE).map_err(|error| failed(&error))?;
-        let fetching = outgoing.fetch_within(&self.origins, url, MAX_FETCHED_BYTES, PATIENCE);
-        Ok(crate::runtime().map_err(|failure| failed(&failure))?.block_on(fetching)?.into())
+        let origins = self.origins.clone();
+        let url = url.to_owned();
+        let fetching =
+            async move { outgoing.fetch_within(&origins, &url, MAX_FETCHED_BYTES, PATIENCE).await };
+        let fetched = Workers::start().and_then(|workers| workers.run(fetching));
+        Ok(fetched.map_err(|failure| failed(&failure))??.into())
     }
+}
+
+/// Reads a file that is small enough to be decoded.
+pub fn read_picture(path: &Path) -> Result<Vec<u8>, Failure> {
+    if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
+        return Err(Failure::False(format!("{}: {}", names::shown(path), Error::FileTooLarge)));
+    }
+    files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")
 }
 
 /// Returns true if a file has the shape of the photo.
