@@ -86,7 +86,7 @@ pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
 
     let help =
         "Send all requests through this proxy: HOST:PORT for SOCKS5, such as Tor's 127.0.0.1:9050, or a URL";
-    let flag = Arg::new("proxy").long("proxy").value_name("ADDRESS").help(help);
+    let flag = Arg::new("proxy").long("proxy").value_name("ADDRESS").help(help).help_heading(None);
     command.arg(if LIKE_A_NODE.contains(&path) {
         flag.env("JURAT_OUTGOING_PROXY").hide_env_values(true)
     } else {
