@@ -11,7 +11,6 @@ import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";
 import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, ownSubjects, parseManifest, unedited } from "./manifest.js";
 import { natureOf } from "./nature.js";
-import { parseNote } from "./note.js";
 import { QUESTIONS } from "./outcome.js";
 import { readReceipt } from "./receipt.js";
 import { leafHash, parseAttestation, signedMessage, withdrawalSubject } from "./statement.js";
@@ -112,10 +111,7 @@ export async function checkLogged(lookup, search, entry, options) {
   /** @param {string} receipt */
   async function check(receipt) {
     const claim = await checkReceipt({ sha256: search.sha256 }, receipt, council, options);
-    if (lookup.anchor.required) {
-      const { fields } = lookup.anchor.ruleFor(search.checkpoint)(parseNote(search.note));
-      claim.verdict.dated_by.witnesses = fields.dated_by.witnesses;
-    }
+    if (lookup.anchor.required) claim.verdict.dated_by.witnesses = search.proven.dated_by.witnesses;
     return withType(claim, options);
   }
   try {

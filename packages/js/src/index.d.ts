@@ -523,6 +523,8 @@ interface Proven {
   log_size: number | null;
   /** Nothing is known about later entries. */
   as_of: string | null;
+  /** Those who vouch for `as_of`. */
+  dated_by: DatedBy;
 }
 
 export interface ProofVerdict extends Proven {

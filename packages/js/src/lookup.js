@@ -80,7 +80,12 @@ export class Lookup {
     if (checkpoint.size === 0n) throw unusable("the log says that it is empty, which it can't prove");
 
     const { fields, asOf } = this.anchor.ruleFor(checkpoint)(signed);
-    return { checkpoint, note, chain: null, proven: { ...UNPROVEN, log_size: fields.log_size, as_of: asOf } };
+    return {
+      checkpoint,
+      note,
+      chain: null,
+      proven: { ...UNPROVEN, log_size: fields.log_size, as_of: asOf, dated_by: fields.dated_by },
+    };
   }
 
   /** @param {Search} search @param {Vkey} [attestor] */

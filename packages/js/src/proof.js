@@ -9,7 +9,14 @@ import { checkPath, readProof } from "./subject-map.js";
 /** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
 
-export const UNPROVEN = { first_index: null, entries: null, absent: null, log_size: null, as_of: null };
+export const UNPROVEN = {
+  first_index: null,
+  entries: null,
+  absent: null,
+  log_size: null,
+  as_of: null,
+  dated_by: { operator: null, witnesses: [] },
+};
 
 /** @type {typeof api.verifyProof} */
 export async function verifyProof(file, proof, anchor, options = {}) {
@@ -40,6 +47,7 @@ export function checkProof(sha256, bytes, anchor) {
     absent: entries ? false : checkpoint.extensions.includes("jurat.digests sha256") || null,
     log_size: fields.log_size,
     as_of: asOf,
+    dated_by: fields.dated_by,
   };
   return { checkpoint, chain: entries?.chain ?? new Uint8Array(32), proven, signed: fields };
 }

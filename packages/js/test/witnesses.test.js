@@ -67,6 +67,7 @@ test("a witnessed log of one member proves times and absence", { skip }, async (
   assert.equal(found.attestations[0].verdict.no_later_than, verdict.no_later_than);
   const { operator, witnesses } = found.attestations[0].verdict.dated_by;
   assert.deepEqual([operator, witnesses.map(({ name }) => name)], [verdict.cosigners[0], ["log.example/ben/ben"]]);
+  assert.deepEqual(found.dated_by, { operator, witnesses });
   const { proof } = await find("draft", log.url, anchor);
   assert.equal((await verifyProof("draft", proof, anchor)).absent, true);
   assert.equal((await verifyProof("draft", proof, policy)).failed, "policy");

@@ -171,7 +171,7 @@ export const logFailure = (reason = "") => say(isSilence(reason) ? "log.silent" 
  * @param {boolean} isReported Whether the headline already says that the look-up failed.
  */
 function coverage(
-  { checked, reason = "", proof, complete, entries, redacted, as_of: time, sha256 },
+  { checked, reason = "", proof, complete, entries, redacted, as_of: time, dated_by: datedBy, sha256 },
   claims,
   path,
   isReported,
@@ -187,7 +187,14 @@ function coverage(
   const shown = claims.filter(({ verdict }) => signed(verdict) && !verdict.manifest).length;
   if (!complete && shown < count) return notice(say("proof.partial", { count, shown }));
 
-  const scope = hint(sentences(say("proof.complete", { count, asOf: asOf(time) }), say("proof.scope")));
+  const scope = hint(
+    sentences(
+      say("proof.complete", { count, asOf: asOf(time) }),
+      datedBy.operator && say("time.alone", { operator: named(datedBy.operator) }),
+      ...datedBy.witnesses.map((one) => say("proof.witnessed", { name: named(one.name), asOf: asOf(one.time) })),
+      say("proof.scope"),
+    ),
+  );
   return element(
     "div",
     {},

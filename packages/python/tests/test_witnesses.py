@@ -68,6 +68,7 @@ class Witnesses(unittest.TestCase):
         dated_by = found.attestations[0].verdict.dated_by
         self.assertEqual(dated_by.operator, attested.verdict.cosigners[0])
         self.assertEqual([witness.name for witness in dated_by.witnesses], ["log.example/ben/ben"])
+        self.assertEqual(found.dated_by, dated_by)
         proof = jurat.find(b"draft", log.url, anchor).proof
         self.assertTrue(jurat.verify_proof(b"draft", proof, anchor).absent)
         self.assertEqual(jurat.verify_proof(b"draft", proof, policy).failed, "policy")

@@ -105,7 +105,7 @@ class Checker:
         claim = self._logged_by_council(search, entry, name)
         if requiring(self.anchor, None) is self.anchor:
             return claim
-        dated_by = replace(claim.verdict.dated_by, witnesses=search.dated_by().witnesses)
+        dated_by = replace(claim.verdict.dated_by, witnesses=search.proven.dated_by.witnesses)
         return replace(claim, verdict=replace(claim.verdict, dated_by=dated_by))
 
     def _logged_by_council(self, search: Search, entry: Entry, name: str | None) -> Genuine:

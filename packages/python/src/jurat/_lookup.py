@@ -6,7 +6,6 @@ import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
-from ._account import DatedBy
 from ._anchor import Anchor, requiring, rule_for, solo_size
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
@@ -129,11 +128,9 @@ class Search:
             raise unusable("the log says that it is empty, which it can't prove")
 
         endorsement = rule_for(anchor, self.checkpoint)(note)
-        return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
-
-    def dated_by(self) -> DatedBy:
-        """Those who vouch for the time of this answer."""
-        return rule_for(self.lookup.anchor, self.checkpoint)(parse_note(self._note)).dated_by
+        return Proven(
+            sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of, dated_by=endorsement.dated_by
+        )
 
     def council_since(self) -> str | None:
         """The earliest time that the source proves for the council's signatures on the solo log from which it grew."""

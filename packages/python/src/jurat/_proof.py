@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+from ._account import DatedBy
 from ._anchor import Anchor, read_anchor, rule_for
 from ._content import Content, digest, read
 from ._receipt import MAX_RECEIPT_BYTES
@@ -25,6 +26,8 @@ class Proven:
     log_size: int | None = None
     as_of: str | None = None
     """Nothing is known about later entries."""
+    dated_by: DatedBy = field(default_factory=DatedBy)
+    """Those who vouch for `as_of`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -71,6 +74,7 @@ def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor) -> ProofVerdic
         absent=False if proof.entries else "jurat.digests sha256" in proof.checkpoint.extensions or None,
         log_size=proof.checkpoint.size,
         as_of=endorsement.as_of,
+        dated_by=endorsement.dated_by,
         origin=proof.checkpoint.origin,
         batch_time=endorsement.batch_time,
         cosigners=[cosignature.name for cosignature in endorsement.cosignatures],

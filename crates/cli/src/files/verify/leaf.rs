@@ -5,11 +5,12 @@ use std::path::Path;
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
+use jurat_verify::DatedBy;
 use serde::Serialize;
 
 use super::{
     Arguments, checkpoints,
-    lines::{complaint, cosigned_by, name, no_later_than, ordered},
+    lines::{complaint, cosigned_by, dated_by, name, no_later_than, ordered},
 };
 use crate::{
     Failure, names,
@@ -42,6 +43,8 @@ struct LeafVerdict {
     batch_time: Option<String>,
     /// The [time](formats.md#times) by which the entry was logged, or null.
     no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    dated_by: DatedBy,
     /// The witnesses with valid cosignatures, by their names in the policy.
     cosigners: Vec<String>,
 }
@@ -68,6 +71,7 @@ pub(super) fn run(
         origin: None,
         batch_time: None,
         no_later_than: None,
+        dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
     let (verified, policy, _) = match verified {
@@ -91,6 +95,7 @@ pub(super) fn run(
     verdict.origin = Some(origin.to_string());
     verdict.batch_time = verified.batch.map(|batch| rfc3339(batch.time.0));
     verdict.no_later_than = no_later_than(endorsement, &policy);
+    verdict.dated_by = dated_by(endorsement, &policy);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
         let (ordered, cosigned) = (ordered(endorsement, &policy), cosigned_by(endorsement, &policy));

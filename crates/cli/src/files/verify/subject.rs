@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jurat_client::time::rfc3339;
 use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::internal::is_proof;
+use jurat_verify::{DatedBy, internal::is_proof};
 use serde::Serialize;
 
 use super::{
@@ -49,6 +49,8 @@ struct SubjectVerdict {
     batch_time: Option<String>,
     /// The [time](formats.md#times) up to which the proof holds, or null.
     as_of: Option<String>,
+    /// Those who vouch for that time.
+    dated_by: DatedBy,
     /// The witnesses with valid cosignatures, by their names in the policy.
     cosigners: Vec<String>,
 }
@@ -73,6 +75,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         origin: None,
         batch_time: None,
         as_of: None,
+        dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
     let (verified, policy, sole_operator) = match verified {
@@ -113,6 +116,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
     // A former sole operator could give an early checkpoint a fresh date.
     verdict.as_of = as_of(endorsement, &policy).filter(|_| sole_operator.is_none());
+    verdict.dated_by = dated_by(endorsement, &policy);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
         let text = describe(what, &verified, &policy, verdict.as_of.as_deref());
