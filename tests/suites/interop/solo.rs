@@ -98,6 +98,11 @@ fn the_page_leads_to_a_verdict_over_https() {
     };
     until_true("the copy", || outcome(&guide, "--registry mnt/jurat/paper") == "withdrawn");
     drop(node);
+    fs::remove_dir_all(guide.path(NODE)).unwrap();
+    guide.follow("If the disk is lost");
+    assert!(guide.path(NODE).join("nginx.conf").is_file());
+    let _node = start(&guide, NODE);
+    assert_eq!(outcome(&guide, "--online"), "withdrawn");
 }
 
 #[test]
