@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, EndorsementError, Failed, Note, Policy, Receipt, Subject, SubjectProof,
-    SubjectRoot,
+    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy, Receipt, Subject,
+    SubjectProof, SubjectRoot,
     internal::{CosignedTimes, Redaction, Tombstone, withdrawal_subject},
     validate_attestation, verify_receipt, verify_subject,
 };
@@ -101,8 +101,12 @@ impl Recording {
         let subjects: BTreeSet<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
         let first = subjects.first().ok_or_else(|| wrong("it names no SHA-256 digest"))?;
 
-        let (verified, policy) =
-            under_anchor(anchor, receipt.checkpoint(), |policy| verify_receipt(bytes, first, policy))?;
+        let (verified, policy) = under_anchor(
+            anchor,
+            receipt.checkpoint(),
+            |policy| verify_receipt(bytes, first, policy),
+            |verified| &mut verified.endorsement,
+        )?;
         if verified.index.value() != index
             || verified.endorsement.checkpoint.origin().as_str() != self.scope.origin
         {
@@ -158,9 +162,12 @@ fn proven_stand_in(index: u64, bytes: &[u8], checkpoint: &Checkpoint) -> Option<
 fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let (subject, bytes) = contents.proofs.first_key_value().ok_or_else(|| wrong("it has no proofs"))?;
     let proof = SubjectProof::parse(bytes).map_err(wrong)?;
-    let (verified, policy) = under_anchor(anchor, proof.checkpoint().unwrap_or_default(), |policy| {
-        verify_subject(bytes, subject, policy)
-    })?;
+    let (verified, policy) = under_anchor(
+        anchor,
+        proof.checkpoint().unwrap_or_default(),
+        |policy| verify_subject(bytes, subject, policy),
+        |verified| &mut verified.endorsement,
+    )?;
 
     let checkpoint = verified.endorsement.checkpoint.clone();
     // A former sole operator could give an early checkpoint a fresh date.
@@ -196,19 +203,25 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     })
 }
 
-/// Verifies something under the policy that the reader's anchor has for a checkpoint's note.
+/// Verifies something under the policy that the reader's anchor has for a checkpoint's note. The reader's witnesses
+/// join the cosigners of its endorsement.
 fn under_anchor<T>(
     anchor: &Anchor,
     note: &str,
     verify: impl FnOnce(&Policy) -> Result<T, Failed>,
+    endorsement: fn(&mut T) -> &mut Endorsement,
 ) -> Result<(T, Policy), Failure> {
     let checkpoint = checkpoint(note);
     let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
     let failed = match verify(&rule.policy) {
-        Ok(verified) => {
+        Ok(mut verified) => {
             let note = Note::parse(note.as_bytes()).map_err(wrong)?;
             match rule.witnesses.as_ref().map(|witnesses| witnesses.check(&note)) {
-                None | Some(Ok(_)) => return Ok((verified, rule.policy)),
+                None => return Ok((verified, rule.policy)),
+                Some(Ok(witnessed)) => {
+                    endorsement(&mut verified).cosigners.extend(witnessed.cosigners);
+                    return Ok((verified, rule.policy));
+                }
                 Some(Err(error)) => error.into(),
             }
         }
