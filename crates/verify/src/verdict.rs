@@ -407,9 +407,9 @@ impl Verdict {
         !self.not_asked().contains(&Question::Findings)
     }
 
-    /// Says for people whether the log was asked, as of when, and what it was not asked.
+    /// Says for people whether the log was asked, as of when and on whose word, and what it was not asked.
     pub fn basis(&self) -> String {
-        let time = self.as_of.map(|time| rfc3339_seconds(time.0 / 1000));
+        let time = self.as_of.map(|time| rfc3339_seconds(time.0 / 1000) + &self.answer_dated_by.clauses());
         let basis = match time {
             Some(time) if self.is_by_pack => format!("by the pack, as of {time}"),
             Some(time) => format!("as of {time}"),

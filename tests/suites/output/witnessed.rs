@@ -57,6 +57,9 @@ fn assert_dates_name_their_backers(solo: &Solo, run: &dyn Fn(&str) -> Finished) 
     let dated_by = &online["account"]["authors"][0]["first_logged"]["dated_by"];
     assert_eq!([&dated_by["operator"], &dated_by["witnesses"][0]["name"]], ["node-1", WITNESS]);
 
+    assert_says(&run("verify report.txt --online"), 0, ", on the word of node-1 alone, witnessed at 2");
+    assert_says(&run("verify report.txt --online"), 0, &format!("by {WITNESS}): a key that you trust"));
+
     let both = format!("{ALONE}\n  witnessed    at 2");
     assert_says(&run("verify ana.pub --proof absent.proof --absent"), 0, &both);
     let summary = String::from_utf8(unzip(solo, "witnessed.zip")["data/SUMMARY.txt"].clone()).unwrap();
