@@ -101,12 +101,17 @@ fn nginx_limits_every_submission_and_passes_events() {
     }
 }
 
-/// Returns the values of a key in a unit, as systemd expands them for the node `press`, with `/var/lib` in `root`.
-fn settings(unit: &str, key: &str, root: &Path) -> Vec<String> {
+/// Returns the values of a key in a unit, as systemd expands them for a node on a machine whose files are in `root`.
+pub(super) fn settings(unit: &str, key: &str, node: &str, root: &Path) -> Vec<String> {
+    let unit = unit.replace("\\\n", " ");
     let values = unit.lines().filter_map(|line| line.strip_prefix(key)?.strip_prefix('='));
     let expand = |value: &str| {
-        let value = value.replace("%i", "press").replace("%%", "%").replace("$$", "$");
-        value.replace("/var/lib", path(root)).replace("/usr/bin/jurat", path(binary()))
+        let value = value.replace("%i", node).replace("%%", "%").replace("$$", "$");
+        let below = |value: String, top| value.replace(top, &format!("{}{top}", path(root)));
+        ["/var/lib/jurat", "/mnt/jurat"]
+            .into_iter()
+            .fold(value, below)
+            .replace("/usr/bin/jurat", path(binary()))
     };
     values.map(expand).collect()
 }
@@ -119,29 +124,32 @@ fn the_units_run_and_back_up_a_node_with_a_sealed_key() {
     let root = root.path();
     // There is no systemd to run them. This does its part: the directories, the credential, and the commands.
     let start = |unit: &str, key: &str, more: &str| {
-        for dir in settings(unit, "StateDirectory", root).iter().flat_map(|dirs| dirs.split(' ')) {
-            fs::create_dir_all(root.join(dir)).unwrap();
+        for dir in settings(unit, "StateDirectory", "press", root).iter().flat_map(|dirs| dirs.split(' ')) {
+            fs::create_dir_all(root.join("var/lib").join(dir)).unwrap();
         }
         let credentials = tempfile::tempdir().unwrap();
-        for credential in settings(unit, "LoadCredentialEncrypted", root) {
+        for credential in settings(unit, "LoadCredentialEncrypted", "press", root) {
             let (id, stored) = credential.split_once(':').unwrap();
             assert!(MANUAL.contains(&format!("--name={id} - /etc/credstore.encrypted/{stored}")));
             fs::copy(root.join("phrase"), credentials.path().join(id)).unwrap();
         }
-        for line in settings(unit, key, root) {
+        for line in settings(unit, key, "press", root) {
             let mut command = Command::new("sh");
             command.args(["-c", &format!("{line}{more}")]).env("CREDENTIALS_DIRECTORY", credentials.path());
             finish(command).success();
         }
     };
     fs::write(root.join("phrase"), "a passphrase\n").unwrap();
-    jurat_in(root, "init jurat/press --name press".split(' ')).success();
-    jurat_in(root, "passphrase jurat/press --new-passphrase-file phrase".split(' ')).success();
+    jurat_in(root, "init var/lib/jurat/press --name press".split(' ')).success();
+    jurat_in(root, "passphrase var/lib/jurat/press --new-passphrase-file phrase".split(' ')).success();
     start(SERVICE, "ExecStart", " --check");
 
-    let backups = root.join("jurat-backups/press");
-    fs::create_dir_all(backups.join("2020-01-01T000000Z")).unwrap();
-    fs::File::open(backups.join("2020-01-01T000000Z")).unwrap().set_modified(UNIX_EPOCH).unwrap();
+    let backups = root.join("var/lib/jurat-backups/press");
+    let ahead = UNIX_EPOCH + UNIX_EPOCH.elapsed().unwrap() * 2;
+    for (name, time) in [("2020-01-01T000000Z", UNIX_EPOCH), ("2084-01-01T000000Z", ahead)] {
+        fs::create_dir_all(backups.join(name)).unwrap();
+        fs::File::open(backups.join(name)).unwrap().set_modified(time).unwrap();
+    }
     start(BACKUP, "ExecStart", "");
     start(BACKUP, "ExecStartPost", "");
     let kept: Vec<_> = fs::read_dir(&backups).unwrap().map(|entry| entry.unwrap().path()).collect();

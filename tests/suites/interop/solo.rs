@@ -4,15 +4,17 @@ use std::fs;
 
 use jurat_tests::{Guide, Node, Ports, assert_files_are_listed, path, until_true};
 
-use super::operating::{Nginx, is_installed};
+use super::operating::{Nginx, is_installed, settings};
 
 const PAGE: &str = include_str!("../../../docs/solo.md");
+const BACKUP: &str = include_str!("../../../packaging/jurat-backup@.service");
 
 /// Stands in for the programs that need a booted system or the internet. The test starts the two services itself.
 const MACHINE: &str = r#"
     mkdir -p var/lib/jurat mnt/jurat etc/credstore.encrypted etc/nginx/conf.d
     program() { printf '#!/bin/sh -e\n%s\n' "$2" > .bin/$1; chmod +x .bin/$1; }
     program systemctl true
+    program chown 'shift 2; ls -d "$@"'
     program systemd-ask-password 'echo open sesame'
     program systemd-creds 'tee "$4" > "etc/${2#--name=}"'
     program certbot 'mkdir -p etc/letsencrypt/live/$4; cd etc/letsencrypt/live/$4
@@ -70,6 +72,7 @@ fn the_page_leads_to_a_verdict_over_https() {
 
     let printed = guide.follow("Make the log");
     assert!(printed.contains("left to do:\n  1. Take spare.key off this machine"), "{printed}");
+    assert!(printed.contains("/mnt/jurat/paper-backups/first\n"), "{printed}");
     // Each block runs in a shell of its own.
     guide.set("JURAT_PASSPHRASE", "open sesame");
     guide.follow("Start it");
@@ -91,6 +94,14 @@ fn the_page_leads_to_a_verdict_over_https() {
     assert!(stranger.code != Some(0) && stranger.stderr.contains("known"), "{stranger:?}");
     assert_eq!(lacks(&guide, &format!("--strict {NODE}")), ["its continuous copy is on the node's own disk"]);
 
+    // Only the timer's backup has this entry.
+    let index =
+        guide.shell("echo libel > libel; jurat attest libel --key desk.key --json").json()["index"].clone();
+    guide.shell(&format!("jurat log withhold {NODE} {index} --reason libel")).success();
+    for key in ["ExecStart", "ExecStartPost"] {
+        guide.shell(&settings(BACKUP, key, "paper", &guide.path("")).join("\n")).success();
+    }
+
     // The spare key is an admin, and its withdrawal is in no backup.
     guide.shell("jurat withdraw report.pdf --reason mistaken --key spare.key --yes").success();
     let outcome = |guide: &Guide, source: &str| {
@@ -98,8 +109,10 @@ fn the_page_leads_to_a_verdict_over_https() {
     };
     until_true("the copy", || outcome(&guide, "--registry mnt/jurat/paper") == "withdrawn");
     drop(node);
-    fs::remove_dir_all(guide.path(NODE)).unwrap();
-    guide.follow("If the disk is lost");
+    fs::remove_dir_all(guide.path("var")).unwrap();
+    fs::create_dir_all(guide.path("var/lib/jurat")).unwrap();
+    let restored = guide.follow("If the disk is lost");
+    assert!(restored.contains(&format!("entry {index} stays withheld")), "{restored}");
     assert!(guide.path(NODE).join("nginx.conf").is_file());
     let _node = start(&guide, NODE);
     assert_eq!(outcome(&guide, "--online"), "withdrawn");
@@ -127,6 +140,12 @@ fn a_refused_setup_leaves_nothing_behind_and_removes_nothing_else() {
         assert!(refused.code != Some(0) && refused.stderr.contains(words), "{refused:?}");
         assert_eq!(files(), before, "{rest}");
     }
+
+    let refused = guide.shell(
+        "mkdir -p mnt/jurat; jurat init var/lib/jurat/a --name a --public https://a.example \
+         --key desk.key --spare spare.key --copy mnt/jurat",
+    );
+    assert!(refused.stderr.contains("would contain the daily backups"), "{refused:?}");
 
     guide.shell("printf 'aws_access_key_id = a\\naws_secret_access_key = b\\n' > s3").success();
     init("--key desk.key --spare spare.key --copy http://127.0.0.1:1/b/log --copy-keys s3 --copy-region r")

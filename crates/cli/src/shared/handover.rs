@@ -110,7 +110,7 @@ fn user_of(dir: &Path, config: &Config) -> Option<fs::Metadata> {
     places.filter_map(|place| place.metadata().ok()).find(|found| found.uid() != 0)
 }
 
-/// Gives a node's user an empty directory that root has named on the command line, wherever it is.
+/// Gives a node's user an empty directory that root has chosen for the node, wherever it is.
 pub(crate) fn give_named(empty: &Path, dir: &Path, config: &Config) -> Result<(), Failure> {
     match user_of(dir, config) {
         Some(user) if geteuid().is_root() => {

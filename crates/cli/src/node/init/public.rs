@@ -100,8 +100,15 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     if let Some(copy_dir) = &copy_dir {
         check_copy_dir(copy_dir, &own_dir, public)?;
     }
+    let backups = steps::place_of_backups(dir).map(|place| undo.make_empty_dir(&place)).transpose()?;
+    if backups.as_ref().zip(copy_dir.as_ref()).is_some_and(|(backups, copy)| backups.starts_with(copy)) {
+        return Err(Failure::Usage(
+            "the copy would contain the daily backups, which have the node's key: give it a folder of its own".into(),
+        ));
+    }
+    let further_dirs = || copy_dir.iter().chain(&backups);
     for file in [key, spare] {
-        [&own_dir].into_iter().chain(&copy_dir).try_for_each(|place| check_outside(file, place))?;
+        further_dirs().chain([&own_dir]).try_for_each(|place| check_outside(file, place))?;
     }
 
     let is_new = !key.exists();
@@ -135,12 +142,12 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     };
     enrolment::log(&config, node, &log.federation, &admin, &writer)?;
     #[cfg(unix)]
-    if let Some(copy_dir) = &copy_dir {
-        crate::shared::handover::give_named(copy_dir, &own_dir, &config)?;
+    for further in further_dirs() {
+        crate::shared::handover::give_named(further, &own_dir, &config)?;
     }
     undo.keep();
 
-    log.left_to_do = steps::left(&log, site, &own_dir, copy_dir.as_deref());
+    log.left_to_do = steps::left(&log, site, &own_dir, copy_dir.as_deref(), backups.as_deref());
     let key = format!("{}{}", names::shown(key), if is_new { ", which is new" } else { "" });
     let text = describe(&made, &log, &terms, &key);
     made.public = Some(log);

@@ -1,6 +1,6 @@
 //! The steps that `jurat init --public` leaves to its user.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::{public::PublicLog, site::Site};
 use crate::{
@@ -13,21 +13,40 @@ const SERVICE_NODES: &str = "/var/lib/jurat";
 /// The only other directory in which that service may write.
 const SERVICE_COPIES: &str = "/mnt/jurat";
 
-/// Returns each step as a sentence, with its commands on further lines. Both directories are real paths.
-pub(super) fn left(log: &PublicLog, site: &Site, dir: &Path, copy: Option<&Path>) -> Vec<String> {
+/// Returns the folder on the second disk that the packaged timer prefers, if the service runs this node and has that disk.
+pub(super) fn place_of_backups(dir: &Path) -> Option<PathBuf> {
+    let dir = std::path::absolute(dir).ok()?;
+    // The machine's files may be below another root, as in an image that is being prepared.
+    let root = dir.parent()?.to_str()?.strip_suffix(SERVICE_NODES)?;
+    let disk = PathBuf::from(format!("{root}{SERVICE_COPIES}"));
+    let name = format!("{}-backups", dir.file_name()?.to_str()?);
+    disk.is_dir().then(|| disk.join(name))
+}
+
+/// Returns each step as a sentence, with its commands on further lines. All directories are real paths.
+pub(super) fn left(
+    log: &PublicLog,
+    site: &Site,
+    dir: &Path,
+    copy: Option<&Path>,
+    backups: Option<&Path>,
+) -> Vec<String> {
     let PublicLog { url, network, federation, .. } = log;
     let node = quoted(dir);
     let mut steps = vec![format!(
         "Take {} off this machine. It can retire the node's key if that is stolen.",
         names::shown(&log.spare)
     )];
-    if copy.is_some_and(|copy| is_same_disk(copy, dir)) {
+    let at_risk: Vec<_> =
+        copy.into_iter().chain(backups).filter(|place| is_same_disk(place, dir)).map(names::shown).collect();
+    if !at_risk.is_empty() {
         steps.push(format!(
-            "Mount another disk at {}, owned by the node's user. The copy is on the node's own disk.",
-            log.copy
+            "Mount another disk for {}, which would be lost with the node's own. Keep the same path and owner.",
+            at_risk.join(" and ")
         ));
     }
-    steps.push(format!("Back up to another disk, since the copy has no key:\njurat backup {node} BACKUP"));
+    let backup = backups.map_or_else(|| "BACKUP".into(), |backups| quoted(&backups.join("first")));
+    steps.push(format!("Back up to another disk, since the copy has no key:\njurat backup {node} {backup}"));
 
     let nodes = Path::new(SERVICE_NODES).canonicalize().ok();
     match dir.file_name() {
