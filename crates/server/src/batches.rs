@@ -41,7 +41,7 @@ pub struct StoredBatch {
     /// The store's record of the decision, in base64.
     pub(crate) record: String,
     /// The certified checkpoint of the log after the batch.
-    pub(crate) checkpoint: Option<String>,
+    pub checkpoint: Option<String>,
 }
 
 impl StoredBatch {

@@ -1,6 +1,6 @@
 //! A solo log that loses its whole disk between two backups, and comes back from its published copy.
 
-use std::fs;
+use std::{fs, os::unix::fs::symlink, path::Path};
 
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
@@ -38,6 +38,15 @@ fn until_published(solo: &Council, node: &str) -> u64 {
 fn replace_disk(solo: &Council, node: &str, backup: &str) {
     fs::remove_dir_all(solo.dir().join(node)).unwrap();
     copy(&solo.dir().join(backup), &solo.dir().join(node));
+}
+
+/// Replaces a file for a while by a link to itself, which not even root can read.
+fn while_unreadable(file: &Path, act: impl FnOnce()) {
+    let aside = file.with_extension("aside");
+    fs::rename(file, &aside).unwrap();
+    symlink(file, file).unwrap();
+    act();
+    fs::rename(aside, file).unwrap();
 }
 
 /// Returns the receipt that the node gives for an entry.
@@ -165,6 +174,8 @@ fn a_restore_names_each_flaw_of_the_copy_before_it_acts() {
     }
     let asked = "no backup has the withheld entry 2";
     assert!(run(&solo, "log withhold council/node-1 2 --reason order").success().stderr.contains(asked));
+    fs::create_dir_all(solo.dir().join("jurat-backups/node-1")).unwrap();
+    run(&solo, "backup council/node-1 jurat-backups/node-1/daily").success();
     assert!(run(&solo, "status council/node-1").stdout.contains(asked));
     run(&solo, "backup council/node-1 later").success();
     assert!(!run(&solo, "status council/node-1").stdout.contains(asked));
@@ -207,15 +218,55 @@ fn a_restore_names_each_flaw_of_the_copy_before_it_acts() {
     });
     fs::write(public.join("decisions/0"), &sound).unwrap();
 
-    let list = fs::read(public.join("api/v1/redactions")).unwrap();
-    fs::write(public.join("api/v1/redactions"), "{").unwrap();
-    assert_refused(&solo, RESTORE, "nothing was changed");
-    fs::write(public.join("api/v1/redactions"), list).unwrap();
+    while_unreadable(&public.join("decisions/0"), || assert_refused(&solo, RESTORE, "nothing was changed"));
     assert!(!solo.members()[0].dir.join("data").exists());
 
     run(&solo, &format!("{RESTORE} --reach third.jurat")).success();
     start(&solo, 0);
     assert!(run(&solo, "status council/node-1").stdout.contains(asked));
+}
+
+#[test]
+fn a_half_written_copy_loses_no_withdrawal_and_no_withholding() {
+    let solo = found_publishing(TO_DIRECTORY);
+    let [checkpoint, list] =
+        ["public/checkpoint", "public/api/v1/redactions"].map(|file| solo.dir().join(file));
+    start(&solo, 0);
+    // The backup has the whole first bundle, so the restore needs no entry of the copy's.
+    let bo = Attestor::named("lab.example/bo");
+    let lines: String = (0..256).map(|n| bo.attest(&n.to_string()).to_envelope() + "\n").collect();
+    solo.http(0).post("/api/v1/attestations?wait=receipt", "application/x-ndjson", lines.as_bytes()).unwrap();
+    attest(&solo, 0, "staged");
+    run(&solo, "backup council/node-1 saved").success();
+    until_published(&solo, "council/node-1");
+    let earlier = fs::read(&checkpoint).unwrap();
+    run(&solo, "log withhold council/node-1 3 --reason order").success();
+    run(&solo, &format!("withdraw staged --reason staged --key ana.key --node {}", solo.url(0))).success();
+    solo.stop(0);
+    replace_disk(&solo, "council/node-1", "saved");
+
+    let assert_whole = |command| {
+        let said = run(&solo, command).stderr;
+        assert!(
+            said.contains("found: 258 entries") && said.contains("entry 3 stays withheld: order"),
+            "{said}"
+        );
+        assert!(!said.contains("lost: the"), "{said}");
+    };
+    for file in [&list, &checkpoint] {
+        fs::write(file, "{").unwrap();
+        assert_whole(REJOIN);
+        fs::remove_file(file).unwrap();
+        assert_whole(REJOIN);
+    }
+    fs::write(&checkpoint, earlier).unwrap();
+    assert_whole(RESTORE);
+
+    start(&solo, 0);
+    let verdict = run(&solo, &format!("verify staged --policy council/policy --node {} --json", solo.url(0)));
+    assert_eq!(verdict.json()["outcome"], "withdrawn");
+    until_published(&solo, "council/node-1");
+    assert!(!solo.dir().join("public/tile/entries/000").exists());
 }
 
 #[test]
@@ -229,12 +280,19 @@ fn a_restored_log_changes_its_key_and_its_successor_is_restored_too() {
     replace_disk(&solo, "council/node-1", "saved");
     run(&solo, RESTORE).success();
 
-    // The copy also has the decisions for a new index.
+    // A new index does without the copy, which keeps its decisions for the next repair.
+    let repair = || {
+        fs::remove_file(solo.members()[0].dir.join("data/index.redb")).unwrap();
+        run(&solo, "log fsck council/node-1 --repair").success().stderr.clone()
+    };
     start(&solo, 0);
     attest(&solo, 0, "second");
     solo.stop(0);
-    fs::remove_file(solo.members()[0].dir.join("data/index.redb")).unwrap();
-    run(&solo, "log fsck council/node-1 --repair").success();
+    while_unreadable(&solo.dir().join("public/decisions/0"), || assert!(repair().contains("repair again")));
+    start(&solo, 0);
+    attest(&solo, 0, "between");
+    solo.stop(0);
+    assert!(!repair().contains("lost: "));
     start(&solo, 0);
 
     let ports = Ports::reserve();

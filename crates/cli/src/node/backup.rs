@@ -54,6 +54,8 @@ use crate::{
 const HAS_TILES: &str = "It has the log's entries.";
 /// The folder in which the packaged service looks for its nodes.
 const SERVICE_FOLDER: &str = "/var/lib/jurat";
+/// The name of the folder beside it in which the packaged timer keeps backups.
+const TIMER_FOLDER: &str = "jurat-backups";
 /// The beginning of the mark's line that names the node's directory.
 const MADE_FROM: &str = "It was made from ";
 
@@ -150,6 +152,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
     if let Some(log) = examined.log
+        && !stays_on_disk(out, config)
         && let Err(failure) = record_backup(config, log.size)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
@@ -168,6 +171,13 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     output.result(&saved, || describe(&saved));
     Ok(())
+}
+
+/// Returns true for a backup that the packaged timer has put on the node's own disk. Nobody is there to take it away, so
+/// it must not end the request for a backup of a withheld entry.
+fn stays_on_disk(backup: &Path, config: &Config) -> bool {
+    backup.ancestors().nth(2).is_some_and(|folder| folder.ends_with(TIMER_FOLDER))
+        && files::is_same_disk(backup, &config.data)
 }
 
 /// Tells a solo node how many of its entries a backup has.

@@ -8,11 +8,13 @@ use std::{collections::BTreeMap, ffi::OsStr, path::Path, sync::Arc};
 
 use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt};
+use jurat_log::{
+    Attestation, BatchStamp, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt,
+};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, Salvage, certified_checkpoint},
+    internal::{BatchFile, Salvage, certified_checkpoint, published_batches},
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 use jurat_verify::Source;
@@ -27,6 +29,9 @@ use crate::{
         output::Output,
     },
 };
+
+/// Maximum number of unverified batches that are searched for a checkpoint. A server could offer them without end.
+const MAX_SEARCHED_BATCHES: usize = 1 << 20;
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
 #[derive(Default)]
@@ -66,27 +71,44 @@ impl Remains {
         if batches.0.is_file() {
             self.batches.push((copy.checkpoint.clone(), batches));
         } else {
-            self.sources.push(source(place.as_os_str())?);
+            self.add_source(source(place.as_os_str())?, &copy.checkpoint, history);
         }
         self.copies.push(copy);
         Ok(())
     }
 
-    /// Adds the node's published copy. Returns false if it has no log.
+    /// Adds the node's published copy, and returns its log if it has one.
     pub(crate) fn add_published(
         &mut self,
         copy: &Arc<Published>,
         history: &CouncilHistory,
-    ) -> Result<bool, Failure> {
-        if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() {
-            return Ok(false);
-        }
+    ) -> Result<Option<&OpenedLog>, Failure> {
         let mut tiles = Tiles::new(copy.clone());
-        let note = tiles.latest()?;
+        let backup = self.batches.last().map(|(end, _)| end);
+        let note = match tiles.latest().or_else(|failure| last_decided(&**copy, backup).ok_or(failure)) {
+            Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
+            note => note?,
+        };
         self.add_note(note.clone(), history)?;
-        self.sources.push(copy.clone());
-        self.copies.push(OpenedLog::new(tiles, &note, note.clone())?);
-        Ok(true)
+        let log = OpenedLog::new(tiles, &note, note.clone())?;
+        self.add_source(copy.clone(), &log.checkpoint, history);
+        self.copies.push(log);
+        Ok(self.copies.last())
+    }
+
+    /// Adds a copy's decisions. They are stored after their tiles and before the checkpoint, so a solo node that died
+    /// while it published may have left more entries than `shown`.
+    fn add_source(&mut self, source: Arc<dyn Source>, shown: &Checkpoint, history: &CouncilHistory) {
+        if history.council().size() == 1
+            && let Some(note) = last_decided(&*source, Some(shown))
+            && certified_checkpoint(&note, history).is_some_and(|later| later.size() > shown.size())
+            && let Ok(log) = OpenedLog::new(Tiles::new(source.clone()), &note, note.clone())
+            && log.confirm(shown).is_ok()
+        {
+            self.notes.push(note);
+            self.copies.push(log);
+        }
+        self.sources.push(source);
     }
 
     fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<(), Failure> {
@@ -106,6 +128,14 @@ impl Remains {
             output.complain(&format!("warning: {}: {}", names::shown(place), failure.message()));
         }
     }
+}
+
+/// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.
+fn last_decided(source: &dyn Source, from: Option<&Checkpoint>) -> Option<Note> {
+    let sequence = from.and_then(|from| BatchStamp::of(from).ok()?).map_or(1, |stamp| stamp.sequence);
+    let batches = published_batches(sequence, |path, limit| source.get(path, limit).ok()?);
+    Note::parse(batches.take(MAX_SEARCHED_BATCHES).filter_map(|batch| batch.checkpoint).last()?.as_bytes())
+        .ok()
 }
 
 /// Returns the attestation in a file, if that is the receipt of one.
@@ -156,8 +186,13 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
         let published = Published::of(config);
         remains.sources.extend(published.clone().map(|copy| copy as Arc<dyn Source>));
         let plan = remains.plan(config, &history, output)?;
-        if let Some(copy) = published {
-            copy.check().map_err(|failure| copy.unusable(&failure))?;
+        if let Some(copy) = published
+            && let Err(failure) = copy.check()
+        {
+            output.complain(&format!("warning: {}", copy.unusable(&failure)));
+            output.complain(
+                "once it can be read, delete index.redb and repair again, for its dates and decisions",
+            );
         }
         output.complain_of(plan.losses());
         solo = Some((remains, plan));

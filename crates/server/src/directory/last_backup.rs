@@ -36,7 +36,8 @@ impl LastBackup {
         Some(Urgency::Warning.of(
             "backup",
             format!("no backup has the withheld entry {withheld}, and the log can't be restored without it"),
-            "make a new backup with 'jurat backup', and copy it to another machine",
+            "make a new backup with 'jurat backup', and copy it to another machine; the timer's backups on this disk \
+             don't count",
         ))
     }
 }

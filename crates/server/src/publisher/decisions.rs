@@ -11,7 +11,7 @@ use super::{
     place::{File, PublishError, Writer},
     source::Source,
 };
-use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path};
+use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path, read_run};
 
 /// File with the number of full files. The checkpoint doesn't tell, since its publisher may have stored no decisions.
 const STORED: &str = "decisions/stored";
@@ -47,13 +47,15 @@ impl Source {
                 return Err(PublishError::Stopped);
             }
             let end = full.min(next + FILES_AT_ONCE);
-            writer.put((next..end).map(|number| self.decisions(number, last)).collect::<Result<_, _>>()?)?;
+            let files =
+                (next..end).map(|number| self.decisions(writer, number, last)).collect::<Result<_, _>>()?;
+            writer.put(files)?;
             writer.put_page(STORED, format!("{end}\n").into_bytes())?;
             next = end;
         }
 
         // Reading the growing file makes its replacement conditional, so that a slow request can't shorten it later.
-        let (path, content) = self.decisions(full, last)?;
+        let (path, content) = self.decisions(writer, full, last)?;
         if writer.page(&path)?.unwrap_or_default() != content {
             writer.put_page(&path, content)?;
         }
@@ -67,17 +69,27 @@ impl Source {
     }
 
     /// Creates the file with this number, without the batches after `last`.
-    fn decisions(&self, number: u64, last: u64) -> Result<File, LogError> {
+    fn decisions(&self, writer: &mut dyn Writer, number: u64, last: u64) -> Result<File, PublishError> {
+        let path = published_path(number);
         let before = number * PUBLISHED_BATCHES;
-        let mut content = String::new();
+        let mut batches = Vec::new();
         for sequence in before + 1..=last.min(before + PUBLISHED_BATCHES) {
-            // The hashes of pruned entries are not public.
-            if let Some(batch) = StoredBatch::of(&self.log, sequence)?
-                && batch.first >= self.minimum.value()
-            {
-                content += &batch.to_line();
+            batches.extend(StoredBatch::of(&self.log, sequence)?);
+        }
+
+        // An index that was rebuilt from tiles lacks decisions, and the copy may be the last place that has them.
+        if batches.iter().any(|batch| batch.record.is_empty()) {
+            for published in read_run(writer.page(&path)?.unwrap_or_default().as_slice()) {
+                if let Some(own) = batches.iter_mut().find(|own| own.sequence == published.sequence)
+                    && own.record.is_empty()
+                {
+                    *own = published;
+                }
             }
         }
-        Ok((published_path(number), content.into_bytes()))
+
+        // The hashes of pruned entries are not public.
+        batches.retain(|batch| batch.first >= self.minimum.value());
+        Ok((path, batches.iter().map(StoredBatch::to_line).collect::<String>().into_bytes()))
     }
 }

@@ -35,6 +35,11 @@ impl Plan {
         self.import.as_ref().map_or(self.kept.size, |(checkpoint, _)| checkpoint.size().value())
     }
 
+    /// Returns the checkpoint up to which copies extend the node's own log.
+    pub(crate) fn target(&self) -> Option<&Checkpoint> {
+        self.import.as_ref().map(|(checkpoint, _)| checkpoint)
+    }
+
     /// Returns a line for each thing that the restored entries lack.
     pub(crate) fn losses(&self) -> Vec<String> {
         let mut lines = Vec::new();

@@ -3,11 +3,22 @@
 use std::sync::{Arc, OnceLock};
 
 use jurat_client::internal::without_passwords;
+use jurat_log::{
+    MAX_ENTRY_BYTES, TILE_WIDTH, TileCoord, TreeSize,
+    internal::{Cause, redacted_path},
+    split_bundle,
+};
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
-use jurat_server::{Config, internal::BucketReader};
+use jurat_server::{
+    Config,
+    internal::{BucketReader, Withheld},
+};
 use jurat_verify::{Location, Source};
 
-use crate::{Failure, names};
+use crate::{Failure, names, shared::log_source::OpenedLog};
+
+/// Maximum size of a bundle, in bytes.
+const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
 /// A node's published copy.
 pub(crate) struct Published {
@@ -42,13 +53,27 @@ impl Published {
         CouncilHistory::from_json(&self.get("api/v1/council", MAX_HISTORY_BYTES).ok()??).ok()
     }
 
-    /// Explains why a recovery doesn't go on without this copy.
-    pub(crate) fn unusable(&self, failure: &Failure) -> Failure {
-        Failure::Unreachable(format!(
-            "the published copy in {} can't be used: {failure}; nothing was changed. Try again, or remove [publish] from \
-             node.toml to do without it",
-            self.name
-        ))
+    /// Says why this copy can't be used.
+    pub(crate) fn unusable(&self, failure: &Failure) -> String {
+        format!("the published copy in {} can't be used: {failure}", self.name)
+    }
+
+    /// Returns the entries that the bundles of this copy's log withhold. Its list may be lost, or behind them.
+    pub(crate) fn withheld_in(&self, log: &OpenedLog) -> Result<Withheld, Failure> {
+        let mut withheld = Withheld::default();
+        for bundle in TileCoord::new_entry_tiles(TreeSize::EMPTY, log.size()) {
+            let Some(content) = self.get(&redacted_path(bundle), MAX_BUNDLE_BYTES)? else { continue };
+            // The backup may have the entries of a damaged bundle, and the list its withholdings.
+            let items = split_bundle(bundle, &content).unwrap_or_default();
+            for stand_in in items.iter().filter_map(|item| log.redaction(item)) {
+                let is_erased = stand_in.decision().is_some_and(|decision| log.size().contains(decision));
+                let index = stand_in.tombstone.index;
+                if !is_erased && let Cause::Withheld(reason) = stand_in.unproven().cause {
+                    withheld.0.insert(index, reason);
+                }
+            }
+        }
+        Ok(withheld)
     }
 
     /// Fails if any file so far could not be read.

@@ -27,6 +27,11 @@ use crate::{
 /// Maximum size of a copy's list of redactions, in bytes.
 const MAX_LIST_BYTES: usize = 16 << 20;
 
+const IF_MOVED: &str = "If it is elsewhere or not mounted, don't start the node: begin again from the backup, and name \
+    the copy with --reach";
+const IF_GONE: &str = "nothing was changed. Try again, or name another copy with --reach. If you remove [publish] from \
+    node.toml instead, the entries that only this copy has are lost, which forks the log";
+
 /// A restoration whose losses the operator has been told.
 pub(super) struct Restoration {
     pub(super) plan: Plan,
@@ -64,26 +69,33 @@ impl Restoration {
             remains.add_own(tiles, history, output);
         }
         let opened = published.map(|copy| {
-            let has_log = redactions(&**copy).and_then(|listed| {
-                rows.extend(listed);
-                remains.add_published(copy, history)
-            });
-            (copy, has_log)
+            match redactions(&**copy) {
+                Ok(listed) => rows.extend(listed),
+                Err(failure) if copy.check().is_ok() => output.complain(&format!("warning: {failure}")),
+                Err(_) => {}
+            }
+            let log = remains.add_published(copy, history);
+            (copy, log.and_then(|log| log.map(|log| copy.withheld_in(log)).transpose()))
         });
-        let plan = remains.plan(config, history, output)?;
+        let mut plan = remains.plan(config, history, output)?;
 
         let mut losses = plan.losses();
         let mut has_published_copy = false;
-        if let Some((copy, has_log)) = opened {
+        if let Some((copy, withheld)) = opened {
             let name = &copy.name;
-            match copy.check().and(has_log) {
-                Ok(true) => { output.complain(&format!("found: the published copy in {name}")); has_published_copy = true; }
-                Ok(false) => losses.push(format!(
-                    "lost: the published copy, since {name} has no log. If it is elsewhere or not mounted, don't start \
-                     the node: begin again from the backup, and name the copy with --reach"
-                )),
-                Err(failure) if has_other_copy => losses.push(format!("lost: the published copy in {name}: {failure}")),
-Err(failure) => return Err(copy.unusable(&failure)),
+            match copy.check().and(withheld) {
+                Ok(Some(withheld)) => {
+                    output.complain(&format!("found: the published copy in {name}"));
+                    plan.withheld.0.extend(withheld.0);
+                    has_published_copy = true;
+                }
+                Ok(None) => {
+                    losses.push(format!("lost: the published copy, since {name} has no log. {IF_MOVED}"));
+                }
+                Err(failure) if has_other_copy => losses.push(format!("lost: {}", copy.unusable(&failure))),
+                Err(failure) => {
+                    return Err(Failure::Unreachable(format!("{}; {IF_GONE}", copy.unusable(&failure))));
+                }
             }
         }
         // A journal may have the missing entries, which only the restoration itself finds out.
@@ -125,22 +137,21 @@ fn redactions(source: &dyn Source) -> Result<Vec<RedactedEntry>, Failure> {
 fn to_withhold(rows: Vec<RedactedEntry>, plan: &Plan) -> Withheld {
     let mut withheld = plan.withheld.clone();
     for RedactedEntry { index, decision, reason, .. } in rows {
-        // The list may be ahead of the checkpoint. An entry whose erasure is lost must stay hidden, while a lost entry's
-        // index goes to a new one.
+        // The list may be ahead of the checkpoint. An entry whose erasure is lost must stay hidden.
         let is_erased = decision.is_some_and(|decision| decision < plan.size());
-        if !is_erased
-            && index < plan.size()
-            && is_reason(&reason)
-            && let Ok(index) = LeafIndex::new(index)
-        {
+        if !is_erased && let Ok(index) = LeafIndex::new(index) {
+            let reason = if is_reason(&reason) { reason } else { "the reason was lost".into() };
             withheld.0.insert(index, reason);
         }
     }
+    // A lost entry's index goes to a new one.
+    withheld.0.retain(|index, _| index.value() < plan.size());
     withheld
 }
 
 fn describe(plan: &Plan, withheld: &Withheld, remains: &Remains) -> Vec<String> {
-    let last = remains.checkpoints.iter().find(|known| known.size().value() == plan.size());
+    let last =
+        remains.checkpoints.iter().chain(plan.target()).find(|known| known.size().value() == plan.size());
     let stamp = last.and_then(|last| BatchStamp::of(last).ok()?);
     let until = stamp.map(|stamp| format!(", logged up to {}", rfc3339(stamp.time.0))).unwrap_or_default();
 
