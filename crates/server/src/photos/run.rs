@@ -18,8 +18,10 @@ use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use serde_json::Value;
 
+/// The name of [`Stored`] in a file's checksum. A file with another layout fails the check, so its entries are read again.
+const LAYOUT: &[u8] = b"photos, findings, standings";
+
 /// The layout of a run's file after its checksum: the photos, the findings, and the entries of standing.
-/// A file with another layout is not decoded, so its entries are read again.
 type Stored = (StoredLists, StoredLists, Vec<Vec<u8>>);
 /// Keys with their rows.
 type StoredLists = Vec<([u8; 32], Vec<u8>)>;
@@ -146,5 +148,5 @@ fn path(dir: &Path, number: u64) -> PathBuf {
 fn checksum(body: &[u8], number: u64, log: &LogReader) -> io::Result<Digest> {
     let end = TreeSize::new((number + 1) * LOOKUP_RUN).map_err(io::Error::other)?;
     let root = log.root_at(end).map_err(io::Error::other)?;
-    Ok(Digest::of(&[root.as_bytes().as_slice(), body].concat()))
+    Ok(Digest::of(&[LAYOUT, root.as_bytes(), body].concat()))
 }

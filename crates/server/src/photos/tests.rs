@@ -88,7 +88,16 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
     content[100] ^= 1;
     fs::write(&file, &content).unwrap();
     assert!(Run::load(&lists.dir, 0, &log.reader()).is_none());
-    lists.save(0);
+
+    // Released nodes have written files without the lists of findings. The second of these would even decode.
+    let root = log.reader().root_at(jurat_log::TreeSize::new(LOOKUP_RUN).unwrap()).unwrap();
+    for standings in [vec![], vec![vec![0_u8; 40]]] {
+        let body = jurat_codec::encode(&(vec![(DESK.0, Vec::<u8>::new())], standings));
+        let checksum = Digest::of(&[root.as_bytes().as_slice(), &body].concat());
+        fs::write(&file, [checksum.as_bytes().as_slice(), &body].concat()).unwrap();
+        assert_eq!(built(&log, data.path()).0.lists_from(9), starts);
+        assert!(Run::load(&lists.dir, 0, &log.reader()).is_some());
+    }
 
     let other = log_of(SIZE, |index| index.to_be_bytes().into());
     assert_eq!(built(&other, data.path()).0.count(), 0);
