@@ -12,9 +12,16 @@ fn recycle_bins_are_not_attested_and_hide_nothing_from_a_strict_reader() {
     assert_eq!(desk.size(), 1);
     desk.refuses("verify -r archive", 0, "@eaDir (thumbnails");
     desk.refuses("verify -r archive --strict", 3, "4 files");
+    desk.refuses("pack archive -o kept.zip", 0, "#recycle (a recycle bin, without receipts)");
+    let has_bin = |pack: &str| {
+        desk.run(&format!("verify --pack {pack} --json")).success().stdout.contains("#recycle/old")
+    };
+    assert!(!has_bin("kept.zip"));
 
     desk.run("attest archive/#recycle/old").success();
     desk.run("verify -r archive").success();
+    desk.refuses("pack archive -o attested.zip", 0, "@eaDir (thumbnails, without receipts)");
+    assert!(has_bin("attested.zip"));
     desk.write("archive/#recycle/old", "changed");
     assert_eq!(desk.run("verify -r archive").code, Some(1));
 

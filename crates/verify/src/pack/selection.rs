@@ -26,7 +26,7 @@ use crate::{
     },
     matching::Matcher,
     names,
-    omissions::clutter,
+    omissions::{clutter, is_litter},
     report::Report,
     statement::Nature,
     targets::Target,
@@ -56,6 +56,8 @@ pub(super) struct Selection {
     chosen: HashSet<PathBuf>,
     notices: BTreeSet<String>,
     left_out: LeftOut,
+    /// The recycle bins and folders of thumbnails that `left_out` names.
+    named_bins: HashSet<PathBuf>,
     holds_key: fn(&Path) -> bool,
 }
 
@@ -73,6 +75,7 @@ impl Selection {
             chosen: HashSet::new(),
             notices: BTreeSet::new(),
             left_out: LeftOut::default(),
+            named_bins: HashSet::new(),
             holds_key: packer.holds_key,
         };
         let mut evidence = Evidence::new(packer.store.as_deref());
@@ -91,6 +94,7 @@ impl Selection {
                 None => selection.find(
                     path,
                     path.file_name().unwrap_or_default().as_ref(),
+                    None,
                     &mut evidence,
                     &mut targets,
                 )?,
@@ -125,10 +129,13 @@ impl Selection {
     }
 
     /// Finds the single files and the attested folders at a path, with their names in the pack.
+    ///
+    /// `bin` is the recycle bin or folder of thumbnails that the path is in. There, only files with evidence are packed.
     fn find(
         &mut self,
         path: &Path,
         name: &Path,
+        bin: Option<&Path>,
         evidence: &mut Evidence,
         found: &mut Vec<(PathBuf, Target)>,
     ) -> Result<(), Failure> {
@@ -138,7 +145,10 @@ impl Selection {
             return Ok(());
         }
         if !path.is_dir() || !target.named.manifests.is_empty() {
-            found.push((name.into(), target));
+            match bin {
+                Some(bin) if target.named.is_empty() => self.leave_out_rest_of(bin),
+                _ => found.push((name.into(), target)),
+            }
             return check_count(found.len());
         }
 
@@ -153,12 +163,23 @@ impl Selection {
                 _ if kind.is_file() && Sidecar::of(&path).is_some() => {
                     self.left_out.receipts += usize::from(is_named_like(Kind::Receipt, &path));
                 }
-                _ if is_hidden(&path) || clutter(&own_name).is_some() => self.left_out.add(&path, "excluded"),
+                Some(text) if is_hidden(&path) || is_litter(text) => self.left_out.add(&path, "excluded"),
                 _ if kind.is_dir() && evidence.is_store(&path) => self.left_out.add(&path, "the receipts"),
-                Some(text) => self.find(&path, &name.join(text), evidence, found)?,
+                Some(text) => {
+                    let bin = bin.or_else(|| clutter(&own_name).map(|_| path.as_path()));
+                    self.find(&path, &name.join(text), bin, evidence, found)?;
+                }
             }
         }
         Ok(())
+    }
+
+    fn leave_out_rest_of(&mut self, bin: &Path) {
+        if self.named_bins.insert(bin.into())
+            && let Some(what) = bin.file_name().and_then(clutter)
+        {
+            self.left_out.add(bin, &format!("{what}, without receipts"));
+        }
     }
 
     fn add_file(
