@@ -19,7 +19,7 @@ pub use self::{
     ranking::Resemblance,
     signed::{Searched, SignedPhoto},
 };
-use crate::{Failure, Outcome, Source, Verifier, names};
+use crate::{Digest, Failure, Outcome, Source, Verifier, names};
 
 /// A search for the pictures that one copy resembles. This is `jurat find --similar`.
 ///
@@ -28,6 +28,7 @@ use crate::{Failure, Outcome, Source, Verifier, names};
 #[derive(Debug)]
 #[must_use]
 pub struct PhotoSearch {
+    copy: Digest,
     photos: Search,
     /// Findings have candidates of their own, so that they crowd out no photo.
     findings: Search,
@@ -92,6 +93,7 @@ impl PhotoSearch {
             )));
         }
         Ok(Self {
+            copy: Digest::of(content),
             photos,
             findings: Search::new(&picture),
             originals: Originals::default(),
@@ -190,7 +192,7 @@ impl PhotoSearch {
             }
         }
 
-        ranking::sort(&mut matches);
+        ranking::sort(&mut matches, self.copy);
         similar.possible.sort_by_key(|found| found.distance);
         for (found, rank) in matches.iter_mut().chain(&mut similar.possible).zip(1..) {
             found.rank = rank;

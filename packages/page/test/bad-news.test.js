@@ -168,7 +168,7 @@ test("a deleted photo gives no good news, but its withdrawal reaches a crop and 
   council.submit("withdraw staged.png.jurat --reason Staged --key desk.key");
   assert.match(
     await search(cropped),
-    /^Possible matches.*another picture.*Staged.*The rescue.*No match was confirmed/s,
+    /^Possible matches.*another picture.*Staged.*The rescue.*One keeper alone.*No match was confirmed/s,
   );
   await picture(page, "news-possible");
   await follow({ file: "staged.png" });

@@ -3,10 +3,14 @@
 use super::{corrections::ADMIN, *};
 
 impl Desk {
-    /// Returns the only line of a search that finds bad news, and no photo.
+    /// Returns the only line of a search that finds bad news, and no photo. A program has to ask for it.
     #[track_caller]
     fn bad_news(&self, flags: &str) -> Value {
-        let found = self.run(&format!("find --json --similar {flags}"));
+        let unasked = self.run(&format!("find --json --similar {flags}"));
+        assert!(unasked.code == Some(1) && unasked.stdout.is_empty(), "{unasked:?}");
+        assert!(unasked.stderr.contains("add --bad-news"), "{unasked:?}");
+
+        let found = self.run(&format!("find --json --bad-news --similar {flags}"));
         assert!(found.code == Some(1) && found.json_lines().len() == 1, "{found:?}");
         assert!(found.json().get("outcome").is_none(), "{found:?}");
         found.json()
@@ -27,11 +31,13 @@ fn a_fake_is_shown_beside_its_photo_and_disputes_only_itself() {
     desk.write("copy.png", fake(420, 280));
     desk.run("keygen --name stranger -o stranger.key").success();
     desk.run("attest --photo fake.png --finding slander --key stranger.key -o elsewhere/").success();
-    assert!(desk.similar("copy.png").is_empty());
+    assert!(desk.similar("copy.png --bad-news").is_empty());
 
     desk.run("attest --photo fake.png --finding added --key night.key").success();
     let finding = &desk.bad_news("copy.png")["findings"][0];
     assert!(finding["finding"] == "added" && finding["no_later_than"].is_string(), "{finding}");
+    assert_eq!(finding["dated_by"]["operator"], "lab");
+    assert!(desk.search("copy.png").contains("one operator alone, lab"));
 
     desk.run("attest --photo genuine/a.png --rendition genuine/a-s.png --key day.key").success();
     assert_eq!(desk.outcome("genuine/a.png --online"), "trusted");
@@ -75,7 +81,7 @@ fn a_crop_leads_to_bad_news_without_any_file() {
     desk.write("crop.png", Drawing::new(1, 480, 320).crop(area(0.12, 0.0, 0.88, 1.0)).png());
     desk.run("attest --photo a.png").success();
     desk.refuses("find --similar crop.png", 1, "more distant candidates");
-    assert!(desk.similar("crop.png").is_empty());
+    assert!(desk.similar("crop.png --bad-news").is_empty());
 
     desk.run("withdraw a.png --reason staged").success();
     desk.run("attest --photo a-s.png --finding generated").success();
@@ -138,6 +144,20 @@ fn the_best_frame_of_a_burst_leads_and_a_withdrawal_names_the_others() {
 }
 
 #[test]
+fn a_standing_size_hides_no_withdrawal() {
+    let desk = Desk::with_key();
+    desk.draw("site/a", 1);
+    desk.run("attest -r --photo site").success();
+    desk.run("withdraw site/a.png --reason staged").success();
+    fs::rename(desk.at("site/a.png"), desk.at("saved.png")).unwrap();
+
+    let text = desk.search("saved.png --files-from site");
+    assert!(text.lines().next().unwrap().ends_with("WITHDRAWN"), "{text}");
+    let text = desk.search("site/a-s.png --files-from site --limit 1");
+    assert!(text.contains("WITHDRAWN    a.png") && text.contains("on the word of lab alone"), "{text}");
+}
+
+#[test]
 fn published_findings_are_found_behind_a_cdn_until_they_are_withheld() {
     let mut desk = Desk::newsroom();
     desk.draw("a", 1);
@@ -170,5 +190,5 @@ fn published_findings_are_found_behind_a_cdn_until_they_are_withheld() {
     until_true("the finding to be published", || has_rows(1));
     desk.run(&format!("log withhold lab {index} --reason order")).success();
     until_true("the withheld row to go", || has_rows(0));
-    assert!(desk.similar("a-s.png").is_empty());
+    assert!(desk.similar("a-s.png --bad-news").is_empty());
 }

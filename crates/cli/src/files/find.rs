@@ -44,6 +44,7 @@ use crate::{
     machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
     Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
     shows everything that this key signs, under any name. A search for a key reads the whole log.")]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// A file, a SHA-256 digest in hex, or an attestor's vkey
     #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
@@ -97,6 +98,9 @@ pub(crate) struct Arguments {
     /// With --similar: search the attestors of this federation
     #[arg(long, value_name = "ID", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS, value_parser = federation_id)]
     federation: Vec<FederationId>,
+    /// With --similar --json: print findings and possible matches even if no signed photo matches
+    #[arg(long, requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
+    bad_news: bool,
     /// The logs and signers that a search for photos relies on, which are those of `jurat verify`.
     #[arg(skip)]
     reader: Box<verify::Arguments>,

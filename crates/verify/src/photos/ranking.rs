@@ -4,6 +4,7 @@
 use jurat_photo::Comparison;
 
 use super::SignedPhoto;
+use crate::Digest;
 
 /// A picture that covers this share of what the widest one covers lacks only a rim, which is an error of alignment.
 const NEARLY_ALL: f64 = 0.95;
@@ -31,6 +32,8 @@ pub struct Resemblance {
 /// The kinds of matches, the best first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
+    /// The copy is one of its files, byte for byte.
+    Itself,
     Unmarked,
     /// It has no file, as after a retraction, but no compared picture has a nearer hash.
     Nearest,
@@ -50,7 +53,7 @@ impl Resemblance {
 }
 
 /// Measures the mismatches, and puts the best match first. Equals keep their order.
-pub(super) fn sort(all: &mut [Resemblance]) {
+pub(super) fn sort(all: &mut [Resemblance], copy: Digest) {
     let widest =
         all.iter().filter_map(Resemblance::comparison).map(|it| it.shared.copy.size()).fold(0.0, f64::max);
     for found in &mut *all {
@@ -59,6 +62,7 @@ pub(super) fn sort(all: &mut [Resemblance]) {
 
     let nearest_compared = all.iter().filter(|it| it.compared.is_ok()).map(|it| it.distance).min();
     let tier = |found: &Resemblance| match found.mismatch {
+        _ if found.signed.files.iter().any(|file| file.digest == copy) => Tier::Itself,
         Some(mismatch) if mismatch > 0.0 => Tier::Marked,
         Some(_) => Tier::Unmarked,
         None if Some(found.distance) <= nearest_compared => Tier::Nearest,

@@ -152,6 +152,7 @@ export function showLine(match, context) {
     ...findings.slice(-1).map((finding) => small(quote(wordsIn(finding.verdict).finding), "warning")),
     small(sentences(files[0].name && isolated(files[0].name), quote(caption))),
     small(time && say("time.recorded", { time: localTime(time) })),
+    ...whoseDates(verdict).map((note) => note && small(span(...note.childNodes))),
     small(index === context.earliest && say("match.earliest")),
   );
   const tone = disputes.length > 0 ? "disputed" : headlineOf(match, context).tone;

@@ -57,10 +57,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain("disputed pictures were not searched, since the source keeps no lists of findings; ask a newer node");
     }
     if !similar.photos.is_empty() || has_bad_news {
-        if output.is_json() {
+        if !output.is_json() {
+            output.say(&words::describe(&similar, copy, arguments.limit));
+        } else if !similar.photos.is_empty() || arguments.bad_news {
             json::print(&similar, arguments.limit, output);
         } else {
-            output.say(&words::describe(&similar, copy, arguments.limit));
+            // A program takes each line for a signed photo, unless it has asked for another kind.
+            output.complain(
+                "the copy may show a withdrawn or disputed picture; add --bad-news to get it as JSON",
+            );
         }
     }
     tell_of_gaps(&similar, arguments, output);
@@ -94,9 +99,10 @@ fn tell_of_gaps(similar: &Similar, arguments: &Arguments, output: Output) {
         ));
     }
     if photos.len() > arguments.limit {
-        let order = if output.is_json() { "oldest" } else { "best" };
-        output
-            .complain(&format!("the list stops at the {order} {}; raise --limit for more", arguments.limit));
+        let (order, exception) =
+            if output.is_json() { ("oldest", "") } else { ("best", ", except for bad news") };
+        let limit = arguments.limit;
+        output.complain(&format!("the list stops at the {order} {limit}{exception}; raise --limit for more"));
     }
     if *distant > 0 {
         output.complain(&format!(

@@ -3,7 +3,7 @@
 use std::time::UNIX_EPOCH;
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{Outcome, Resemblance, Searched, Similar, internal::AccountShown};
+use jurat_verify::{DatedBy, Outcome, Resemblance, Searched, Similar, internal::AccountShown};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -71,6 +71,8 @@ struct SimilarPicture {
     caption: Option<String>,
     /// Time by which the photo was first logged, in RFC 3339. A published log proves only the time of its latest checkpoint.
     no_later_than: Option<String>,
+    /// Those who vouch for that time.
+    dated_by: DatedBy,
     /// The outcome of their statements of this photo. It says nothing about the copy.
     outcome: Outcome,
     /// The finding, the withdrawal or the doubt behind that outcome, for people.
@@ -140,6 +142,7 @@ impl SimilarPicture {
             sha256: signed.digest().to_string(),
             caption: predicate.and_then(|predicate| predicate["caption"].as_str().map(Into::into)),
             no_later_than: time.map(|time| rfc3339_seconds(time.as_secs())),
+            dated_by: statement.dated_by().clone(),
             outcome: signed.outcome,
             outcome_reason: signed.detail.clone(),
             urls: signed.urls().map(Into::into).collect(),

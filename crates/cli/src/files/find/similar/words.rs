@@ -13,7 +13,7 @@ const MAX_HISTORY: usize = 10;
 const NEVER_A_YES: &str = "A resemblance does not verify this copy: small edits escape, and a second shot of one scene \
     resembles it too. Only the signed bytes verify.";
 
-/// Describes the best photo and the best finding in full, and each other match on a line. `limit` cuts no finding.
+/// Describes the best photo and the best finding in full, and each other match on a line. `limit` cuts no bad news.
 pub(super) fn describe(similar: &Similar, copy: &Path, limit: usize) -> String {
     let Similar { photos, findings, possible, .. } = similar;
     let copy = names::shown(copy);
@@ -33,7 +33,11 @@ pub(super) fn describe(similar: &Similar, copy: &Path, limit: usize) -> String {
         parts.push(format!("{copy} resembles {}", in_full(found, is_earliest(found))));
     }
 
+    let is_bad_news = |found: &&Resemblance| {
+        matches!(found.signed.outcome, Outcome::Disputed | Outcome::Withdrawn | Outcome::Stolen)
+    };
     let mut others: Vec<_> = photos.iter().take(limit).skip(1).chain(findings.iter().skip(1)).collect();
+    others.extend(photos.iter().skip(limit).filter(is_bad_news));
     others.sort_by_key(|found| found.rank);
     if !others.is_empty() {
         let lines: String = others.iter().map(|found| in_brief(found, is_earliest(found))).collect();
