@@ -10,7 +10,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use jurat_tests::{Finished, Process, command, finish, jurat, jurat_in, path, until, until_true};
+use jurat_tests::{Finished, Http, Process, command, finish, jurat, jurat_in, path, until, until_true};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -91,18 +91,26 @@ fn the_demonstration_shows_what_the_readme_says() {
     let stage = Stage::new();
     let shown = stage.run(&[]);
     shown.success();
-    let said = format!("{}{}", shown.stdout, shown.stderr);
+    let mut rest = shown.stdout.as_str();
     for told in [
         "four nodes run",
         "attested at node-1: entry 0, cosigned by node-",
         "verified offline",
+        "a photo attested as \"Falcon 9 at Vandenberg\"",
         "killed (SIGKILL)",
-        "attested with three nodes: entry 1",
+        "attested with three nodes: entry ",
+        "the old receipt sees \"Falcon 9 at Cape Canaveral\"",
+        "differs at 56-66 % from the left",
         "restarted and caught up",
-        "2 entries, the same on all four nodes",
+        "a vote passed with 3 of 4 seats",
+        "paid for with hashcash",
+        "a sealed message from node-2 arrived at node-3",
+        "a mirror copied all ",
+        " entries, the same on all four nodes",
         "jurat verify jurat-demo-README.md --policy jurat-demo.policy",
     ] {
-        assert!(said.contains(told), "{told} in {said}");
+        assert!(rest.contains(told), "{told} in {rest}");
+        rest = rest.split_once(told).unwrap().1;
     }
     stage.assert_nothing_is_left();
     assert_eq!(
@@ -190,6 +198,42 @@ fn a_council_that_is_kept_works_until_it_is_stopped() {
         assert_eq!(demo.wait().code(), Some(0));
         stage.assert_nothing_is_left();
     }
+}
+
+#[test]
+fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
+    let stage = Stage::new();
+    let [terminal, settings] = ["terminal", "settings"].map(|name| stage.dir.path().join(name));
+    fs::write(&settings, "").unwrap();
+    let mut command = stage.demo(&["--keep"]);
+    command.env("JURAT_CONFIG", &settings).env("JURAT_FEDERATION", "fed:elsewhere");
+    let mut demo = Process(command.stdout(fs::File::create(&terminal).unwrap()).spawn().unwrap());
+    let said = || fs::read_to_string(&terminal).unwrap();
+    until_true("the end of the story", || said().contains("Ctrl-C"));
+
+    let said = said();
+    let link =
+        said.lines().find_map(|line| line.trim().strip_suffix("/verify.html?file=launch.jpg")).unwrap();
+    let site = Http::new(link.strip_prefix("http://").unwrap().parse().unwrap());
+    assert!(site.get("/verify.html").unwrap().text().contains("The Paper, photo desk"));
+    assert_eq!(site.get("/desk.key").unwrap().status, 404);
+
+    // The crop that was left leads to the photo on that site.
+    let after = |word: &str| said.lines().find_map(|line| line.trim().strip_prefix(word)).unwrap().trim();
+    let key = Path::new(after("logs and data ")).join("desk.key");
+    let reader = |words: &[&str]| {
+        let mut reader = jurat_tests::command();
+        reader.args(words).current_dir(stage.here()).env("JURAT_CONFIG", stage.dir.path().join("reader"));
+        finish(reader).success().stdout.clone()
+    };
+    reader(&["use", after("node-1 "), "--key", path(&key)]);
+    let found = reader(&["find", "--similar", "jurat-demo-crop.jpg", "--files-from", link]);
+    assert!(found.contains("Cape Canaveral") && found.contains("DIFFERS"), "{found}");
+
+    demo.signal(Signal::INT);
+    assert_eq!(demo.wait().code(), Some(0));
+    stage.assert_nothing_is_left();
+    assert_eq!(fs::read_to_string(&settings).unwrap(), "");
 }
 
 #[test]

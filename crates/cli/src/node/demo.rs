@@ -1,6 +1,10 @@
 //! `jurat demo`: a complete demonstration on this machine.
 
+mod members;
 mod nodes;
+mod photo;
+mod receipts;
+mod user;
 
 use std::{
     fs,
@@ -10,36 +14,37 @@ use std::{
 };
 
 use clap::Args;
-use jurat_crypto::{KeyName, NetworkId};
+use jurat_crypto::NetworkId;
 use jurat_server::Status;
 use tempfile::TempDir;
 use tokio::time::sleep;
 
 use crate::{
-    Failure,
-    files::{
-        attest::{Attested, Attestor, attest_one},
-        keygen, verify,
-    },
-    names,
+    Failure, names,
     node::{
         council::{self, Founded},
-        run::interrupted,
+        run::{check_system, interrupted},
         status,
     },
-    shared::{client::Client, files, history::read_history, output::Output},
+    shared::{client::Client, history::read_history, output::Output},
 };
 use nodes::Nodes;
+use photo::Desk;
+use receipts::{POLICY, Receipts};
+use user::User;
 
-/// Start a council of four nodes here, attest, verify, kill one, attest again
+/// Show all parts of Jurat on a trial council of four nodes
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat demo report.pdf\n\n\
+    A photo is attested, the primary is killed, the caption is corrected, and a crop leads to it.\n\
+    A vote, a bulletin, a sealed message and a mirror follow.\n\n\
     The nodes are four processes of their own on loopback, with data in a temporary directory that is\n\
     removed at the end. Receipts lie beside the attested files, the policy in jurat-demo.policy.")]
 pub(crate) struct Arguments {
     /// Files to attest [default: README.md]
     files: Vec<PathBuf>,
-    /// Leave the council running, print its addresses, and stop at Ctrl-C or SIGTERM
+    /// Kill no node, and serve the council and a reader's page until Ctrl-C or SIGTERM; with --json, only start the
+    /// council and attest the named files
     #[arg(long)]
     keep: bool,
     /// Listen on this port and the next seven [default: free ones]
@@ -52,23 +57,24 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of attempts to found a council whose nodes get the ports that were free.
 const ATTEMPTS: usize = 3;
-const POLICY: &str = "jurat-demo.policy";
-/// The file to attest in a directory that has no README.
-const SAMPLE: &str =
-    "# Jurat\n\n`jurat demo` wrote and attested this file. Change one letter, and it no longer verifies.\n";
+/// The council's folder in the temporary directory.
+const COUNCIL: &str = "council";
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    check_system()?;
     crate::runtime()?.block_on(async {
         // Listen for signals before there is anything that one could leave behind.
         let interrupted = interrupted();
         let dir = tempfile::Builder::new().prefix("jurat-demo-").tempdir().map_err(Failure::unreachable)?;
         let mut nodes = Nodes::default();
         let outcome = tokio::select! {
-            outcome = play(arguments, &dir, &mut nodes, output) => outcome,
+            // Ctrl-C also ends the command of the present step, which is no failure of that step.
+            biased;
             () = interrupted => {
                 output.say("interrupted, cleaning up");
                 if arguments.keep { Ok(()) } else { Err(Failure::Unreachable("interrupted".into())) }
             }
+            outcome = play(arguments, &dir, &mut nodes, output) => outcome,
         };
         nodes.stop().await;
         if outcome.is_err()
@@ -83,7 +89,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Prints where the council is, and leaves it running until a node ends or somebody interrupts it.
 async fn keep(council: &Founded, dir: &TempDir, nodes: &mut Nodes, output: Output) -> Result<(), Failure> {
-    let network = read_history(dir.path().join("council"))?.genesis().network();
+    let network = read_history(dir.path().join(COUNCIL))?.genesis().network();
     output.result(council, || keep_summary(council, network, dir.path()));
     output.written()?;
     loop {
@@ -101,73 +107,73 @@ async fn play(
     let say = |text: String| output.say(&format!("{:>5.1} s  {text}", began.elapsed().as_secs_f64()));
     let (council, clients) = ready(dir, arguments.base_port, nodes).await?;
     say(format!("four nodes run: {}", addresses(&council)));
-    if arguments.keep && arguments.files.is_empty() {
+
+    let mut files = arguments.files.clone();
+    if files.is_empty() && !arguments.keep {
+        files.push(receipts::default_file()?);
+    }
+    let mut receipts = Receipts::new()?;
+    if !files.is_empty() {
+        receipts::save_policy(&council, output)?;
+        for file in &files {
+            let receipt = receipts.attest(&clients[0], file).await?;
+            say(format!("{} attested at node-1: {receipt}", names::shown(file)));
+        }
+        say(format!("verified offline with {POLICY} alone"));
+    }
+    // Programs use this council for tests of their own, and expect no other attestations in it.
+    if arguments.keep && output.is_json() {
         return keep(&council, dir, nodes, output).await;
     }
+    output.written()?;
 
-    let (secret, vkey) = keygen::generate(KeyName::new("demo.example/you").map_err(Failure::unreachable)?)?;
-    let attestor = Attestor::from_secret(secret)?;
-    let files = files_to_attest(&arguments.files)?;
-    let policy_path = PathBuf::from(POLICY);
-    let policy_text = files::read_bounded(&council.policy, jurat_log::MAX_POLICY_BYTES, "policy")?;
-    // Receipts of an earlier demonstration prove nothing without its policy.
-    if policy_path.is_file() {
-        files::set_aside(&policy_path, output)?;
-    }
-    files::write_whole(&policy_path, &policy_text)?;
+    let user = User::new(dir.path())?;
+    let desk = Desk::open(&user, &council).await?;
+    say(desk.publish().await?);
 
-    let mut attested = Vec::new();
-    let mut fastest = Duration::MAX;
-    for file in &files {
-        let asked = Instant::now();
-        let receipt = attest_one(&clients[0], &attestor, file).await?;
-        let took = asked.elapsed();
-        fastest = fastest.min(took);
-        say(format!(
-            "{} attested at node-1: entry {}, cosigned by {}, receipt after {} ms",
-            names::shown(file),
-            receipt.index,
-            receipt.cosigners.join(" "),
-            took.as_millis()
-        ));
-        attested.push(receipt);
+    // A council that is kept may have a user already.
+    let mut killed = None;
+    if !arguments.keep {
+        let primary = status::fetch(&clients[1]).await?.primary;
+        let victim = council.members.iter().position(|member| member.name == primary).unwrap_or(0);
+        let survivor = &clients[(victim + 1) % clients.len()];
+        nodes.kill(victim).await?;
+        say(format!("{primary}, the primary, killed (SIGKILL)"));
+        let receipt = receipts.attest(survivor, Path::new(POLICY)).await?;
+        say(format!("{POLICY} attested with three nodes: {receipt}"));
+        killed = Some((victim, survivor));
     }
-    check_offline(&attested, &policy_path, &vkey)?;
-    say(format!("verified offline with {POLICY} alone"));
+    say(desk.correct().await?);
+    say(desk.find_crop().await?);
+    if let Some((victim, survivor)) = killed {
+        nodes.start(&council, victim)?;
+        until_caught_up(nodes, &clients[victim], survivor).await?;
+        say(format!("{} restarted and caught up", council.members[victim].name));
+    }
+
+    say(members::vote(&user, &council).await?);
+    say(members::post_bulletin(&user, &council).await?);
+    say(members::send_message(&user, &council).await?);
+    say(members::mirror(&user, &council, status::fetch(&clients[3]).await?.log_size).await?);
+
     if arguments.keep {
+        let (link, crop) = desk.serve(&council).await?;
+        output.say(&format!("\nopen the reader's page, and drop {} on it:\n  {link}\n", names::shown(&crop)));
         return keep(&council, dir, nodes, output).await;
     }
+    output.say(&receipts.summary(&same_head(nodes, &clients).await?, &files));
+    Ok(())
+}
 
-    let primary = status::fetch(&clients[1]).await?.primary;
-    let victim = council.members.iter().position(|member| member.name == primary).unwrap_or(0);
-    let survivor = (victim + 1) % clients.len();
-    nodes.kill(victim).await?;
-    say(format!("{primary}, the primary, killed (SIGKILL)"));
-    let asked = Instant::now();
-    let second = attest_one(&clients[survivor], &attestor, &policy_path).await?;
-    let failover = asked.elapsed();
-    say(format!(
-        "{POLICY} attested with three nodes: entry {}, cosigned by {}, receipt after {} ms",
-        second.index,
-        second.cosigners.join(" "),
-        failover.as_millis()
-    ));
-    check_offline(std::slice::from_ref(&second), &policy_path, &vkey)?;
-
-    nodes.start(&council, victim)?;
-    let target = status::fetch(&clients[survivor]).await?;
+async fn until_caught_up(nodes: &mut Nodes, late: &Client, other: &Client) -> Result<(), Failure> {
+    let target = status::fetch(other).await?;
     let caught_up = async || {
-        let Ok(status) = status::fetch(&clients[victim]).await else { return Ok(false) };
+        let status = status::fetch(late).await?;
         Ok(status.has_quorum
             && status.log_size >= target.log_size
             && status.certified_size >= target.certified_size)
     };
-    nodes.until(PATIENCE, "the killed node to catch up", caught_up).await?;
-    let last = same_head(nodes, &clients).await?;
-    say(format!("{primary} restarted and caught up"));
-    attested.push(second);
-    output.say(&summary(&last, &attested, fastest, failover, &files));
-    Ok(())
+    nodes.until(PATIENCE, "the killed node to catch up", caught_up).await
 }
 
 /// Founds the council and starts its nodes. If another program has taken a port that was free a moment ago, a
@@ -177,7 +183,7 @@ async fn ready(
     base_port: Option<u16>,
     nodes: &mut Nodes,
 ) -> Result<(Founded, Vec<Client>), Failure> {
-    let council_dir = dir.path().join("council");
+    let council_dir = dir.path().join(COUNCIL);
     if base_port.is_some() {
         // Another council on these ports would answer in place of this one, and get the attestations.
         for address in council::ports(4, base_port)?.into_iter().flat_map(<[_; 2]>::from) {
@@ -218,33 +224,6 @@ fn addresses(council: &Founded) -> String {
     addresses.join(" ")
 }
 
-fn files_to_attest(files: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
-    if !files.is_empty() {
-        return Ok(files.to_vec());
-    }
-    let readme = PathBuf::from("README.md");
-    if readme.exists() {
-        return Ok(vec![readme]);
-    }
-    let own = PathBuf::from("jurat-demo-README.md");
-    files::write_whole(&own, SAMPLE.as_bytes())?;
-    Ok(vec![own])
-}
-
-fn check_offline(attested: &[Attested], policy: &Path, attestor: &jurat_crypto::Vkey) -> Result<(), Failure> {
-    let policy = files::read_policy(policy)?;
-    // Receipts of other logs may lie beside the files, those of earlier demonstrations too.
-    for Attested { file, receipt, .. } in attested {
-        let verified = verify::verify(file, receipt, &policy)?;
-        let verified =
-            verified.map_err(|failed| Failure::False(format!("{}: {failed}", names::shown(file))))?;
-        if verified.attestor != *attestor {
-            return Err(Failure::False(format!("{}: attested by {}", names::shown(file), verified.attestor)));
-        }
-    }
-    Ok(())
-}
-
 /// Waits until all nodes have the same log.
 async fn same_head(nodes: &mut Nodes, clients: &[Client]) -> Result<Status, Failure> {
     let deadline = Instant::now() + PATIENCE;
@@ -263,38 +242,6 @@ async fn same_head(nodes: &mut Nodes, clients: &[Client]) -> Result<Status, Fail
         nodes.check()?;
         sleep(Duration::from_millis(20)).await;
     }
-}
-
-fn summary(
-    last: &Status,
-    attested: &[Attested],
-    fastest: Duration,
-    failover: Duration,
-    files: &[PathBuf],
-) -> String {
-    let mut text = format!(
-        "\nlog       {}, {} entries, the same on all four nodes\nroot      {}\n\
-         time      receipt after {} ms, after {} ms with the primary killed\n",
-        last.origin,
-        last.log_size,
-        last.root,
-        fastest.as_millis(),
-        failover.as_millis()
-    );
-    for receipt in attested {
-        text += &format!(
-            "receipt   {}  entry {}, cosigned by {}\n",
-            names::shown(&receipt.receipt),
-            receipt.index,
-            receipt.cosigners.join(" ")
-        );
-    }
-    let files: Vec<String> = files.iter().map(|file| names::shown(file)).collect();
-    text + &format!(
-        "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  {} verify {} --policy {POLICY}",
-        program(),
-        files.join(" ")
-    )
 }
 
 fn keep_summary(council: &Founded, network: NetworkId, dir: &Path) -> String {

@@ -50,10 +50,16 @@ pub(crate) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+/// Fails on a system on which no node runs.
+pub(super) fn check_system() -> Result<(), Failure> {
     if cfg!(windows) {
         return Err(Failure::Usage("nodes run on Linux and macOS, not on Windows".into()));
     }
+    Ok(())
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    check_system()?;
     let written = NodeDir::as_written(&arguments.dir)?;
     let NodeDir { config, later, .. } = written.clone().with(&arguments.overrides)?;
     let record = LastRun::new(&arguments.dir, &written.config, &config).map_err(Failure::unreachable)?;

@@ -122,7 +122,7 @@ pub(super) fn lacked_a_port(dir: &Path) -> bool {
 /// Returns the last lines of each node's log after a failure, since the directory is about to be removed.
 pub(super) fn last_words(dir: &Path) -> Option<String> {
     let mut text = String::new();
-    for member in fs::read_dir(dir.join("council")).ok()?.flatten() {
+    for member in fs::read_dir(dir.join(super::COUNCIL)).ok()?.flatten() {
         let log = fs::read_to_string(log_path(&member.path())).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         for line in &lines[lines.len().saturating_sub(5)..] {
