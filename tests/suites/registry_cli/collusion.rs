@@ -37,6 +37,22 @@ fn the_report_sees_a_pair_through_the_strangers_in_its_deals() {
     assert_eq!(report["health"], "warning");
     assert!(office.read("collusion report").contains("strangers in their deals"));
 
+    let made = office.ask(&format!(
+        "proposal create --action data.share --description more --affects fed:press --affects fed:puppet {}",
+        by("lab")
+    ));
+    let id = made["proposal"].as_str().unwrap();
+    for (line, is_of_the_pair) in [
+        ("collusion show fed:press".to_owned(), true),
+        ("collusion show fed:puppet".into(), false),
+        (format!("collusion risk {id} --approver fed:press"), true),
+        (format!("collusion risk {id} --approver fed:puppet"), false),
+        (format!("proposal check {id}"), true),
+    ] {
+        let said = office.run(&format!("{line} --node {}", office.council.url(0)));
+        assert_eq!(said.stderr.contains("fed:lab and fed:press as a ring"), is_of_the_pair, "{said:?}");
+    }
+
     // The registry's refusals are certified, and stay as they are.
     deal(5, "lab", "press");
 }

@@ -3,16 +3,16 @@
 use clap::{Args, Subcommand};
 use jurat_api::internal::{WholeCollusionReport, counts};
 use jurat_client::registry_json::{
-    AsOf, CollusionReport, PartnerReport, Query, ReciprocityReport, RiskAnswer,
+    AsOf, CollusionReport, PartnerReport, ProposalShown, Query, ReciprocityReport, RiskAnswer,
 };
-use jurat_trust::FederationId;
+use jurat_trust::{FederationId, ProposalId};
 
 use crate::{
     Failure,
     shared::{
         operation_arguments::federation_id,
         output::{Output, table},
-        registry::{RegistryArguments, TypedProposal},
+        registry::{OpenRegistry, RegistryArguments, TypedProposal},
     },
 };
 
@@ -67,14 +67,52 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         }
         Command::Show(arguments) => {
             let query = Query::Reciprocity(arguments.federation.clone());
-            let report: AsOf<ReciprocityReport> = arguments.registry.open()?.ask(&query)?;
+            let registry = arguments.registry.open()?;
+            let report: AsOf<ReciprocityReport> = registry.ask(&query)?;
             output.result(&report, || describe_partners(&report.answer));
+            warn_of_rings(&registry, |one, _| *one == arguments.federation, output)?;
         }
         Command::Risk(arguments) => {
             let registry = arguments.registry.open()?;
             let (proposal, approver) = (arguments.proposal.find(&registry)?, arguments.approver.clone());
             let risk: AsOf<RiskAnswer> = registry.ask(&Query::Risk { proposal, approver })?;
             output.result(&risk, || describe_risk(&risk.answer));
+            warn_of_uncounted_risks(&registry, proposal, &[risk.answer], output)?;
+        }
+    }
+    Ok(())
+}
+
+/// Names the approvers whose risk is understated, because the report lists them together with the proposer.
+pub(crate) fn warn_of_uncounted_risks(
+    registry: &OpenRegistry,
+    proposal: ProposalId,
+    risks: &[RiskAnswer],
+    output: Output,
+) -> Result<(), Failure> {
+    if risks.is_empty() {
+        return Ok(());
+    }
+    let proposer = registry.ask::<ProposalShown>(&Query::Proposal(proposal))?.answer.proposer;
+    warn_of_rings(
+        registry,
+        |one, other| *one == proposer && risks.iter().any(|risk| risk.approver == *other),
+        output,
+    )
+}
+
+/// Names the rings of the report that the registry's figures don't show, as far as they matter.
+fn warn_of_rings(
+    registry: &OpenRegistry,
+    matters: impl Fn(&FederationId, &FederationId) -> bool,
+    output: Output,
+) -> Result<(), Failure> {
+    for (one, other) in registry.ask::<WholeCollusionReport>(&Query::Collusion)?.answer.behind_strangers {
+        if matters(&one, &other) || matters(&other, &one) {
+            output.complain(&format!(
+                "the report lists {one} and {other} as a ring: their deals also name strangers, and these \
+                 figures count only deals between two federations alone"
+            ));
         }
     }
     Ok(())
@@ -100,7 +138,9 @@ fn describe(report: &AsOf<WholeCollusionReport>) -> String {
 fn describe_partners(report: &ReciprocityReport) -> String {
     let ReciprocityReport { federation, window_days, partners } = report;
     if partners.is_empty() {
-        return format!("{federation} did nothing that concerned others in the last {window_days} days");
+        return format!(
+            "the registry counts no deal between {federation} and a partner in the last {window_days} days"
+        );
     }
     let header = [
         "PARTNER",

@@ -13,7 +13,10 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    registry::{collusion::describe_risk, operation::AskArguments},
+    registry::{
+        collusion::{describe_risk, warn_of_uncounted_risks},
+        operation::AskArguments,
+    },
     shared::{
         keys::key_names::KeyNames,
         output::Output,
@@ -193,6 +196,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
     output.result(&checked, || describe(&checked));
+    warn_of_uncounted_risks(&registry, proposal, &checked.risks, output)?;
     match checked.needs().status {
         ProposalStatus::Approved => Ok(()),
         status => Err(Failure::False(format!("the proposal is {status}"))),
