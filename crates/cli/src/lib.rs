@@ -37,7 +37,7 @@ use shared::{
     output::Output,
 };
 
-/// Keep one tamper-evident record together with others, and verify it offline for ever.
+/// Prove who published a file or photo, and when, and bring corrections and withdrawals to its readers.
 #[derive(Debug, Parser)]
 #[command(name = "jurat", version, max_term_width = 100)]
 struct Arguments {
@@ -197,6 +197,9 @@ pub fn main() -> ExitCode {
 fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), clap::Error> {
     let command = without_empty_variables(command());
     let mut typed = Typed::new(&command, std::env::args_os().collect());
+    if cfg!(windows) {
+        typed.words = shared::wildcards::expand(typed.command, typed.words);
+    }
     let defaults = Defaults::read_for(&typed)?;
 
     network::use_typed_proxy(&typed)?;
@@ -259,7 +262,8 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 #[must_use]
 pub fn command() -> clap::Command {
     let command = Arguments::command().version(jurat_server::version());
-    program::help::group(network::with_proxy_flag(confirmation::with_flag(command, ""), ""))
+    let command = network::with_proxy_flag(confirmation::with_flag(command, ""), "");
+    program::help::group(program::help::sort_flags(command))
 }
 
 #[cfg(test)]

@@ -20,4 +20,5 @@ pub(crate) mod registry;
 pub(crate) mod remains;
 pub(crate) mod signers;
 mod toml_values;
+pub(crate) mod wildcards;
 pub(crate) mod writers;

@@ -78,28 +78,32 @@ fn offered_by(command: &str) -> BTreeSet<String> {
         return BTreeSet::new();
     }
     let mut parts = Vec::new();
-    for line in help.stdout.lines().map(str::trim) {
+    for line in help.stdout.lines() {
+        // A wrapped description may begin with the name of a flag, too.
+        let (is_description, line) = (line.starts_with("       "), line.trim());
         let flags = line.split("  ").next().unwrap_or_default();
         if let Some(value) = line.strip_prefix("- ") {
             parts.push(value.split(':').next().unwrap_or_default().to_owned());
-        } else if flags.starts_with('-') {
+        } else if flags.starts_with('-') && !is_description {
             let value = if flags.contains('<') && !flags.contains("[<") { "=" } else { "" };
             let names = flags.split([' ', ',']).filter(|word| word.starts_with('-'));
             parts.extend(names.map(|name| format!("{}{value}", name.trim_end_matches("..."))));
         }
-        if let Some(values) = between(line, "[possible values: ", "]") {
-            parts.extend(values.split(", ").map(str::to_owned));
-        }
-        parts.extend(
-            between(line, "[env: ", "]").and_then(|set| set.split('=').next()).map(|name| format!("${name}")),
-        );
     }
+    // The help wraps these lists.
+    let text = help.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    parts.extend(
+        bracketed(&text, "[possible values: ").flat_map(|values| values.split(", ")).map(str::to_owned),
+    );
+    parts.extend(
+        bracketed(&text, "[env: ").filter_map(|set| set.split('=').next()).map(|name| format!("${name}")),
+    );
     let lines = parts.into_iter().map(|part| format!("{command}: {part}"));
     lines.chain([command.to_owned()]).collect()
 }
 
-fn between<'a>(line: &'a str, start: &str, end: &str) -> Option<&'a str> {
-    Some(line.split_once(start)?.1.split_once(end)?.0)
+fn bracketed<'a>(text: &'a str, start: &'a str) -> impl Iterator<Item = &'a str> {
+    text.split(start).skip(1).filter_map(|rest| rest.split(']').next())
 }
 
 /// Returns true if a command accepts a flag that its help doesn't show: an alias.

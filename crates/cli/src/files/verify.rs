@@ -50,11 +50,14 @@ const RECEIPT_FLAGS: [&str; 14] = [
     "registry",
 ];
 
-/// Check receipts offline: who attested what, when, in which log, and who stands behind it
+/// Check who signed files and when, and with --online whether that still stands
 #[derive(Debug, Default, Args)]
-#[command(after_help = "Example: jurat verify report.pdf --policy council.policy\n\
-    reads the receipt in report.pdf.jurat; exit code 1 if it does not hold, 3 if it can't be checked.\n\
-    After 'jurat use', it needs no flags, and accepts only the signers that you trust.\n\n\
+#[command(override_usage = "jurat verify [OPTIONS] [FILE]...")]
+#[command(after_help = "Example, after 'jurat use URL': jurat verify report.pdf --online\n\
+    reads the receipt in report.pdf.jurat, and asks the log what became of the file. It accepts only the\n\
+    signers that you trust. Exit code 1 if the receipt does not hold, 3 if it can't be checked.\n\n\
+    Example: jurat verify report.pdf --policy council.policy\n\
+    checks the receipt without settings and without a network.\n\n\
     Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
     checks all that 'jurat attest -r reports' attested, and that this key did.\n\n\
     Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
@@ -118,23 +121,24 @@ pub(crate) struct Arguments {
     /// The policy of the council, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch. With both,
-    /// the policy adds its outside witnesses
+    /// The council's history, as a node serves it at /api/v1/council: right for receipts of every epoch. A policy
+    /// beside it adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Also check for withdrawals, findings and thefts: reads the whole log at this URL or in this directory
+    /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
     registry: Option<OsString>,
-    /// Or ask this node for a few proofs, which tells it the file's digest; under rules 1 to 4 no file is trusted
+    /// Like --online, with this node; under rules 1 to 4 no file is trusted
     #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
     node: Option<String>,
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
-    /// Like --node, with the nodes that 'jurat use' remembers for the receipt's log
+    /// Ask the nodes that 'jurat use' remembers for corrections, withdrawals, findings and thefts; one of them
+    /// learns the file's digest
     #[arg(long, group = "asked")]
     online: bool,
     /// On a terminal, report every check of each receipt, as in a pipe

@@ -1,11 +1,23 @@
 //! The help of the program itself, which groups the commands by purpose.
 
+mod flags;
+
 use std::fmt::Write;
 
 use clap::Command;
 use jurat_member::Versions;
 use jurat_store::DataDir;
 use jurat_trust::RulesVersion;
+
+pub(crate) use flags::sort_flags;
+
+/// The commands with which most users begin.
+const USUAL_WAY: &str = "
+  jurat use https://log.example --key you.key     remember a log and your key, once
+  jurat attest --photo a.jpg --caption 'A pier'   sign and log a photo; again, to correct it
+  jurat verify a.jpg --online                     check it, and ask the log what became of it
+  jurat find --similar screenshot.png             find the signed photo from a copy
+";
 
 /// The purposes of the program, and the commands for each in their usual order.
 const GROUPS: &[(&str, &[&str])] = &[
@@ -25,7 +37,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "revoke",
         ],
     ),
-    ("Run a node", &["demo", "council", "init", "run", "status", "doctor", "backup"]),
+    ("Run a node", &["demo", "init", "council", "run", "status", "doctor", "backup"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
     ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),
     ("Write to one another", &["topic", "dm", "gate", "hashcash"]),
@@ -36,7 +48,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 pub(crate) fn group(command: Command) -> Command {
     let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
     let width = command.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
-    let mut list = String::new();
+    let mut list = format!("\n{header}The usual way:{header:#}{USUAL_WAY}");
     for (title, names) in GROUPS {
         let _ = write!(list, "\n{header}{title}:{header:#}\n");
         for name in *names {
