@@ -56,7 +56,7 @@ impl Member {
     /// Runs until all numbers were added.
     fn run(mut self, events: &Receiver<Event>) -> Self {
         for peer in self.links.keys().copied().collect::<Vec<_>>() {
-            self.step(Input::Connected(peer));
+            self.step(Input::ConnectedWithComplaints(peer));
         }
         while self.sum < NUMBERS * (NUMBERS + 1) / 2 {
             let patience = self.replica.next_deadline().saturating_sub(self.now().elapsed);

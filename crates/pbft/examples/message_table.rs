@@ -51,7 +51,10 @@ fn count(n: u8) -> Result<Count, Box<dyn Error>> {
     let mut mail: Vec<(ReplicaId, Input)> = Vec::new();
     for id in council.members() {
         mail.extend(
-            council.members().filter(|other| *other != id).map(|other| (id, Input::Connected(other))),
+            council
+                .members()
+                .filter(|other| *other != id)
+                .map(|other| (id, Input::ConnectedWithComplaints(other))),
         );
     }
     let mut count = Count { ordering: (0, 0), other: (0, 0) };

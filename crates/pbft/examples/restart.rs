@@ -50,8 +50,8 @@ impl Cluster {
         member.replica =
             Replica::recover(Config::default(), council, key(id.0), member.executed, journal).ok();
         for other in self.council.members().filter(|other| *other != id) {
-            self.step(id, Input::Connected(other));
-            self.step(other, Input::Connected(id));
+            self.step(id, Input::ConnectedWithComplaints(other));
+            self.step(other, Input::ConnectedWithComplaints(id));
         }
     }
 
