@@ -367,8 +367,9 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     let measuring = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["--commit"] => {
             // The quick form of `log` leaves out the growth of a tree.
-            let quick =
-                measure(&words("--quick attest bulletin clients consensus gossip photos publish trust"))?;
+            let quick = measure(&words(
+                "--quick attest bulletin clients consensus etcd folders gossip photos publish trust",
+            ))?;
             [quick, measure(&words("log"))?].concat()
         }
         ["--commit", "scale"] => measure(&words("scale"))?,
@@ -461,7 +462,7 @@ pub(crate) fn target_dir() -> PathBuf {
 }
 
 /// Returns the path of the `jurat` program next to this one.
-fn binary() -> PathBuf {
+pub(crate) fn binary() -> PathBuf {
     std::env::current_exe().unwrap_or_default().with_file_name("jurat")
 }
 

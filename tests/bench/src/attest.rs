@@ -1,7 +1,7 @@
 //! Throughput of attestations, and the latency of their receipts.
 //!
 //! Four node processes and one client process share this machine. The limit for comparison is the rate of
-//! signature checks on all cores, divided by four, because every member checks every entry.
+//! batched signature checks on all cores, divided by four, because every member checks every entry.
 
 mod bare;
 pub mod distance;
@@ -46,7 +46,7 @@ fn beside_the_limits(report: &mut Report) -> Result<(), String> {
     let addresses = council.addresses();
 
     let light = runtime.block_on(one_after_the_other(&addresses[1], &envelopes.make(200)))?;
-    // The speed of a shared machine drifts within seconds, so the loads and the limit take turns.
+    // The speed of a shared machine drifts within seconds, so the loads take turns.
     let (mut batches, mut singles, mut checks) = (Turns::default(), Turns::default(), 0.0);
     let turns = if report.is_quick() { 1 } else { TURNS };
     council.wait_until_stored(addresses.len())?;
@@ -66,16 +66,7 @@ fn beside_the_limits(report: &mut Report) -> Result<(), String> {
     let half = at_half.add(&council, addresses.len(), || runtime.block_on(load))?;
 
     let checks = report.figure("signature checks, one by one, all cores", checks, "/s");
-    let limit = report.figure("the limit: a fourth of that", checks / 4.0, "/s");
     report.figure("fdatasync of 4 KiB, one at a time", disk, "/s");
-    report.ratio(
-        format!("attestations, {LINES} a request, to the receipt"),
-        batches.rate(),
-        "/s",
-        "the limit",
-        limit,
-    );
-    report.ratio("attestations, one a request, to the receipt", singles.rate(), "/s", "the limit", limit);
     report.figure("one a request: idle time of the cores", singles.idle_percent(), "%");
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
@@ -84,40 +75,24 @@ fn beside_the_limits(report: &mut Report) -> Result<(), String> {
             Connection::open(&addresses[0]).await?.post(PATH, "application/json", sample.as_bytes()).await
         })?
         .1;
-    for (lines, connections, size) in [(LINES, 16, 512), (1, CLIENTS, 64)] {
-        let checks = limits::batched_checks_per_second(size) / 4.0;
-        report.ratio(
-            format!("a fourth of the signature checks in batches of {size}"),
-            checks,
-            "/s",
-            "the limit",
-            limit,
-        );
+    for (each, lines, connections, size, load) in
+        [("100", LINES, 16, 512, &batches), ("one", 1, CLIENTS, 64, &singles)]
+    {
+        let limit = limits::batched_checks_per_second(size) / 4.0;
+        report.figure(format!("a fourth of the signature checks in batches of {size}"), limit, "/s");
         let http = runtime.block_on(bare::rate(connections, lines, &sample, &answer))?;
-        report.ratio(
-            format!("{lines} a request: a server that only answers"),
-            http,
-            "/s",
-            "the limit",
-            limit,
-        );
-        let both = 1.0 / (1.0 / checks + 1.0 / http);
-        report.ratio(
-            format!("{lines} a request: those checks and that server together"),
-            both,
-            "/s",
-            "the limit",
-            limit,
-        );
+        for (what, rate) in [
+            (format!("attestations, {each} a request, to the receipt"), load.rate()),
+            (format!("{lines} a request: a server that only answers"), http),
+            (
+                format!("{lines} a request: those checks and that server together"),
+                1.0 / (1.0 / limit + 1.0 / http),
+            ),
+        ] {
+            report.ratio(what, rate, "/s", "those checks", limit);
+        }
     }
-    let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
-    report.ratio(
-        "processor time of the nodes for one of these",
-        singles.cpu_micros(),
-        "µs",
-        "four single signature checks",
-        four_checks,
-    );
+    report.figure("processor time of the nodes for one of these", singles.cpu_micros(), "µs");
     let needed = report.figure("three message delays and two syncs", 1e3 * (3.0 * delay + 2.0 / disk), "ms");
     let light_median = light.percentile(50.0);
     report.ratio(

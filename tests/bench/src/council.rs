@@ -203,8 +203,7 @@ impl Council {
 
     /// Returns a metric of a member, or `None` if the member doesn't answer.
     pub fn metric(&self, member: usize, name: &str) -> Option<f64> {
-        let (_, metrics) = http::get(self.members[member].address(), "/metrics").ok()?;
-        metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+        http::metric(self.members[member].address(), name)
     }
 
     pub fn path(&self) -> &Path {
@@ -218,7 +217,7 @@ impl Council {
 
     /// Seconds of processor time that all nodes used together.
     pub fn cpu_seconds(&self) -> f64 {
-        self.nodes.iter().map(|node| cpu_seconds(node.id(), 11)).sum()
+        self.nodes.iter().map(cpu_seconds_of).sum()
     }
 
     pub fn status(&self, member: usize) -> Result<serde_json::Value, String> {
@@ -319,6 +318,11 @@ fn cpu_seconds(pid: u32, field: usize) -> f64 {
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
     let ticks = |i: usize| fields.get(i).and_then(|field| field.parse::<f64>().ok()).unwrap_or(0.0);
     (ticks(field) + ticks(field + 1)) / 100.0
+}
+
+/// Returns the processor time of a running process, in seconds.
+pub fn cpu_seconds_of(process: &Child) -> f64 {
+    cpu_seconds(process.id(), 11)
 }
 
 /// Returns the processor time of all commands that have ended, in seconds.

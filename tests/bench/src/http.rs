@@ -95,3 +95,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Ok((status, body))
     }
 }
+
+/// Returns the first of a server's metrics that has this name, or `None` if the server doesn't answer.
+pub fn metric(address: &str, name: &str) -> Option<f64> {
+    let (_, metrics) = get(address, "/metrics").ok()?;
+    let line = metrics.lines().find(|line| line.split([' ', '{']).next() == Some(name))?;
+    line.rsplit(' ').next()?.parse().ok()
+}

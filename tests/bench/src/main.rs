@@ -9,6 +9,7 @@ mod bulletin;
 mod clients;
 mod compare;
 mod council;
+mod etcd;
 mod folders;
 mod gossip;
 mod http;
@@ -28,7 +29,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 11] = [
+const BENCHES: [Bench; 12] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -45,6 +46,7 @@ const BENCHES: [Bench; 11] = [
         "processor time, rates and latency beside the last release, or the build that JURAT_OTHER_BIN names",
         compare::run,
     ),
+    ("etcd", "writes from the request to the answer, beside an etcd cluster", etcd::run),
     ("folders", "`verify -r --online` and `pack` at a distant node, beside their round trips", folders::run),
     (
         "gossip",

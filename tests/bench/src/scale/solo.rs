@@ -63,6 +63,9 @@ pub fn run(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(),
             }
             node.follow()?;
             copy(report, &node, size, "follower")?;
+            let received = node.metric(1, "jurat_mirror_bytes_total").ok_or("no metrics")? / 1e6;
+            let bundles = bytes_in(&node.members[0].dir().join("data/log/tile/entries")) / 1e6;
+            report.ratio(name("downloaded by the follower"), received, "MB", "the entries", bundles);
             node.remove(1)?;
         }
     }
