@@ -56,3 +56,8 @@ jobs:
           # Branches read the caches of main, and would only crowd them out.
           save-if: ${{ github.ref == 'refs/heads/main' }}
       - run: cargo xtask ${{ matrix.task }}
+
+  systems:
+    uses: ./.github/workflows/systems.yml
+    with:
+      profile: dev

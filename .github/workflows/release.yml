@@ -27,20 +27,28 @@ jobs:
       - run: cargo xtask package
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.runner }}
+          name: program-${{ matrix.runner }}
           path: |
             target/package/*.deb
             target/package/*.tar.gz
           if-no-files-found: error
 
+  systems:
+    uses: ./.github/workflows/systems.yml
+    with:
+      profile: dist
+
   draft:
-    needs: package
+    needs: [package, systems]
+    # A failure on another system leaves out only its program.
+    if: ${{ !cancelled() && needs.package.result == 'success' }}
     runs-on: ubuntu-latest
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
         with:
+          pattern: program-*
           merge-multiple: true
       - run: sha256sum jurat* >SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --repo "$GITHUB_REPOSITORY" jurat* SHA256SUMS

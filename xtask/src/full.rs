@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use crate::{
     command::CommandLine,
     fuzzing::{SHORT_FUZZING, fuzz_runs},
-    platforms::platforms,
+    platforms::{platforms, windows},
     releases::compare_items,
     steps::Step,
     tasks::{
@@ -22,7 +22,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 14] = [
+const PARTS: [(&str, Part); 15] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -32,6 +32,7 @@ const PARTS: [(&str, Part); 14] = [
     ("release", release),
     ("platforms", || platforms(&[])),
     ("browsers", || Ok(browsers())),
+    ("windows", || Ok(windows())),
     ("fuzz", fuzz),
     ("stories", || Ok(fresh_stories())),
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),

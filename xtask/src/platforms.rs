@@ -6,8 +6,8 @@ use crate::{
     command::CommandLine,
     root,
     steps::Step,
-    tasks::{install, none, step, target_dir},
-    tools::{ARM_GCC, QEMU, host},
+    tasks::{binary, build_program, install, none, step, target_dir},
+    tools::{ARM_GCC, MINGW, QEMU, WINE, host},
 };
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
@@ -53,6 +53,20 @@ pub(crate) fn platforms(arguments: &[String]) -> Result<Vec<Step>, String> {
     let program = format!("platforms/{}/debug/jurat", LINUX_ON_ARM.target);
     steps.push(emulated("ARM", "qemu-aarch64 -cpu cortex-a72 -L /usr/aarch64-linux-gnu", &program));
     Ok(steps)
+}
+
+/// Returns the steps that build the program for Windows, and run it under Wine against a Linux council.
+pub(crate) fn windows() -> Vec<Step> {
+    let folder = target_dir().join("platforms").display().to_string();
+    let programs =
+        [binary().display().to_string(), format!("{folder}/x86_64-pc-windows-gnu/debug/jurat.exe")];
+    let mut steps = install(&[MINGW, WINE]);
+    steps.extend([
+        build_program(),
+        Step::new("build for Windows", CommandLine::new("tests/windows/build.sh").args(&[folder])),
+        Step::new("commands under Wine", CommandLine::new("tests/windows/wine.sh").args(&programs)),
+    ]);
+    steps
 }
 
 impl Platform {

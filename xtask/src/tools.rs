@@ -86,6 +86,20 @@ pub(crate) const ARM_GCC: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross",
 };
 
+/// Compiles C and links for Windows.
+pub(crate) const MINGW: Tool = Tool {
+    name: "MinGW",
+    probe: "x86_64-w64-mingw32-gcc --version",
+    install: "apt-get install --yes --no-install-recommends gcc-mingw-w64-x86-64-win32",
+};
+
+/// Runs programs for Windows.
+pub(crate) const WINE: Tool = Tool {
+    name: "wine",
+    probe: "wine --version",
+    install: "apt-get install --yes --no-install-recommends wine wine64",
+};
+
 /// Runs programs for other processors.
 pub(crate) const QEMU: Tool = Tool {
     name: "qemu-user",
