@@ -52,7 +52,6 @@ jobs:
           workspaces: |
             .
             tests/bench
-            tests/fuzz
           # Branches read the caches of main, and would only crowd them out.
           save-if: ${{ github.ref == 'refs/heads/main' }}
       - run: cargo xtask ${{ matrix.task }}

@@ -7,10 +7,10 @@ use crate::{
     selection::{self, Package, SAME_FEATURES, Touched},
     steps::Step,
     tasks::{
-        build_program, build_tests, chaos, install, integration, none, package, packages, peers, step,
+        build_program, build_tests, chaos, install, integration, none, package, packages_beside, peers, step,
         tests_of, tests_with_peers, with_binary,
     },
-    tools::{CARGO_FUZZ, CXX, cargo_deny},
+    tools::{CXX, cargo_deny},
 };
 
 /// The parts of `ci`, which a hosted workflow runs on separate machines.
@@ -20,7 +20,6 @@ pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     Ok(vec![
         step("format", "cargo fmt --all --check"),
-        step("format of fuzz targets", "cargo fmt --check --manifest-path tests/fuzz/Cargo.toml"),
         step("format of benchmarks", "cargo fmt --check --manifest-path tests/bench/Cargo.toml"),
         step("format of ordering", "cargo fmt --check --manifest-path tests/bench/ordering/Cargo.toml"),
         step("tidy", "cargo xtask tidy"),
@@ -87,7 +86,6 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
     }
     let is_wanted = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
 
-    // The builds in the background have target directories of their own, and fill the time in which the suites wait.
     let mut steps = Vec::new();
     if is_wanted("crates") {
         let (install, deny) = cargo_deny();
@@ -95,12 +93,14 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
         // Advisories change independently of the project, and checking them needs the network. So `cargo deny
         // check advisories` is left to people and nightly jobs.
         steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
+        // With a target directory of their own, these lints can fill the time in which the suites wait.
         let benchmarks = "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings";
         steps.push(step("benchmarks", benchmarks).in_background());
     }
+    let mut builds = Vec::new();
     if is_wanted("fuzz") {
-        steps.extend(install(&[CXX, CARGO_FUZZ]));
-        steps.push(BRIEF_FUZZING.build()?.in_background());
+        steps.extend(install(&[CXX]));
+        builds.push(BRIEF_FUZZING.build()?);
     }
     if is_wanted("suites") {
         steps.extend(peers());
@@ -108,8 +108,10 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
         steps.extend(chaos(&["--smoke".into()])?);
     }
     if is_wanted("packages") {
-        steps.extend(packages(&[])?);
+        steps.extend(packages_beside(builds));
         steps.extend(package(&["--debug".into()])?);
+    } else {
+        steps.extend(builds);
     }
     if is_wanted("fuzz") {
         steps.extend(fuzz_runs(None, &BRIEF_FUZZING)?);

@@ -5,8 +5,9 @@ use std::fs;
 use crate::{
     command::CommandLine,
     root,
+    selection::SAME_FEATURES,
     steps::Step,
-    tasks::install,
+    tasks::{install, target_dir},
     tools::{CARGO_FUZZ, CXX, host},
 };
 
@@ -14,30 +15,55 @@ use crate::{
 pub(crate) struct Fuzzing {
     /// Time for each target.
     seconds: u32,
-    /// Level of optimisation.
-    level: &'static str,
+    build: Build,
     /// Seed of the mutations. With 0, the fuzzer draws one.
     seed: u32,
     /// Seconds after which one input counts as a hang.
     timeout: u32,
 }
 
+/// The code that guides the fuzzer.
+#[derive(Clone, Copy)]
+enum Build {
+    /// Only this project's crates, unoptimised. The dependencies are those that the tests have built.
+    OwnCrates,
+    /// All crates, which cargo-fuzz compiles at this level of optimisation.
+    Whole(&'static str),
+}
+
 /// The run for each change, which is much shorter than even an unoptimised build.
-pub(crate) const BRIEF_FUZZING: Fuzzing = Fuzzing { seconds: 2, level: "0", seed: 1, timeout: 60 };
+pub(crate) const BRIEF_FUZZING: Fuzzing =
+    Fuzzing { seconds: 2, build: Build::OwnCrates, seed: 1, timeout: 60 };
 /// In so short a time, full optimisation would cost more than it gains.
-pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1", seed: 0, timeout: 10 };
-const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3", seed: 0, timeout: 10 };
+pub(crate) const SHORT_FUZZING: Fuzzing =
+    Fuzzing { seconds: 4, build: Build::Whole("1"), seed: 0, timeout: 10 };
+const FUZZING: Fuzzing = Fuzzing { seconds: 60, build: Build::Whole("3"), seed: 0, timeout: 10 };
 
 impl Fuzzing {
     /// Returns the step that builds the fuzzer.
     pub(crate) fn build(&self) -> Result<Step, String> {
-        // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
-        let line = CommandLine::new(&format!(
-            "cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
-             --target-dir tests/fuzz/target --target {}",
-            host()?
-        ));
-        Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
+        let line = match self.build {
+            Build::OwnCrates => CommandLine::new(&format!(
+                "cargo build {SAME_FEATURES} --package jurat-tests --features jurat-tests/fuzzer --bin fuzz"
+            ))
+            .env("RUSTC_WORKSPACE_WRAPPER", root().join("tests/fuzz/instrument.sh").display().to_string()),
+            // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
+            Build::Whole(level) => CommandLine::new(&format!(
+                "cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
+                 --target-dir tests/fuzz/target --target {}",
+                host()?
+            ))
+            .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", level),
+        };
+        Ok(Step::new("fuzz build", line))
+    }
+
+    /// Returns the path of the built fuzzer.
+    fn program(&self) -> Result<String, String> {
+        Ok(match self.build {
+            Build::OwnCrates => target_dir().join("debug/fuzz").display().to_string(),
+            Build::Whole(_) => format!("tests/fuzz/target/{}/release/fuzz", host()?),
+        })
     }
 }
 
@@ -67,7 +93,7 @@ pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<S
         }
     }
     // `cargo fuzz run` would spend seconds on finding that the build is fresh.
-    let program = format!("tests/fuzz/target/{}/release/fuzz", host()?);
+    let program = fuzzing.program()?;
     let (mut steps, Fuzzing { seconds, seed, timeout, .. }) = (Vec::new(), fuzzing);
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");

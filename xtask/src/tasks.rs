@@ -104,7 +104,7 @@ pub(crate) const TASKS: &[Task] = &[
         name: "packages",
         arguments: "",
         about: "the packages in JavaScript and Python against `jurat verify`, and the pages in a real browser",
-        run: Run::Steps(packages),
+        run: Run::Steps(|arguments| none(arguments).map(|()| packages_beside(Vec::new()))),
     },
     Task {
         name: "package",
@@ -251,9 +251,8 @@ pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
 }
 
 /// Takes the verdicts of `jurat verify` on thousands of altered receipts. The other implementations have to
-/// agree with them.
-pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments)?;
+/// agree with them. The `builds` run beside the browser, when no other step needs cargo's target directory.
+pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
     let python = "target/interop/bin/python";
     let cases = target_dir().join("altered.json").display().to_string();
     let with_cases =
@@ -272,7 +271,7 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         step("Python types", &format!("{python} -m mypy")),
         step("altered receipts", &alter),
     ];
-    steps.extend(computing.map(Step::in_background));
+    steps.extend(computing.into_iter().chain(builds).map(Step::in_background));
     steps.extend([
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
@@ -281,7 +280,7 @@ pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
         with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
     ]);
-    Ok(steps)
+    steps
 }
 
 /// Returns the steps that build the program, and install what the packages in other languages run on.

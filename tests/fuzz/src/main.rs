@@ -3,6 +3,7 @@
 //! All targets share one program, because linking one for each takes minutes.
 
 #![no_main]
+#![expect(clippy::expect_used, reason = "a panic tells a developer enough")]
 
 use std::{env, sync::LazyLock};
 
