@@ -29,6 +29,8 @@ pub(super) async fn vote(user: &User, council: &Founded) -> Result<String, Failu
 
 pub(super) async fn post_bulletin(user: &User, council: &Founded) -> Result<String, Failure> {
     let (from, to, text) = (&council.members[3], &council.members[0], "The launch was at Cape Canaveral");
+    let price = ["topic", "price", "corrections", "--node", &from.http];
+    user.expect(&price, |price| price["least_effort"] == PRICE).await?;
     let posted = user.run(&["topic", "post", "corrections", "--text", text, "--node", &from.http]).await?;
     let is_paid = |bulletin: &Value| has_text(bulletin, text) && bulletin["effort"].as_u64() >= Some(PRICE);
     user.expect(&["topic", "query", "corrections", "--node", &to.http], is_paid).await?;
