@@ -28,23 +28,25 @@ use printing::Printer;
 /// The default predicate type: the attestor vouches for these files.
 pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
 
-/// Attest files: sign, have them ordered and logged, write the receipts
+/// Sign and log files or photos, or correct their captions, and write the receipts
 ///
 /// What is attested is public for ever, in clear: the names of the files, their SHA-256 digests, the
 /// predicate, and the attestor's name and key. --no-names leaves the file names out. The content of the files
 /// is not sent. With --private, the log shows only the attestor and the time.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
-    writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
-    gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with a history or policy, and keeps the\n\
-    cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
-    is killed, is interrupted twice or loses its terminal leaves temporary files, .jurat-*, which can be\n\
-    deleted.\n\n\
-    Example, after 'jurat use URL --key ana.key': jurat attest --manifest photos\n\
-    attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
+#[command(after_help = "Example, after 'jurat use URL --key ana.key': jurat attest report.pdf\n\
+    writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or\n\
+    log gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with a history or policy,\n\
+    and keeps the cosignatures that were added to it. After an interruption, run the command again. Only\n\
+    a command that is killed, is interrupted twice or loses its terminal leaves temporary files,\n\
+    .jurat-*, which can be deleted.\n\n\
+    Example: jurat attest --manifest photos\n\
+    attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs\n\
+    both.\n\n\
     Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
     logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
-    PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names out.")]
+    PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names\n\
+    out.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories

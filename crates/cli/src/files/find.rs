@@ -38,10 +38,11 @@ use crate::{
     keeps a proof of what the log has about the file, or that it has nothing, for\n\
     'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
-    reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.\n\n\
+    reads a published log or a copy, and needs no node. Each entry shown is checked against the\n\
+    checkpoint.\n\n\
     Example: jurat find --similar screenshot.png --files-from https://images.example\n\
-    lists the signed photos and the disputed pictures that a copy resembles. The copy and its hash stay on this\n\
-    machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
+    lists the signed photos and the disputed pictures that a copy resembles. The copy and its hash stay\n\
+    on this machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
     Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
     shows everything that this key signs, under any name. A search for a key reads the whole log.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]

@@ -26,11 +26,12 @@ use crate::{
 /// Put files and all that the log says about them into one ZIP, for a court or an archive
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
-    writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others, the\n\
-    records of their keys, the council's history, the page and a summary to print.\n\
-    'jurat verify --pack evidence.zip' checks it offline.\n\n\
-    The files' manifests are packed too, even private ones. A file that has changed, or that nobody attested, is refused.\n\
-    The node learns the digest of every file, so pack private ones with a node that you trust.")]
+    writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\
+    the records of their keys, the council's history, the page and a summary to print. 'jurat verify\n\
+    --pack evidence.zip' checks it offline.\n\n\
+    The files' manifests are packed too, even private ones. A file that has changed, or that nobody\n\
+    attested, is refused. The node learns the digest of every file, so pack private ones with a node\n\
+    that you trust.")]
 pub(crate) struct Arguments {
     /// The files or folders
     #[arg(value_name = "FILE", required = true)]

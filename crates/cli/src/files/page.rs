@@ -41,14 +41,15 @@ use crate::{
 /// Write verify.html: a page that checks receipts in any browser, offline
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
-    writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and sends no \
-    request unasked. Without --policy its readers bring a policy of their own.\n\n\
+    writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and\n\
+    sends no request unasked. Without --policy its readers bring a policy of their own.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
     shows green for this key alone. A page shows any key that it doesn't know in amber.\n\n\
-    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo. Add --lookup, so that \
-    it shows withdrawals and findings, and repeat it for other members, so that links work while one is down.")]
+    On your site, a link to verify.html?file=photo.jpg opens the verdict on that photo. Add --lookup, so\n\
+    that it shows withdrawals and findings, and repeat it for other members, so that links work while\n\
+    one is down.")]
 pub(crate) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]

@@ -21,9 +21,9 @@ use crate::{
     mut_arg("sequence", |sequence| sequence.hide(true).conflicts_with("keys")),
     after_help = "Example: jurat revoke --key ana.key --sign-only ana.revocation --node http://127.0.0.1:8100\n\
     Keep the file apart from the key. Anyone who has it can run 'jurat operation submit ana.revocation'.\n\
-    The key need not belong to a federation. Its receipts stay valid, and the log accepts nothing new from it.\n\
-    Without --stolen-since, readers are warned of all that it signed. If you merely stop using a key, ask an admin\n\
-    for 'jurat federation retire-key' instead."
+    The key need not belong to a federation. Its receipts stay valid, and the log accepts nothing new\n\
+    from it. Without --stolen-since, readers are warned of all that it signed. If you merely stop using\n\
+    a key, ask an admin for 'jurat federation retire-key' instead."
 )]
 pub(crate) struct Arguments {
     /// Tell readers that somebody else has had the key since this time, such as 2026-11-20T08:00:00Z

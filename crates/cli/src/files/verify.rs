@@ -63,10 +63,13 @@ const RECEIPT_FLAGS: [&str; 14] = [
     Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
     checks a proof from 'jurat find --prove'; exit code 1 if the file was attested.\n\n\
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
-    checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes the receipt.\n\n\
-    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json --node http://127.0.0.1:8100\n\
+    checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes\n\
+    the receipt.\n\n\
+    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json \\\n    \
+    --node http://127.0.0.1:8100\n\
     exit code 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
-    A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
+    A council.json verifies from its genesis on: compare the network's id with the one that you know, or\n\
+    give --network.")]
 #[command(group = crate::shared::signers::required(), group = clap::ArgGroup::new("asked").multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {

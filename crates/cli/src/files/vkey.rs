@@ -14,8 +14,8 @@ use crate::{
 /// Convert another program's public key to a vkey, which names it everywhere in Jurat
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat vkey ~/.ssh/id_ed25519.pub --name lab.example/ana\n\
-    Takes Ed25519 keys in PEM, OpenSSH, minisign, hex, base64 or bare bytes, and Jurat's own key files, of\n\
-    which only the public half is shown.")]
+    Takes Ed25519 keys in PEM, OpenSSH, minisign, hex, base64 or bare bytes, and Jurat's own key files,\n\
+    of which only the public half is shown.")]
 pub(crate) struct Arguments {
     /// The public key, or a file with it
     #[arg(value_name = "KEY|FILE")]

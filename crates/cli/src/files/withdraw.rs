@@ -25,12 +25,13 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
-    withdraws all your plain statements about the photo, whatever their captions. Findings and the manifests of\n\
-    folders stay; but if you have no plain statement, the photo's only receipt is withdrawn, whatever it says.\n\
-    A photo is withdrawn in all its sizes, with your earlier statements about each. Look-alikes are only named.\n\
-    If a colleague's statement keeps the file trusted, the command names it. To correct a caption, only attest again.\n\
-    To withdraw one statement, name its receipt, such as photo.jpg.jurat.\n\
-    Statements stay in the log. 'jurat find' and 'jurat verify --node' show that they were withdrawn."
+    withdraws all your plain statements about the photo, whatever their captions. Findings and the\n\
+    manifests of folders stay; but if you have no plain statement, the photo's only receipt is\n\
+    withdrawn, whatever it says. A photo is withdrawn in all its sizes, with your earlier statements\n\
+    about each. Look-alikes are only named. If a colleague's statement keeps the file trusted, the\n\
+    command names it. To correct a caption, only attest again. To withdraw one statement, name its\n\
+    receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
+    show that they were withdrawn."
 )]
 pub(crate) struct Arguments {
     /// The file, its digest as sha256:HEX, or the receipt of one statement

@@ -89,8 +89,8 @@ pub(crate) struct MakeArguments {
 /// Submit evidence against a council member, which quarantines its federation
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat evidence submit epoch-0-view-0-sequence-7-prepare.evidence --as fed:lab --key admin.key \\\n    \
-    --node http://127.0.0.1:8100\n\
+    after_help = "Example: jurat evidence submit epoch-0-view-0-sequence-7-prepare.evidence --as fed:lab \\\n    \
+    --key admin.key --node http://127.0.0.1:8100\n\
     Every member checks it when it is its turn. An approved proposal of --reinstate ends the quarantine."
 )]
 pub(crate) struct SubmitArguments {

@@ -62,10 +62,10 @@ const MADE_FROM: &str = "It was made from ";
 /// Back up a node while it runs
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat backup council/node-1 node-1.backup\n\
-    Copies the key, the settings, the council's history, the witness's records and the withheld list, and the\n\
-    entries and dates of a solo log. It finds the files where the node has them, and checks the copy before naming\n\
-    it. 'jurat doctor' checks it again later. To restore the node, copy the backup into its place and run\n\
-    'jurat council rejoin'.")]
+    Copies the key, the settings, the council's history, the witness's records and the withheld list,\n\
+    and the entries and dates of a solo log. It finds the files where the node has them, and checks the\n\
+    copy before naming it. 'jurat doctor' checks it again later. To restore the node, copy the backup\n\
+    into its place and run 'jurat council rejoin'.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,

@@ -17,7 +17,7 @@ use crate::{
     shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
-/// Check a node's configuration, clock, disk, ports, members and evidence, and say what to do
+/// Check a node's configuration, clock, disk, ports, members and evidence, with advice
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat doctor council/node-1\n\
     Reads, connects and listens for a moment; changes nothing. Works while the node runs and while it\n\

@@ -35,8 +35,9 @@ use crate::{
     Several organisations found a council with 'jurat council prepare', 'found' and 'accept'. A solo log\n\
     grows into one with 'jurat council join'.\n\n\
     Example: jurat init reader --name lib --follow http://127.0.0.1:8100 --council http://127.0.0.1:8100\n\
-    makes a follower: it mirrors the log, serves it to readers as a member does, cosigns what it verified,\n\
-    and passes submissions on. Give the network's id with --network, or compare the one that is printed.")]
+    makes a follower: it mirrors the log, serves it to readers as a member does, cosigns what it\n\
+    verified, and passes submissions on. Give the network's id with --network, or compare the one that\n\
+    is printed.")]
 #[command(mut_arg("passphrase_file", |arg| {
     arg.help("Seal the new keys with the first line of this file; or set JURAT_PASSPHRASE")
 }))]

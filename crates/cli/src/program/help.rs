@@ -73,6 +73,21 @@ mod tests {
     use super::GROUPS;
 
     #[test]
+    fn no_line_of_any_help_is_over_100_characters() {
+        let mut program = crate::command();
+        program.build();
+        let (mut waiting, mut long) = (vec![program], Vec::new());
+        while let Some(mut command) = waiting.pop() {
+            // clap would wrap the examples too, but in the middle of a command.
+            let notes = command.get_after_help().cloned().unwrap_or_default();
+            let help = format!("{}\n{notes}", command.render_long_help());
+            long.extend(help.lines().filter(|line| line.chars().count() > 100).map(str::to_owned));
+            waiting.extend(command.get_subcommands().cloned());
+        }
+        assert_eq!(long, [""; 0]);
+    }
+
+    #[test]
     fn each_command_is_in_one_group() {
         let listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
         let known = crate::command();

@@ -20,7 +20,7 @@ use crate::{
 /// Maximum number of pages that are read of one list.
 const MAX_PAGES: usize = 1000;
 
-/// Show what waits for your federation: proposals to decide or to witness, and its own that wait for others
+/// Show proposals that wait for your federation, and its own that wait for others
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pending --as fed:press --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {

@@ -24,7 +24,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log export log-2026 --log http://127.0.0.1:8100 --policy council.policy\n\
-    With --checkpoint FILE, the log as it was then: a signed checkpoint, or any receipt, restores its size."
+    With --checkpoint FILE, the log as it was then: a signed checkpoint, or any receipt, restores its\n\
+    size."
 )]
 #[command(group = crate::shared::signers::required())]
 pub(crate) struct Arguments {

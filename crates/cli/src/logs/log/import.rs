@@ -32,11 +32,11 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log import --log log-2026 --council old.json --node http://127.0.0.1:8100\n\
-    Attestations keep their attestors' signatures; their index and time are those of the new log. What is\n\
-    there already stays where it is, so a run that was cut short is just run again.\n\n\
-    Revocations, federations and erasures don't move. The command stops before it logs anything if a statement\n\
-    would look better without them, such as one by a stolen key. Name the newest copy of the old log, since an\n\
-    older one may lack a revocation."
+    Attestations keep their attestors' signatures; their index and time are those of the new log. What\n\
+    is there already stays where it is, so a run that was cut short is just run again.\n\n\
+    Revocations, federations and erasures don't move. The command stops before it logs anything if a\n\
+    statement would look better without them, such as one by a stolen key. Name the newest copy of the\n\
+    old log, since an older one may lack a revocation."
 )]
 #[command(group = crate::shared::signers::required())]
 pub(crate) struct Arguments {

@@ -20,7 +20,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log prove 5 --log mirror/log --policy council.policy -o report.pdf.jurat\n\
-    The receipt is one that 'jurat verify' checks. The node that took the attestation need not exist any more."
+    The receipt is one that 'jurat verify' checks. The node that took the attestation need not exist any\n\
+    more."
 )]
 pub(crate) struct Arguments {
     /// The entry's index, from 0

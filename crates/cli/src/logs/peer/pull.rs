@@ -26,8 +26,8 @@ const MAX_STATE_BYTES: usize = 8192;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat peer pull http://lab.example:9000 --to http://127.0.0.1:8100 --state lab.json\n\
-    With a state, what was taken before is not asked for again, and a log that was rewritten since is noticed.\n\
-    docs/simple-peers.md says what a simple peer is; any node is one."
+    With a state, what was taken before is not asked for again, and a log that was rewritten since is\n\
+    noticed. docs/simple-peers.md says what a simple peer is; any node is one."
 )]
 pub(crate) struct Arguments {
     /// The simple peer

@@ -39,8 +39,8 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
     --witness http://witness.example --policy with-witnesses.policy\n\
     Adds the witnesses' lines to the receipts. A policy that asks for such lines, of type 0x04 or of the\n\
     quantum-resistant 0x06, is one that the council alone can't satisfy.\n\
-    Members date only their latest checkpoint. If the policy needs their lines of type 0x06 on an older one, a second\n\
-    receipt beside the first proves the entry under a dated checkpoint. Keep both.")]
+    Members date only their latest checkpoint. If the policy needs their lines of type 0x06 on an older\n\
+    one, a second receipt beside the first proves the entry under a dated checkpoint. Keep both.")]
 pub(crate) struct Arguments {
     /// The receipts, all of one log
     #[arg(required = true, value_name = "RECEIPT")]

@@ -14,9 +14,9 @@ use crate::{
 /// Answer somebody who wrote to your node from outside
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
-    All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat dm fetch`;\n\
-    nobody learns whether that happened, except the member from which a file of more than 55 KiB is fetched.\n\
-    Without --text and --file the answer is read from standard input.")]
+    All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat\n\
+    dm fetch`; nobody learns whether that happened, except the member from which a file of more than 55\n\
+    KiB is fetched. Without --text and --file the answer is read from standard input.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,

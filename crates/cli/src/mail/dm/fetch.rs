@@ -29,11 +29,11 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
-    Any member of the network has the answers, for a week, also when the node that wrote them is down. The command\n\
-    asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there.\n\
-    Only with --save is a file of more than 55 KiB fetched, which that node can see.\n\
-    A guest also reports each message as delivered or lost. A report stays for a week, and returns only while the\n\
-    guest is online, so fetch weekly."
+    Any member of the network has the answers, for a week, also when the node that wrote them is down.\n\
+    The command asks for all answers to anybody and opens yours here, so no node learns which are yours.\n\
+    They stay there. Only with --save is a file of more than 55 KiB fetched, which that node can see. A\n\
+    guest also reports each message as delivered or lost. A report stays for a week, and returns only\n\
+    while the guest is online, so fetch weekly."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something

@@ -28,11 +28,11 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm inbox council/node-2\n\
     jurat dm inbox council/node-2 --follow --exec ./on-message\n\
-    A message counts as read once it was written out: on a full disk or a closed pipe, the rest stays unread.\n\
-    --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To erase some,\n\
-    use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`.\n\
-    --exec gives a message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM,\n\
-    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
+    A message counts as read once it was written out: on a full disk or a closed pipe, the rest stays\n\
+    unread. --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To\n\
+    erase some, use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`. --exec gives a\n\
+    message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
+    JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
     follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running

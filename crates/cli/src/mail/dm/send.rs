@@ -15,8 +15,9 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
     jurat dm send council/node-1 --to node-2 --file map.png\n\
-    If the other node is down, the members keep the message for 30 days; `jurat dm sent` shows what became of it.\n\
-    Without --text and --file the message is read from standard input. It has at most 100 MiB by default.")]
+    If the other node is down, the members keep the message for 30 days; `jurat dm sent` shows what\n\
+    became of it. Without --text and --file the message is read from standard input. It has at most 100\n\
+    MiB by default.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,

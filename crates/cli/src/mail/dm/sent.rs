@@ -19,8 +19,9 @@ use crate::{
 /// Show the state of the messages you sent
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm sent council/node-1\n\
-    A message is delivered once the recipient's node has opened and stored it. Otherwise it is lost, with a reason, or\n\
-    expires unconfirmed after 30 days. You see that it was read only if the recipient's node tells (mail.read_receipts).")]
+    A message is delivered once the recipient's node has opened and stored it. Otherwise it is lost,\n\
+    with a reason, or expires unconfirmed after 30 days. You see that it was read only if the\n\
+    recipient's node tells (mail.read_receipts).")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,

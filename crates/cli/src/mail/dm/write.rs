@@ -36,11 +36,12 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm write --node http://127.0.0.1:8100 --to ADDRESS --text 'call me'\n\
-    Only that node can open it, and nothing in it names you; the node sees your address unless --proxy hides it.\n\
-    Keep the eight words that are shown, best in your head: `jurat dm fetch` opens answers with them, and with --again\n\
-    your next message comes from the same person. No file and no node has them.\n\
-    Without --text and --file the message is read from standard input. It has at most 100 MiB by default. Each 640 KiB\n\
-    cost as much as a message, up front. If an upload is cut off, the same command with --again goes on with it."
+    Only that node can open it, and nothing in it names you; the node sees your address unless --proxy\n\
+    hides it. Keep the eight words that are shown, best in your head: `jurat dm fetch` opens answers\n\
+    with them, and with --again your next message comes from the same person. No file and no node has\n\
+    them. Without --text and --file the message is read from standard input. It has at most 100 MiB by\n\
+    default. Each 640 KiB cost as much as a message, up front. If an upload is cut off, the same command\n\
+    with --again goes on with it."
 )]
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100; for a guest, repeat it to name several members, in case one drops the message

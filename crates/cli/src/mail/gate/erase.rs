@@ -11,8 +11,8 @@ use crate::{Failure, shared::output::Output};
 /// Erase the posts you have read from your node for good
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate erase council/node-2 'snow on the pass'\n\
-    Unread posts stay. Your node seals what is left with a new key, so that no copy in its data can be read\n\
-    any more.")]
+    Unread posts stay. Your node seals what is left with a new key, so that no copy in its data can be\n\
+    read any more.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,

@@ -19,8 +19,8 @@ const POLLS: usize = 25;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat gate post council/node-1 'snow on the pass' --text 'closed above 2000 m'\n\
-    Members that are away can read it for a week. Without --text and --file it is read from standard input.\n\
-    It has at most 100 MiB by default."
+    Members that are away can read it for a week. Without --text and --file it is read from standard\n\
+    input. It has at most 100 MiB by default."
 )]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running

@@ -32,10 +32,10 @@ use crate::{
 #[command(after_help = "Examples: jurat gate read council/node-2 --follow\n\
     jurat gate read council/node-2 --follow --exec ./on-post\n\
     What was written out counts as read. --all shows it again; your node keeps it for a week\n\
-    (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post --reply-to`.\n\
-    A file stays unread until it was saved.\n\
-    --exec gives a post to a command on its standard input, and who said what where in JURAT_ID, JURAT_FROM,\n\
-    JURAT_TIME, JURAT_GATE, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
+    (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post\n\
+    --reply-to`. A file stays unread until it was saved. --exec gives a post to a command on its\n\
+    standard input, and who said what where in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
+    and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running

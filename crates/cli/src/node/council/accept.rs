@@ -30,9 +30,10 @@ use crate::{
 /// Check the genesis of a council that you are founding, and complete your node's directory with it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
-    Take each member file from the member itself, not from whoever made the genesis. Then compare the network's\n\
-    words with each of the others on the phone: equal words mean that all have the same members, keys and rules.\n\
-    If the node has run with a wrong genesis, stop it and accept the right one in the same way.")]
+    Take each member file from the member itself, not from whoever made the genesis. Then compare the\n\
+    network's words with each of the others on the phone: equal words mean that all have the same\n\
+    members, keys and rules. If the node has run with a wrong genesis, stop it and accept the right one\n\
+    in the same way.")]
 pub(crate) struct Arguments {
     /// The genesis, as 'jurat council found' wrote it
     genesis: PathBuf,

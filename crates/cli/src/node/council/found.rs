@@ -21,9 +21,9 @@ use crate::{
 /// Make the genesis of a council from its founders' member files; nobody's key is needed
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council found *.member -o genesis.json\n\
-    Send the genesis to all founders, and the member files to those who don't have them. Each of them checks it\n\
-    with 'jurat council accept'. In whatever order the files are given, the genesis is the same.\n\
-    Writers are limited by default: all strangers together may add 256 MiB a day.")]
+    Send the genesis to all founders, and the member files to those who don't have them. Each of them\n\
+    checks it with 'jurat council accept'. In whatever order the files are given, the genesis is the\n\
+    same. Writers are limited by default: all strangers together may add 256 MiB a day.")]
 pub(crate) struct Arguments {
     /// The founders' files, as 'jurat council prepare' wrote them: of 4 members or more, or of 1
     #[arg(value_name = "MEMBER", required = true)]

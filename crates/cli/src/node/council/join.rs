@@ -32,7 +32,8 @@ use crate::{
 /// Prepare a new node, and write its request to join a council
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat council join node-5 --name node-5 --council council/node-1 --peer 10.0.0.5:8101 --http 10.0.0.5:8100\n\
+    after_help = "Example: jurat council join node-5 --name node-5 --council council/node-1 --peer 10.0.0.5:8101 \\\n    \
+    --http 10.0.0.5:8100\n\
     Called again on the same directory it writes a new request, for the epoch that there is now.\n\
     A solo log takes three newcomers at once: docs/growing.md."
 )]

@@ -25,6 +25,8 @@ const DAY: u64 = 24 * 60 * 60;
 /// Make your node's directory and key, and the member file that founders of a council exchange
 #[derive(Debug, Args)]
 #[command(
+    override_usage = "jurat council prepare [OPTIONS] --name <NAME> --origin <ORIGIN> --peer <HOST:PORT>\n       \
+    --http <URL> <DIR>",
     after_help = "Example: jurat council prepare press --name press --origin log.example/council \\\n    \
     --peer press.example:8101 --http https://log.press.example\n\
     Send press/press.member to the other founders. The key in the directory is for this machine alone.\n\

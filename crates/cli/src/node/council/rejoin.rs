@@ -41,9 +41,10 @@ const QUORUM_RISK: &str = "lost members will vote with keys whose promises are f
 /// Prepare a stopped node whose data is lost, old or damaged to run again under its name
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council rejoin council/node-2\n\
-    Then start the node: it copies the log from the other members, and gets a new voting key. No policy changes.\n\
-    A solo log takes its entries from its backup and its published copy, and first says what is lost.\n\
-    A solo log, or a council without a quorum of survivors, needs --accept-risk: read docs/recovery.md first.")]
+    Then start the node: it copies the log from the other members, and gets a new voting key. No policy\n\
+    changes. A solo log takes its entries from its backup and its published copy, and first says what is\n\
+    lost. A solo log, or a council without a quorum of survivors, needs --accept-risk: read\n\
+    docs/recovery.md first.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml, genesis and key
     dir: PathBuf,

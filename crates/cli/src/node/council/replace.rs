@@ -16,7 +16,8 @@ use crate::{Failure, shared::output::Output};
     The council goes on meanwhile, and keeps its size.\n\n\
     Example: jurat council replace press-2 --member press --name press --council http://10.0.0.1:8100 \\\n    \
     --peer 10.0.0.5:8101 --http 10.0.0.5:8100 --from press --key spare.key\n\
-    gives your own node new keys, and moves your federation to it. Repeat the command to finish what it lists as to do."
+    gives your own node new keys, and moves your federation to it. Repeat the command to finish what it\n\
+    lists as to do."
 )]
 pub(crate) struct Arguments {
     /// The member that leaves, dead or alive

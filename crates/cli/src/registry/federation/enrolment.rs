@@ -32,8 +32,8 @@ const NEEDS_LATER_RULES: &str = "a request to enrol needs version 5 of the regis
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation enrol fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    writes ana.enrol. The file is not secret, and does not expire. Once an admin submits it, the key's name is\n\
-    public for ever."
+    writes ana.enrol. The file is not secret, and does not expire. Once an admin submits it, the key's\n\
+    name is public for ever."
 )]
 pub(crate) struct RequestArguments {
     /// The federation
@@ -130,9 +130,10 @@ pub(crate) fn show_request(
 #[command(
     after_help = "Example: jurat federation add-attestors ana.enrol ben.enrol --as fed:lab --key admin.key \\\n    \
     --node http://127.0.0.1:8100\n\
-    Colleagues write their requests with 'jurat federation enrol', and 'jurat operation show FILE' shows one.\n\
-    A key without a request has to sign too. Before version 5 of the rules, that is the only way: name the public key,\n\
-    add --sign-only ana.json, and have its holder run 'jurat operation submit ana.json --sign ana.key --node URL'."
+    Colleagues write their requests with 'jurat federation enrol', and 'jurat operation show FILE' shows\n\
+    one. A key without a request has to sign too. Before version 5 of the rules, that is the only way:\n\
+    name the public key, add --sign-only ana.json, and have its holder run 'jurat operation submit\n\
+    ana.json --sign ana.key --node URL'."
 )]
 pub(crate) struct AddArguments {
     /// A request to enrol; or a vkey, hex, or a file with one of them

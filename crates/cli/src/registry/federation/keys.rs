@@ -52,8 +52,8 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
 /// Replace a key by a new one; only these two sign
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat federation rotate-key ana.pub ana-2027.pub --as fed:lab --key ana.key --key ana-2027.key \\\n    \
-    --grace 7 --node http://127.0.0.1:8100\n\
+    after_help = "Example: jurat federation rotate-key ana.pub ana-2027.pub --as fed:lab --key ana.key \\\n    \
+    --key ana-2027.key --grace 7 --node http://127.0.0.1:8100\n\
     Whatever the old key is for: admin, team or attestor. The new key can be rotated after a day."
 )]
 pub(crate) struct RotateArguments {
@@ -80,10 +80,12 @@ pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), 
 /// Retire a key whose holder leaves; what it signed stays trusted
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat federation retire-key '3f2a 91c4' --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    'jurat federation show' lists the fingerprints. The key stops working at once, or after the grace that you give.\n\
-    Under the first version of the rules, it works for another hour unless you say otherwise. Without a node, the\n\
-    version is taken from the genesis. For a stolen key, see 'jurat federation revoke-key'."
+    after_help = "Example: jurat federation retire-key '3f2a 91c4' --as fed:lab --key ana.key \\\n    \
+    --node http://127.0.0.1:8100\n\
+    'jurat federation show' lists the fingerprints. The key stops working at once, or after the grace\n\
+    that you give. Under the first version of the rules, it works for another hour unless you say\n\
+    otherwise. Without a node, the version is taken from the genesis. For a stolen key, see 'jurat\n\
+    federation revoke-key'."
 )]
 pub(crate) struct RetireArguments {
     #[command(flatten)]
@@ -106,8 +108,8 @@ struct EndArguments {
 /// Report a key as stolen, so that readers are warned of what it signed since
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors --as fed:lab \\\n    \
-    --key ana.key --node http://127.0.0.1:8100\n\
+    after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors \\\n    \
+    --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
     Lists the keys that the stolen one has added since, and the commands that remove them.\n\
     The key may be retired or replaced already. Without --stolen-since, it is only retired, as by\n\
     'jurat federation retire-key'."

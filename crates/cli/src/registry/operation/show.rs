@@ -21,7 +21,8 @@ use crate::{
 /// Explain an operation in a file, and show who signed it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
-    Without a node or log, the keys that the federation has are not known, nor how many of them must sign.")]
+    Without a node or log, the keys that the federation has are not known, nor how many of them must\n\
+    sign.")]
 pub(crate) struct Arguments {
     /// The operation, as a command with --sign-only wrote it; or a request to enrol
     file: PathBuf,

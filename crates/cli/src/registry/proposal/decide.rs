@@ -120,7 +120,8 @@ impl Answer {
 /// Vote for an action of the council, or approve a deal that affects your federation
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat proposal approve PROPOSAL --as fed:press --key /var/lib/jurat/press --node http://127.0.0.1:8100\n\
+    after_help = "Example: jurat proposal approve PROPOSAL --as fed:press --key /var/lib/jurat/press \\\n    \
+    --node http://127.0.0.1:8100\n\
     You decide once, so read 'jurat proposal show' first. A deal also needs a --team and its --key, and\n\
     'jurat collusion risk' says what its approval would look like."
 )]
@@ -156,8 +157,8 @@ pub(crate) struct WithdrawArguments {
 /// Witness a proposal that does not affect the federation; the team signs too
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat proposal witness PROPOSAL --as fed:court --team board --key admin.key --key board.key \\\n    \
-    --node http://127.0.0.1:8100"
+    after_help = "Example: jurat proposal witness PROPOSAL --as fed:court --team board --key admin.key \\\n    \
+    --key board.key --node http://127.0.0.1:8100"
 )]
 pub(crate) struct WitnessArguments {
     #[command(flatten)]

@@ -12,7 +12,8 @@ use crate::{
 /// Draw the graph of trust, with flagged pairs marked
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat trust graph --format svg -o trust.svg --log http://127.0.0.1:8100 --policy council.policy"
+    after_help = "Example: jurat trust graph --format svg -o trust.svg --log http://127.0.0.1:8100 \\\n    \
+    --policy council.policy"
 )]
 pub(crate) struct Arguments {
     /// svg, dot for Graphviz, or json [default: svg]

@@ -28,8 +28,8 @@ fn relationship(text: &str) -> Result<Relationship, String> {
 #[command(
     after_help = "Example: jurat trust establish fed:court --as fed:lab --relationship trusted --key ana.key \\\n    \
     --node http://127.0.0.1:8100\n\
-    If there is trust already, this changes only what you give, and never the score, its age or counters: see \
-    'jurat trust set'."
+    If there is trust already, this changes only what you give, and never the score, its age or\n\
+    counters: see 'jurat trust set'."
 )]
 pub(crate) struct EstablishArguments {
     /// The federation to trust
@@ -84,9 +84,8 @@ fn known_trust(arguments: &EstablishArguments) -> Result<Option<TrustShown>, Fai
 
 /// Record how an interaction with a trusted federation went; its score follows
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Example: jurat trust record fed:court went-well --as fed:lab --key ana.key --node http://127.0.0.1:8100"
-)]
+#[command(after_help = "Example: jurat trust record fed:court went-well --as fed:lab --key ana.key \\\n    \
+    --node http://127.0.0.1:8100")]
 pub(crate) struct RecordArguments {
     /// The other federation
     #[arg(value_parser = federation_id)]

@@ -20,8 +20,10 @@ use crate::{
 /// Show the stage that trust has reached, and what the next one takes
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat trust status fed:lab fed:court --node http://127.0.0.1:8100\n\n\
-    Example: jurat trust status fed:lab fed:court --after 10 --on 2027-06-01 --node http://127.0.0.1:8100\n\
-    shows what ten more interactions would make of it by then, if they go well and come as soon as each counts.")]
+    Example: jurat trust status fed:lab fed:court --after 10 --on 2027-06-01 \\\n    \
+    --node http://127.0.0.1:8100\n\
+    shows what ten more interactions would make of it by then, if they go well and come as soon as each\n\
+    counts.")]
 pub(crate) struct Arguments {
     /// The trusting federation
     #[arg(value_parser = federation_id)]
