@@ -79,14 +79,15 @@ pub enum Input {
     /// to the certificate. The replica forgets all waiting requests, so those that still wait must be passed
     /// in again.
     Installed(Executed, CheckpointCertificate),
-    /// The link to a member was established.
+    /// Use [`ConnectedWithComplaints`](Self::ConnectedWithComplaints), unless the member's program may not know
+    /// [`Message::Complaint`].
     Connected(ReplicaId),
     /// The link to a member was lost.
     Disconnected(ReplicaId),
     /// Time has passed without any other event.
     Tick,
-    /// Like `Connected`, for a member whose program knows [`Message::Complaint`]. While this is true of all but f
-    /// connected members, a replica whose timeout passes complains, and leaves the view only with f others.
+    /// The link was established to a member whose program knows [`Message::Complaint`]. While this is true of all
+    /// but f connected members, a replica whose timeout passes complains, and leaves the view only with f others.
     /// The remaining members are sent no complaints.
     ConnectedWithComplaints(ReplicaId),
 }

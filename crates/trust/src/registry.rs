@@ -79,12 +79,9 @@ impl Registry {
         }
     }
 
-    /// Creates the registry of a network's genesis under the [first rules](RegistryRules::First). Each
-    /// founder becomes a federation on the council, with one admin key, its id as its name, and the Unix
-    /// epoch as its time of registration. The order of the founders matters.
+    /// Use [`founded_with`](Self::founded_with): this creates a registry under the [first rules](RegistryRules::First).
     ///
-    /// New networks begin with later rules, so their logs don't replay from this registry. Use
-    /// [`founded_with`](Self::founded_with), or `jurat_council::Genesis::registry` for an existing network.
+    /// New networks begin with later rules, so their logs don't replay from this registry.
     pub fn founded_by(
         network: NetworkId,
         founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
@@ -92,7 +89,7 @@ impl Registry {
         Self::founded_under(RegistryRules::First, network, founders)
     }
 
-    /// Creates the registry of a network's genesis under the rules with which the network begins.
+    /// Use [`founded_with`](Self::founded_with): this takes only the first three versions of the rules.
     pub fn founded_under(
         rules: RegistryRules,
         network: NetworkId,
@@ -101,7 +98,11 @@ impl Registry {
         Self::founded_with(rules.into(), network, founders)
     }
 
-    /// Like [`founded_under`](Self::founded_under), for any version of the rules.
+    /// Creates the registry of a network's genesis under the rules with which the network begins.
+    ///
+    /// Each founder becomes a federation on the council, with one admin key, its id as its name, and the Unix epoch
+    /// as its time of registration. The order of the founders matters. For an existing network, use
+    /// `jurat_council::Genesis::registry`.
     pub fn founded_with(
         rules: RulesVersion,
         network: NetworkId,

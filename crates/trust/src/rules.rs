@@ -8,7 +8,7 @@ use core::fmt;
 
 use crate::Action;
 
-/// One of the first three versions of the rules. [`RulesVersion`] names the later ones too.
+/// Use [`RulesVersion`]: this type names only the first three versions of the rules.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RegistryRules {
     /// The first version. Networks begin with it if their genesis names no version.
@@ -43,8 +43,7 @@ pub enum RegistryRules {
 impl RegistryRules {
     /// All versions, oldest first.
     pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
-    /// The last version that this type names, which is not the latest one. New networks begin with
-    /// [`RulesVersion::LATEST`].
+    /// Use [`RulesVersion::LATEST`] for a new network: this is only the last version that this type names.
     pub const LATEST: Self = Self::Third;
 
     /// Returns the version's number.
