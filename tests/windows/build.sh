@@ -25,4 +25,5 @@ if [ ! -e "$libraries/rsend.o" ]; then
             "$toolchain/lib/rustlib/src/rust/library/rtstartup/$name.rs"
     done
 fi
-RUSTC=$toolchain/bin/rustc RUSTFLAGS="--sysroot $toolchain" exec "${build[@]}" -Zbuild-std
+# The compiler looks for the source beside its own libraries.
+PATH=$toolchain/bin:$PATH LD_LIBRARY_PATH=$toolchain/lib exec "${build[@]}" -Zbuild-std
