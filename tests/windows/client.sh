@@ -8,15 +8,15 @@ set -o noglob
 
 program=("$@")
 jurat() { "${program[@]}" "$@" </dev/null; }
-# Runs a command that must end with this code and print this text.
+# Runs a command that must end with this code and print this text once.
 expect() {
     local code=0
-    jurat "${@:3}" >said 2>&1 || code=$?
+    "${program[@]}" "${@:3}" </dev/null >said 2>&1 || code=$?
     cat said
     [ "$code" = "$1" ] && [ "$(grep --count -- "$2" said)" = 1 ]
 }
 
-expect 0 'sample' verify sample --policy jurat-demo.policy --json
+expect 0 '"valid":true' verify sample --policy jurat-demo.policy --json
 cp sample.jurat changed.jurat
 echo other >changed
 expect 1 '"valid":false' verify changed --policy jurat-demo.policy --json
