@@ -158,7 +158,10 @@ async fn play(
 
     if arguments.keep {
         let (link, crop) = desk.serve(&council).await?;
-        output.say(&format!("\nopen the reader's page, and drop {} on it:\n  {link}\n", names::shown(&crop)));
+        output.say(&format!(
+            "\nopen the reader's page, drop {} on it, and search for similar photos:\n  {link}\n",
+            names::shown(&crop)
+        ));
         return keep(&council, dir, nodes, output).await;
     }
     output.say(&receipts.summary(&same_head(nodes, &clients).await?, &files));

@@ -29,7 +29,7 @@ const ATTEST: &[Group] = &[
 
 const FIND: &[Group] = &[
     (USUAL, &["since", "until", "limit"]),
-    ("Photos", &["similar", "files-from", "attestor", "federation"]),
+    ("Photos", &["similar", "files-from", "attestor", "federation", "bad-news"]),
     ("Watching a key", &["follow", "position"]),
     ("Proofs", &["prove", "out", "size"]),
     ("The log, without 'jurat use'", &["node", "log", "council", "policy", "proxy"]),
