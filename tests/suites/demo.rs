@@ -215,7 +215,11 @@ fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
     let link =
         said.lines().find_map(|line| line.trim().strip_suffix("/verify.html?file=launch.jpg")).unwrap();
     let site = Http::new(link.strip_prefix("http://").unwrap().parse().unwrap());
-    assert!(site.get("/verify.html").unwrap().text().contains("The Paper, photo desk"));
+    let page = site.get("/verify.html").unwrap();
+    let built_in =
+        page.text().split_once(r#"<meta name="jurat-page" content=""#).unwrap().1.split('"').next().unwrap();
+    let built_in = data_encoding::BASE64.decode(built_in.as_bytes()).unwrap();
+    assert!(String::from_utf8(built_in).unwrap().contains("The Paper, photo desk"));
     assert_eq!(site.get("/desk.key").unwrap().status, 404);
 
     // The crop that was left leads to the photo on that site.
