@@ -222,7 +222,9 @@ fn a_follower_that_is_ahead_leaves_the_registry_to_a_member() {
 
     scene.pin("reader", &[&scene.url(COPY), &scene.url(PRESS), &founder]);
     let registry = |user| scene.run(user, "registry show --json").success().json();
-    assert_eq!(registry("reader"), registry("desk"));
+    // The registry's time can move between two questions, without any new entry.
+    let [before, seen, after] = ["desk", "reader", "desk"].map(registry);
+    assert!(seen == before || seen == after, "{seen} between {before} and {after}");
     scene.run("reader", "revoke --key desk.key").success();
     scene.assert_outcomes("desk", "late --online", &["stolen"]);
 }
