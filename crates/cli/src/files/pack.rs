@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Put files and all that the log says about them into one ZIP, for a court or an archive
+/// Put files and all that the log says about them into a ZIP, for a court or archive
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\

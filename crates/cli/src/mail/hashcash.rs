@@ -21,7 +21,7 @@ const MAX_PREIMAGE_BYTES: usize = 64 << 20;
 /// Number of attempts after which the Python package gives up.
 const MAX_ATTEMPTS: u64 = 10_000_000_000;
 
-/// Make and check proofs of work: tapehash, compatible with the Python package, and Equihash
+/// Make and check proofs of work: tapehash, as in the Python package, and Equihash
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Digest(DigestArguments),

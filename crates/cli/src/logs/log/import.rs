@@ -39,6 +39,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     old log, since an older one may lack a revocation."
 )]
 #[command(group = crate::shared::signers::required())]
+#[command(override_usage = "jurat log import [OPTIONS] --log <URL|DIR> --node <URL>\n       \
+    <--council <COUNCIL.json>|--policy <FILE>>")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     source: SourceArguments,
