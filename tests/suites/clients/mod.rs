@@ -221,10 +221,13 @@ fn a_follower_that_is_ahead_leaves_the_registry_to_a_member() {
     until_true("the follower's copy", || scene.run("desk", &find).code == Some(0));
 
     scene.pin("reader", &[&scene.url(COPY), &scene.url(PRESS), &founder]);
-    let registry = |user| scene.run(user, "registry show --json").success().json();
-    // The registry's time can move between two questions, without any new entry.
-    let [before, seen, after] = ["desk", "reader", "desk"].map(registry);
-    assert!(seen == before || seen == after, "{seen} between {before} and {after}");
+    let registry = |user| {
+        let mut shown = scene.run(user, "registry show --json").success().json();
+        // This field is the node's clock, and not a part of the registry.
+        assert!(shown["time"].take().is_string());
+        shown
+    };
+    assert_eq!(registry("reader"), registry("desk"));
     scene.run("reader", "revoke --key desk.key").success();
     scene.assert_outcomes("desk", "late --online", &["stolen"]);
 }
