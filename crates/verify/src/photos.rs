@@ -110,7 +110,7 @@ impl PhotoSearch {
     }
 
     /// Searches a node's lists, and proves each hit. It searches the signers whom the verifier trusts, or else the seated
-    /// and admitted federations. After a failure, the search can go on with another source.
+    /// and admitted federations. If this fails, you can still ask another source.
     pub fn ask(
         &mut self,
         verifier: &Verifier,

@@ -35,7 +35,8 @@ struct BadNews {
 struct DisputedPicture {
     /// The signer's words against the picture.
     finding: Option<String>,
-    /// Whether the copy is closer to this picture or to the line's photo; null unless a comparison with both files tells.
+    /// The picture that is closer to the copy: the disputed one or the signed photo.
+    /// Null unless comparing both files decides it.
     closer: Option<Closer>,
     #[serde(flatten)]
     picture: SimilarPicture,

@@ -21,7 +21,7 @@ pub(super) struct PixelComparison {
     recoloured: bool,
     /// The part of the signed file that the copy shows. The rest was cut off.
     in_signed: PicturePart,
-    /// The same part in the copy. The rest of the copy was not compared.
+    /// The part of the copy that shows the signed file. The rest was not compared.
     in_copy: PicturePart,
     /// The places in the copy at which the two differ, the largest first.
     marks: Vec<PicturePart>,
