@@ -13,29 +13,34 @@ export class Desk {
     Object.assign(this, { model, key });
     const { federation } = model.key(key);
     const pins = { attestors: [key], federations: federation ? [federation] : [] };
-    /** The entries in which this key or a colleague vouches. */
+    /** @param {Statement} one */
+    this.isTrusted = (one) => model.isByTrustedKey(one, pins);
+    /** The entries in which this key or any other of its federation vouches. */
     this.entries = newestFirst(model.statements)
       .filter(({ form, says, isErased }) => form === "entry" && says !== "finding" && !isErased)
-      .filter((one) => model.isByTrustedKey(one, pins));
+      .filter((one) => one.key === key || (federation && model.key(one.key).federation === federation));
   }
 
   /** @param {Statement} one */
   isWithdrawn = (one) => this.model.withdrawalsOf(one).length > 0;
   /** @param {Statement} one */
   stands = (one) => !this.isWithdrawn(one) && !this.model.mayBeStolen(one);
+  /** Whether a statement's sizes count. @param {Statement} one */
+  counts = (one) => one.key === this.key || this.model.isInTerm(one);
   /** @param {Size[]} sizes */
   about = (sizes) => this.entries.filter(({ files }) => files.some((file) => sizes.includes(file)));
 
   /** Returns what a new caption for a file is about. @param {Size} file */
   heritage(file) {
-    const sizes = distinct(this.entries.filter((one) => one.isPhoto && this.stands(one)).flatMap(({ files }) => files));
+    const photos = this.entries.filter(this.counts).filter((one) => one.isPhoto && this.stands(one));
+    const sizes = distinct(photos.flatMap(({ files }) => files));
     return sizes.includes(file) ? { files: sizes, isPhoto: true } : { files: [file], isPhoto: false };
   }
 
   /** Whether a run over the archive leaves the original out. */
   get skipsOriginal() {
     const own = this.about(["photo"]);
-    return own.some(this.isWithdrawn) && !own.some(this.stands);
+    return own.some(this.isWithdrawn) && !own.filter(this.isTrusted).some(this.stands);
   }
 
   /** Returns the numbers of the statements that withdrawing a file takes back, and of those left. @param {Size} file */
@@ -47,5 +52,10 @@ export class Desk {
     const taken = aboutFilesOf(this.about([file]).filter(isTaken)).filter(isTaken);
     const left = aboutFilesOf(taken).filter((one) => one.key !== this.key && this.stands(one));
     return { taken: taken.map(({ number }) => number), left: left.map(({ number }) => number) };
+  }
+
+  /** Whether a colleague vouches for the original, although the federation's readers don't trust that statement. */
+  get hasUntrustedColleague() {
+    return this.about(["photo"]).some((one) => this.stands(one) && !this.isTrusted(one));
   }
 }

@@ -320,7 +320,8 @@ export function drawStory(seed) {
   return Array.from({ length: CHAPTERS }, (_, chapter) => {
     /** @param {string} kind @param {object} details */
     function add(kind, details) {
-      events.push({ kind, chapter, ...details });
+      const isBesideUntrusted = Boolean(details.writer) && new Desk(model, details.key).hasUntrustedColleague;
+      events.push({ kind, chapter, ...details, isBesideUntrusted });
       model.apply(events.at(-1));
     }
 

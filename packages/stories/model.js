@@ -146,11 +146,17 @@ export class Model {
     return this.federations[this.key(name).federation]?.ended ?? NEVER;
   }
 
+  /** Whether a statement was logged during its key's time in a federation. @param {Statement} statement */
+  isInTerm({ key: name, at }) {
+    const { enrolled, retired } = this.key(name);
+    return enrolled < at && at < Math.min(retired, this.endOfFederation(name));
+  }
+
   /** @param {Statement} statement @param {Pins} pins */
-  isByTrustedKey({ key: name, at }, { attestors, federations }) {
-    const { federation, role, enrolled, retired } = this.key(name);
-    const isInTerm = enrolled < at && at < Math.min(retired, this.endOfFederation(name));
-    return attestors.includes(name) || (federations.includes(federation) && role === "attestor" && isInTerm);
+  isByTrustedKey(statement, { attestors, federations }) {
+    const { federation, role } = this.key(statement.key);
+    const isVouched = federations.includes(federation) && role === "attestor" && this.isInTerm(statement);
+    return attestors.includes(statement.key) || isVouched;
   }
 
   /** The withdrawals by the signer, and by the admins of its federation. @param {Statement} statement */

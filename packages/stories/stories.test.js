@@ -13,7 +13,7 @@ import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [26, 110, 113, 217, 266, 376, 395];
+const DEFAULT_SEEDS = [4, 25, 26, 86, 91, 95, 395];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 
@@ -43,6 +43,7 @@ const WANTED = [
   "a copy is held",
   "archive by command",
   ...WRITERS.flatMap((writer) => ["correct", "retract", "skip"].map((task) => `${task} by ${writer}`)),
+  ...["correct", "retract", "skip"].map((task) => `${task} beside an untrusted colleague`),
   "two authors have words",
   "a colleague corrects",
   "a size is corrected",
@@ -206,6 +207,9 @@ if (isDefault || count >= MANY_STORIES) {
       ...chapters.flatMap(({ events }) =>
         events.flatMap(({ kind, form, says, task = kind, writer }) => [kind, form, says, `${task} by ${writer}`]),
       ),
+      ...chapters
+        .flatMap(({ events }) => events.filter(({ isBesideUntrusted }) => isBesideUntrusted))
+        .map(({ kind, task = kind }) => `${task} beside an untrusted colleague`),
       ...questions.flatMap(({ traits }) => traits),
     ]);
     const missing = WANTED.filter((name) => !reached.has(name));

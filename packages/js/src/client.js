@@ -1,7 +1,7 @@
 // Attesting and withdrawing at a node, whose answers are checked against the caller's anchor.
 
 import { randomBytes } from "@noble/hashes/utils.js";
-import { saidIn, wordsIn } from "./account.js";
+import { captioned, saidIn, wordsIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
 import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
@@ -70,24 +70,25 @@ export async function attest(file, key, node, anchor, options = {}) {
   // Not even the digest is sent for a statement that has a secret in it.
   writeStatement(subjects, type, predicate);
   const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
-  const past = vouches ? await writer.desk().pastOf(sha256) : { statements: [] };
-  const retraction = retractionIn(past);
+  const desk = writer.desk();
+  const past = vouches ? await desk.pastOf(sha256) : { statements: [] };
+  const retraction = retractionIn(past, desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
 
   const notices = notChecked(past);
   const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
   if (isCaption) notices.push(...notEnrolled(past));
-  if (isCaption && options.photo) notices.push(...unreached(subjects, past));
+  if (isCaption && options.photo) notices.push(...unreached(subjects, past, desk));
   else if (isCaption) {
-    const outdated = options.routine && outdatedSubjects(predicate.caption, past, writer.desk());
-    const inherited = outdated ? { subjects: outdated, notices: [] } : inherit(subject, past, writer.desk());
+    const outdated = options.routine && outdatedSubjects(predicate.caption, past, desk);
+    const inherited = outdated ? { subjects: outdated, notices: [] } : inherit(subject, past, desk);
     subjects = inherited.subjects;
     notices.push(...inherited.notices);
   }
   for (const { message } of notices) warn(message);
 
   const logged = await writer.log(subjects, type, predicate, sha256);
-  const status = await statusOf(writer.desk(), sha256, logged);
+  const status = await statusOf(desk, sha256, logged);
   if (status !== "stands") warn(`the statement in entry ${logged.verdict.index} ${STATUS_WARNINGS[status]}`);
   if (retraction && status !== "withdrawn") {
     const message = `${retraction}, and this statement vouches for it again`;
@@ -318,12 +319,12 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
   }
 
   const held = await checkFile({ sha256 }, { receipt }, await desk.nodes.open(), {});
-  const { ruling } = await desk.pastOf(sha256, [held]);
+  const { ruling, statements } = await desk.pastOf(sha256, [held]);
   const own = ruling?.statements.find(({ claim }) => claim.signed.id === id);
   if (!ruling || !own) return "unknown";
   if (own.withdrawn !== "no") return "withdrawn";
 
-  const current = ruling.account?.authors[0]?.current;
+  const [current] = captioned(statements.filter(desk.counts)).map(saidIn);
   const isCorrected = current && current.index > own.index && current.caption !== wordsIn(verdict).caption;
   if (verdict.plain && isCorrected) return "corrected";
   return own.claim.verdict.valid && ruling.doubt !== "incomplete" ? "stands" : "unknown";

@@ -12,10 +12,10 @@ import { photosAmong, sizesOf } from "./sizes.js";
 /** @import { Subject } from "./photo.js" */
 /** @import { PhotoStatement } from "./sizes.js" */
 
-/** Says why a file was withdrawn, unless one of the author's statements stands. @param {Past} past */
-export function retractionIn({ statements, ruling }) {
+/** Says why a file was withdrawn, unless a statement stands that the writer's readers trust. @param {Past} past @param {Desk} desk */
+export function retractionIn({ statements, ruling }, desk) {
   const [newest] = ruling?.account?.authors.flatMap(({ withdrawals }) => withdrawals) ?? [];
-  if (!newest || statements.some(stands)) return null;
+  if (!newest || statements.filter(desk.isTrusted).some(stands)) return null;
   return `the file was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
 }
 
@@ -52,7 +52,7 @@ const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;
 export function inherit(subject, past, desk) {
   const { sha256 } = subject.digest;
   const photos = photosIn(past);
-  const standing = photos.filter(isProvenToStand);
+  const standing = photos.filter(desk.counts).filter(isProvenToStand);
   const near = standing.filter(({ photo }) => photo.files.some((file) => file.sha256 === sha256));
   // A run over an archive logs each size as a photo of its own.
   const model = near.find(({ photo }) => photo.files.length > 1) ?? near[0];
@@ -82,12 +82,17 @@ export function inherit(subject, past, desk) {
 export function outdatedSubjects(caption, { statements }, desk) {
   const same = statements.filter(({ claim }) => wordsIn(claim.verdict).caption === caption);
   const own = same.filter(desk.isOwn).pop();
-  const [current] = captioned(statements);
+  const [current] = captioned(statements.filter(desk.counts));
   return own && current && !same.includes(current) ? subjectsIn(own.claim.signed.attestation) : null;
 }
 
-/** Names the standing sizes that a caption with sizes of its own doesn't reach. @param {Subject[]} subjects @param {Past} past */
-export const unreached = (subjects, past) => leftOut(subjects, photosIn(past).filter(stands));
+/**
+ * Names the standing sizes that a caption with sizes of its own doesn't reach.
+ * @param {Subject[]} subjects
+ * @param {Past} past
+ * @param {Desk} desk
+ */
+export const unreached = (subjects, past, desk) => leftOut(subjects, photosIn(past).filter(desk.counts).filter(stands));
 
 /** @param {Subject} own @param {Subject[]} subjects */
 function isRenamed({ name, digest }, subjects) {

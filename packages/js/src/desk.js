@@ -1,4 +1,7 @@
-// What a writer asks the log: the statements of its own key and of its colleagues, as their readers see them.
+// What a writer asks the log: the statements of its own key, and of the other keys of its federation.
+//
+// Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count
+// only if they were logged during that key's time in the federation.
 
 import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
@@ -25,6 +28,12 @@ import { NO_SUBJECT } from "./photo-lists.js";
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
 const MAX_STRANGERS = 10;
 
+/** Whether a statement lies between its key's enrolment and retirement, as far as those are known. @param {Known} statement */
+export function isInTerm({ index, claim }) {
+  const key = claim.verdict.attestor_key;
+  return (key?.enrolled_index ?? 0) <= index && index < (key?.retired_index ?? Infinity);
+}
+
 export class Desk {
   /** @param {string} vkey @param {Nodes} nodes */
   constructor(vkey, nodes) {
@@ -34,6 +43,15 @@ export class Desk {
 
   /** @param {{ claim: { verdict: api.Verdict } }} statement */
   isOwn = ({ claim }) => claim.verdict.fingerprint === fingerprint(this.vkey);
+
+  /** Whether a statement's words and sizes count. @param {Known} statement */
+  counts = (statement) => this.isOwn(statement) || isInTerm(statement);
+
+  /** Whether readers who trust this key and its federation trust a statement's signer. @param {Known} statement */
+  isTrusted = (statement) => {
+    const role = statement.claim.verdict.attestor_key?.role ?? "attestor";
+    return this.isOwn(statement) || (role === "attestor" && isInTerm(statement));
+  };
 
   /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */
   async search(lookup, sha256) {
@@ -70,7 +88,7 @@ export class Desk {
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
-      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], ...others });
+      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], allKeys: true, ...others });
       const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);
       const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
       return { statements, ruling, standing, gap };

@@ -27,8 +27,11 @@ export const fingerprint = (key) => fingerprintOf(publicKey(key));
 
 /** The keys that a caller trusts, by fingerprint: anyone can choose any name. */
 export class Pins {
-  /** @param {api.Demands & { standings?: api.Standing[] }} demands A page knows the `standings` of its attestors. */
-  constructor({ attestors, federations, admitted = false, strangers, standings = [] }) {
+  /**
+   * A page knows the `standings` of its attestors. A writer asks about `allKeys` of a federation, in any role and at any time.
+   * @param {api.Demands & { standings?: api.Standing[], allKeys?: boolean }} demands
+   */
+  constructor({ attestors, federations, admitted = false, strangers, standings = [], allKeys = false }) {
     /** A pin's term is a range of the log. @type {Map<string, { from?: number, to?: number, standing?: api.DatedStanding }>} */
     this.keys = new Map();
     /** The keys that are trusted whatever their federation. @type {Set<string>} */
@@ -36,6 +39,7 @@ export class Pins {
     /** The federations whose keys the log decides, if it is asked. */
     this.ids = new Set(federations?.filter((pin) => typeof pin === "string"));
     this.trustsAdmitted = admitted;
+    this.trustsAllKeys = allKeys;
     /** Whether some trusted keys are in no list. */
     this.needsLog = admitted || this.ids.size > 0;
     /** The size of the log at which each key's federation was proven. @type {Map<string, number>} */
@@ -81,7 +85,8 @@ export class Pins {
     this.proven.set(signer, Number(log_size));
 
     const isTrusted = federation && (this.ids.has(federation.id) || (this.trustsAdmitted && federation.admitted));
-    if (isTrusted && role === "attestor") this.pinForTerm(standing);
+    if (isTrusted && this.trustsAllKeys) this.keys.set(signer, { from: 0, standing });
+    else if (isTrusted && role === "attestor") this.pinForTerm(standing);
     else this.keys.delete(signer);
   }
 

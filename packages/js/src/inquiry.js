@@ -35,6 +35,7 @@ import { checkHistory, consult } from "./withdrawal.js";
  * @typedef {object} Extras
  * @property {number} [limit] The number of strangers' statements to fetch.
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
+ * @property {boolean} [allKeys] Whether a federation's keys count in any role and at any time.
  */
 /** @typedef {api.Demands & Extras} Options */
 /** @typedef {Omit<api.Found, "attestations" | Exclude<keyof api.Judgement, "as_of">>} List */

@@ -81,6 +81,24 @@ describe("corrections", { skip }, () => {
     assert.equal((await retract("g", admin, { colleagues: true })).length, 2);
   });
 
+  test("an admin's statement gives its sizes and is named, but doesn't let a routine run undo a withdrawal", async () => {
+    await sign("i", admin, { caption: "the admin's", photo, renditions: [{ file: "i small" }] });
+    assert.deepEqual(kindsOf(await sign("i", day, { caption: "ours" })), ["colleagues-sizes"]);
+    assert.deepEqual(captionsOf((await retract("i", day))[0].still_standing), ["the admin's"]);
+    await assert.rejects(sign("i", day, { photo, routine: true }), { check: "withdrawn" });
+  });
+
+  test("a statement from before its key's enrolment gives no sizes, but is named and can be withdrawn", async () => {
+    const late = generateKey("late");
+    await sign("j", late, { caption: "early", photo, renditions: [{ file: "j small" }] });
+    log.write("late.key", await late.export());
+    log.run(`federation add-attestors ${late.vkey} --as fed:paper --key late.key --key admin.key --node ${log.url}`);
+
+    assert.deepEqual(kindsOf(await sign("j", day, { caption: "ours" })), ["sizes-left-out"]);
+    assert.deepEqual(captionsOf((await retract("j", day))[0].still_standing), ["early"]);
+    assert.deepEqual((await retract("j", admin, { colleagues: true }))[0].still_standing, []);
+  });
+
   test("a routine run doesn't bring back a caption whose correction added a size", async () => {
     const monday = await publish("h", "Sunday", ["h 640"]);
     await sign("h", night, { caption: "Saturday", photo, renditions: [{ file: "h 500" }] });

@@ -104,6 +104,23 @@ class Corrections(unittest.TestCase):
         self.assertEqual(self.ask(b"g").caption, "ours")
         self.assertEqual(len(self.retract(b"g", ADMIN, colleagues=True)), 2)
 
+    def test_an_admins_statement_gives_its_sizes_and_is_named_but_lets_no_routine_run_undo_a_withdrawal(self):
+        self.sign(b"i", ADMIN, caption="the admin's", photo=PHOTO, renditions=[jurat.Rendition(b"i small")])
+        self.assertEqual(kinds_of(self.sign(b"i", DAY, caption="ours")), ["colleagues-sizes"])
+        self.assertEqual(captions_of(self.retract(b"i", DAY)[0].still_standing), ["the admin's"])
+        self.assertRaisesRegex(jurat.Failure, "so it was skipped", self.sign, b"i", DAY, photo=PHOTO, routine=True)
+
+    def test_a_statement_from_before_its_keys_enrolment_gives_no_sizes_but_is_named_and_can_be_withdrawn(self):
+        late = jurat.generate_key("late")
+        self.sign(b"j", late, caption="early", photo=PHOTO, renditions=[jurat.Rendition(b"j small")])
+        self.log.write("late.key", late.export())
+        keys = "--key late.key --key admin.key"
+        self.log.run(f"federation add-attestors {late.vkey} --as fed:paper {keys} --node {self.log.url}")
+
+        self.assertEqual(kinds_of(self.sign(b"j", DAY, caption="ours")), ["sizes-left-out"])
+        self.assertEqual(captions_of(self.retract(b"j", DAY)[0].still_standing), ["early"])
+        self.assertEqual(self.retract(b"j", ADMIN, colleagues=True)[0].still_standing, ())
+
     def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
         monday = self.publish(b"h", "Sunday", b"h 640")
         self.sign(b"h", NIGHT, caption="Saturday", photo=PHOTO, renditions=[jurat.Rendition(b"h 500")])

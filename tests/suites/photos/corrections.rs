@@ -190,6 +190,20 @@ fn routine_statements_hide_nothing_from_an_admin_or_a_reader() {
 }
 
 #[test]
+fn an_admins_statement_lets_no_routine_run_undo_a_withdrawal() {
+    let desk = Desk::newsroom();
+    desk.draw("archive/a", 1);
+    let first = desk.size();
+    desk.run("attest --photo archive/a.png --rendition archive/a-s.png --key lab -o apart/").success();
+    desk.refuses("attest archive/a.png --caption Sunday --key day.key", 0, ": a-s.png");
+    let left = desk.run("withdraw archive/a.png --reason staged --key day.key --json").success().json();
+    assert_eq!(each(&left["still_standing"], "index"), [first]);
+
+    desk.refuses("attest -r archive --key day.key", 0, "a.png stays withdrawn");
+    assert_eq!(desk.outcome("archive/a-s.png --online"), "withdrawn");
+}
+
+#[test]
 fn new_sizes_shed_no_finding_and_a_thief_adds_none() {
     let desk = Desk::newsroom();
     desk.draw("a", 1);

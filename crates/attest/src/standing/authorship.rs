@@ -1,4 +1,7 @@
 //! The statements of a writer's author: those of the writer's key, and of the other keys of its federation.
+//!
+//! Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count only
+//! if they were logged during that key's time in the federation.
 
 use jurat_verify::{
     FederationId,
@@ -23,6 +26,8 @@ pub(crate) struct Authored {
     pub(crate) state: State,
     pub(crate) is_own: bool,
     pub(crate) is_plain: bool,
+    /// True if the writer or an attestor signed it. A federation's readers trust no other of its keys.
+    is_trusted: bool,
 }
 
 /// The present state of an author's statement.
@@ -38,10 +43,16 @@ pub(crate) enum State {
     Withdrawn,
 }
 
+impl Authored {
+    const fn stands(&self) -> bool {
+        matches!(self.state, State::Stands | State::Unproven)
+    }
+}
+
 impl Authorship {
-    /// Returns the statements that the author's readers count.
+    /// Returns the statements whose words count.
     pub(crate) fn standing(&self) -> impl DoubleEndedIterator<Item = &Found> {
-        self.all.iter().filter(|it| matches!(it.state, State::Stands | State::Unproven)).map(|it| &it.found)
+        self.all.iter().filter(|it| it.stands()).map(|it| &it.found)
     }
 
     /// Returns the last standing statement that has words.
@@ -60,9 +71,9 @@ impl Authorship {
         self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
     }
 
-    /// Returns true if the author has taken the file back.
+    /// Returns true if the author has taken the file back, so that a new statement would undo a withdrawal for its readers.
     pub(crate) fn is_retracted(&self) -> bool {
-        self.withdrawn().next().is_some() && self.standing().next().is_none()
+        self.withdrawn().next().is_some() && !self.all.iter().any(|it| it.is_trusted && it.stands())
     }
 }
 
@@ -98,7 +109,9 @@ impl LogView {
                     authorship.gap = Some(failure);
                     State::Unproven
                 });
-                authorship.all.push(Authored { found, state, is_own, is_plain: nature == Nature::Plain });
+                let is_plain = nature == Nature::Plain;
+                let is_trusted = is_own || self.enrolment_of(found.attestation.attestor()) != Ok(None);
+                authorship.all.push(Authored { found, state, is_own, is_plain, is_trusted });
             }
         }
         authorship

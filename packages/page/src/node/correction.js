@@ -2,6 +2,7 @@
 
 import { attest, withdraw } from "jurat";
 import { captioned, lastWord, provenFederation, wordsIn } from "../../../js/src/account.js";
+import { isInTerm } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
 import { details, element, hint, lines, paragraph, problem } from "../dom.js";
 import { anchor } from "../trust.js";
@@ -35,12 +36,16 @@ function vouchingIn({ ruling }) {
   return ruling.statements.filter((one) => one.isPlain && stands(one) && !one.claim.verdict.manifest?.private);
 }
 
+/** Returns the statements whose words count as those of the editor's author. @param {Known[]} statements @param {Editor} editor */
+const countedAmong = (statements, { isOwn, isOurs }) =>
+  statements.filter((one) => isOwn(one.claim.verdict) || (isOurs(one.claim.verdict) && isInTerm(one)));
+
 /** Returns a form if the editor or a colleague vouches for the file. @param {Result} result @param {Editor} editor */
 export function offerCorrection(result, editor) {
   const sha256 = result.ruling?.list?.sha256;
   if (!sha256) return null;
   const vouching = vouchingIn(result);
-  const ours = vouching.filter(({ claim }) => editor.isOurs(claim.verdict));
+  const ours = countedAmong(vouching, editor);
 
   const obstacle = enrolmentNotice(editor.standing);
   if (obstacle && !ours.some(({ claim }) => editor.isOwn(claim.verdict))) {
@@ -53,13 +58,14 @@ export function offerCorrection(result, editor) {
 }
 
 /** Returns a form that withdraws only the current caption, if an earlier one stands. @param {Result} result @param {Editor} editor */
-export function offerGoingBack(result, { key, standing, isOwn, isOurs, askAgain }) {
+export function offerGoingBack(result, editor) {
+  const { key, standing, isOwn, askAgain } = editor;
   /** @param {Known} statement */
   const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
   /** @param {Known} statement */
   const filesOf = ({ claim }) => claim.signed.attestation.statement.subjects.map(({ sha256 }) => sha256);
 
-  const captions = captioned(vouchingIn(result).filter(({ claim }) => isOurs(claim.verdict)));
+  const captions = captioned(countedAmong(vouchingIn(result), editor));
   const earlier = captions.find((one) => captionOf(one) !== captionOf(captions[0]));
   if (!earlier) return null;
   const later = captions.slice(0, captions.indexOf(earlier));

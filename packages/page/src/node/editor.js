@@ -28,8 +28,7 @@ export async function editorsTools(askAgain) {
   /** @param {Verdict} verdict */
   const isOwn = (verdict) => verdict.fingerprint === fingerprint(key.vkey);
   /** @param {Verdict} verdict */
-  const isOurs = (verdict) =>
-    isOwn(verdict) || (provenFederation(verdict) === standing?.federation?.id && !verdict.attestor_key?.enrolled_later);
+  const isOurs = (verdict) => isOwn(verdict) || provenFederation(verdict) === standing?.federation?.id;
 
   const editor = { key, standing, isOwn, isOurs, askAgain };
   return {

@@ -158,7 +158,7 @@ def attest(
     desk = Desk(key.vkey, nodes)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
     past = desk.past_of(sha256) if vouches else Past()
-    retraction = retraction_in(past)
+    retraction = retraction_in(past, desk)
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
 
@@ -166,7 +166,7 @@ def attest(
     if type == PLAIN_TYPE and words.keys() == {"caption"}:
         notices += not_enrolled(past)
         if photo:
-            notices += unreached(subjects, past)
+            notices += unreached(subjects, past, desk)
         elif routine and (outdated := outdated_subjects(words["caption"], past, desk)):
             subjects = outdated
         else:
@@ -382,16 +382,16 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
         return "unknown"
 
     held = Checker(desk.nodes.anchor).file(lambda: sha256, None, logged.receipt)
-    conclusion = desk.past_of(sha256, [held]).conclusion
+    past = desk.past_of(sha256, [held])
+    conclusion = past.conclusion
     own = next((each for each in conclusion.statements if each.id == id), None) if conclusion else None
     if not conclusion or not own:
         return "unknown"
     if own.withdrawn != "no":
         return "withdrawn"
 
-    account = conclusion.judgement.account
-    current = account.authors[0].current if account and account.authors else None
-    if own.is_plain and current and current.index > own.index and current.caption != own.said.caption:
+    current = desk.current(past)
+    if own.is_plain and current and current.index > own.index and current.said.caption != own.said.caption:
         return "corrected"
     return "stands" if own.claim.verdict.valid and conclusion.judgement.doubt != "incomplete" else "unknown"
 

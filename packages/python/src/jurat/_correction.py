@@ -9,7 +9,6 @@ from ._claim import base_name
 from ._desk import Desk, Past
 from ._json import fields_of, text_of
 from ._known import Known
-from ._last_word import captioned
 from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
 from ._text import quoted
@@ -34,11 +33,11 @@ class Notice:
     """The digests of the sizes that it is about."""
 
 
-def retraction_in(past: Past) -> str | None:
-    """Says why a file was withdrawn, unless one of the author's statements stands."""
+def retraction_in(past: Past, desk: Desk) -> str | None:
+    """Says why a file was withdrawn, unless a statement stands that the writer's readers trust."""
     withdrawals = (withdrawal for each in past.statements for withdrawal in each.claim.withdrawals)
     newest = max(withdrawals, key=lambda withdrawal: withdrawal.index, default=None)
-    if not newest or any(each.stands for each in past.statements):
+    if not newest or any(each.stands and desk.is_trusted(each) for each in past.statements):
         return None
     reason = f' as "{quoted(newest.reason)}"' if newest.reason else ""
     return f"the file was withdrawn in entry {newest.index}{reason}"
@@ -64,7 +63,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
     """The subjects for a new caption: all sizes that still stand, or else the file alone."""
     photos = _photos_in(past)
     # A statement whose fate the log leaves open may have been withdrawn.
-    standing = [each for each in photos if each.stands and each.claim.verdict.valid]
+    standing = [each for each in photos if each.stands and desk.counts(each) and each.claim.verdict.valid]
     near = [each for each in standing if _digest_of(subject) in each.digests]
     if not near:
         return [subject], _left_out([subject], photos)
@@ -92,13 +91,13 @@ def outdated_subjects(caption: object, past: Past, desk: Desk) -> list[Subject]:
     the correction.
     """
     own = [each for each in past.statements if desk.is_own(each) and each.said.caption == caption]
-    current = next(iter(captioned(past.statements)), None)
+    current = desk.current(past)
     return list(subjects_in(own[-1].claim.attestation)) if own and current and current.said.caption != caption else []
 
 
-def unreached(subjects: Sequence[Subject], past: Past) -> list[Notice]:
+def unreached(subjects: Sequence[Subject], past: Past, desk: Desk) -> list[Notice]:
     """Names the standing sizes that a caption with sizes of its own doesn't reach."""
-    return _left_out(subjects, [each for each in _photos_in(past) if each.stands])
+    return _left_out(subjects, [each for each in _photos_in(past) if each.stands and desk.counts(each)])
 
 
 def _photos_in(past: Past) -> list[Known]:

@@ -1,12 +1,17 @@
-"""What a writer asks the log: the statements of its own key and of its colleagues, as their readers see them."""
+"""What a writer asks the log: the statements of its own key, and of the other keys of its federation.
+
+Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count
+only if they were logged during that key's time in the federation.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from ._claim import Claim
-from ._identity import Pins, Standing, public_key
+from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
+from ._last_word import captioned
 from ._lookup import Listing, Lookup, Search
 from ._nodes import Grade, Nodes
 from ._text import Failure
@@ -37,6 +42,20 @@ class Desk:
 
     def is_own(self, statement: Known) -> bool:
         return statement.claim.attestation.attestor.key == self._key
+
+    def counts(self, statement: Known) -> bool:
+        """Whether a statement's words and sizes count."""
+        key = statement.claim.verdict.attestor_key
+        return self.is_own(statement) or not key or is_in_term(key, statement.index)
+
+    def is_trusted(self, statement: Known) -> bool:
+        """Whether readers who trust this key and its federation trust a statement's signer."""
+        key = statement.claim.verdict.attestor_key
+        return self.counts(statement) and (self.is_own(statement) or not key or key.role == "attestor")
+
+    def current(self, past: Past) -> Known | None:
+        """The statement with the author's current words."""
+        return next(iter(captioned([each for each in past.statements if self.counts(each)])), None)
 
     def _search(self, lookup: Lookup, sha256: str) -> Search | None:
         """An empty log answers a request for a proof with an error, so it is not asked."""
@@ -69,7 +88,8 @@ class Desk:
             return Past(gap=str(failure))
 
         federations = [standing.federation.id] if standing and standing.federation else []
-        inquiry = Inquiry(at_hand, Pins([self._key.hex()], federations), None, 0 if federations else MAX_STRANGERS)
+        pins = Pins([self._key.hex()], federations, all_keys=True)
+        inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS)
         inquiry.ask(lookup, sha256, None)
         conclusion = inquiry.conclude()
         statements = [each for each in conclusion.statements if each.is_theirs and not each.is_finding]

@@ -83,8 +83,14 @@ class Pins:
     """The keys that a caller trusts, by fingerprint: anyone can choose any name."""
 
     def __init__(
-        self, attestors: Sequence[str] | None = None, federations: Sequence[str | Federation] | None = None
+        self,
+        attestors: Sequence[str] | None = None,
+        federations: Sequence[str | Federation] | None = None,
+        *,
+        all_keys: bool = False,
     ) -> None:
+        """A writer asks about `all_keys` of a federation, in any role and at any time."""
+        self._trusts_all_keys = all_keys
         lists = [pin for pin in federations or () if not isinstance(pin, str)]
         # The federations whose keys the log decides, if it is asked.
         self.ids = {pin for pin in federations or () if isinstance(pin, str)}
@@ -121,16 +127,15 @@ class Pins:
         proven = self._proven.get(signer)
         if not proven:
             return self.standing(signer)
-        return proven if proven.federation and proven.federation.id in self.ids and proven.role == "attestor" else None
+        has_role = self._trusts_all_keys or proven.role == "attestor"
+        return proven if proven.federation and proven.federation.id in self.ids and has_role else None
 
     def trusts(self, signer: str | None, index: int) -> bool:
         """Whether a key is trusted for an entry, as far as its term is known."""
         if signer in self._for_ever:
             return True
         pin = self._enrolment(signer)
-        if not pin or index < (pin.enrolled_index or 0):
-            return False
-        return pin.retired_index is None or index < pin.retired_index
+        return pin is not None and (self._trusts_all_keys or is_in_term(pin, index))
 
     def knows_term(self, signer: str | None) -> bool:
         """A node's list of a federation's keys doesn't say when they were enrolled."""
@@ -149,6 +154,13 @@ class Pins:
         if self._enrolment(signer):
             return Failure("attestor", f"the file was attested by {key}, outside its time in the federation")
         return Failure("attestor", f"the file was attested by {key}, not by an attestor that you asked for")
+
+
+def is_in_term(standing: Standing, index: int) -> bool:
+    """Whether an entry lies between a key's enrolment and its retirement, as far as those are known."""
+    if index < (standing.enrolled_index or 0):
+        return False
+    return standing.retired_index is None or index < standing.retired_index
 
 
 def may_be_stolen(standing: Standing | None, time: str | None) -> bool:
