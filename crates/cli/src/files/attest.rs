@@ -105,7 +105,7 @@ pub(crate) struct Arguments {
     /// Check the receipts against this policy before writing them
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or against this history of the council
+    /// Check the receipts against this history of the council before writing them
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
     /// Show the DSSE envelopes that would be sent, one a line, and send nothing

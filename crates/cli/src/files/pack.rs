@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
     /// Check the node's answers against this policy [default: the node's own history]
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or against this history of the council; --policy adds its outside witnesses
+    /// Check the node's answers against this history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Refuse any network but this one: its id, or its words in quotes

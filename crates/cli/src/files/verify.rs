@@ -134,7 +134,7 @@ pub(crate) struct Arguments {
     /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
     registry: Option<OsString>,
-    /// Like --online, with this node; under rules 1 to 4 no file is trusted
+    /// Like --online, with this node; a log with the old rules 1 to 4 needs --registry
     #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
     node: Option<String>,
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type

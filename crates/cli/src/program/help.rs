@@ -16,7 +16,7 @@ const USUAL_WAY: &str = "
   jurat use https://log.example --key you.key     remember a log and your key, once
   jurat attest --photo a.jpg --caption 'A pier'   sign and log a photo; again, to correct it
   jurat verify a.jpg --online                     check it, and ask the log what became of it
-  jurat find --similar screenshot.png             find the signed photo from a copy
+  jurat find --similar copy.png --files-from .    find the signed photo from a copy
 ";
 
 /// The purposes of the program, and the commands for each in their usual order.
