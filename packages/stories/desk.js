@@ -12,9 +12,9 @@ export class Desk {
   constructor(model, key) {
     Object.assign(this, { model, key });
     const { federation } = model.key(key);
-    const pins = { attestors: [key], federations: federation ? [federation] : [] };
-    /** @param {Statement} one */
-    this.isTrusted = (one) => model.isByTrustedKey(one, pins);
+    const pins = { attestors: [], federations: federation ? [federation] : [] };
+    /** Whether the federation's readers trust a statement. @param {Statement} one */
+    this.isVouched = (one) => model.isByTrustedKey(one, pins);
     /** The entries in which this key or any other of its federation vouches. */
     this.entries = newestFirst(model.statements)
       .filter(({ form, says, isErased }) => form === "entry" && says !== "finding" && !isErased)
@@ -39,8 +39,10 @@ export class Desk {
 
   /** Whether a run over the archive leaves the original out. */
   get skipsOriginal() {
-    const own = this.about(["photo"]);
-    return own.some(this.isWithdrawn) && !own.filter(this.isTrusted).some(this.stands);
+    const all = this.about(["photo"]);
+    return [all, all.filter(this.isVouched)].some(
+      (some) => some.some(this.isWithdrawn) && !some.filter(this.counts).some(this.stands),
+    );
   }
 
   /** Returns the numbers of the statements that withdrawing a file takes back, and of those left. @param {Size} file */
@@ -56,6 +58,6 @@ export class Desk {
 
   /** Whether a colleague vouches for the original, although the federation's readers don't trust that statement. */
   get hasUntrustedColleague() {
-    return this.about(["photo"]).some((one) => this.stands(one) && !this.isTrusted(one));
+    return this.about(["photo"]).some((one) => one.key !== this.key && this.stands(one) && !this.isVouched(one));
   }
 }

@@ -13,7 +13,7 @@ import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [4, 25, 26, 86, 91, 95, 395];
+const DEFAULT_SEEDS = [4, 25, 26, 41, 86, 95, 395];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 

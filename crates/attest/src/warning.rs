@@ -201,9 +201,9 @@ pub enum Warning {
     /// This manifest of a whole folder lists a file that is withdrawn.
     #[error("{} lists the file too, and stays: only the whole folder can be withdrawn", shown(.0))]
     ListedInFolder(PathBuf),
-    /// Another key of the same federation vouches for a file that is withdrawn, so readers still trust it.
+    /// Another key of the same federation vouches for a file that is withdrawn, so that key's readers still trust it.
     #[error(
-        "readers still trust the file by entry {index} of {}{}; that key or an admin of its federation can withdraw it: {}",
+        "entry {index} of {}{} still vouches for the file; an admin can withdraw it, or that key if it is in use: {}",
         shortened(attestor.name().as_str()),
         in_brackets(caption.as_deref()),
         how_to_withdraw(*index)
@@ -247,27 +247,33 @@ pub enum Warning {
 
     /// One of several files was not attested, because the signer or their federation has withdrawn it.
     #[error(
-        "skipped: {} stays withdrawn{}; to vouch for it again, attest it alone with a new caption",
+        "skipped: {} stays withdrawn{}{}; to vouch for it again, attest it alone with a new caption",
         shown(file),
+        in_size(size.as_deref()),
         in_brackets(reason.as_deref())
     )]
     #[non_exhaustive]
     Skipped {
         /// The file.
         file: PathBuf,
+        /// The name of the withdrawn file, if it is another size of the same photo.
+        size: Option<String>,
         /// The reason of the last withdrawal.
         reason: Option<String>,
     },
     /// The signer or their federation had withdrawn a file, and the new statement makes it trusted.
     #[error(
-        "{} was withdrawn{}, and this statement vouches for it again; readers see both",
+        "{} was withdrawn{}{}, and this statement vouches for it again; readers see both",
         shown(file),
+        in_size(size.as_deref()),
         in_brackets(reason.as_deref())
     )]
     #[non_exhaustive]
     VouchesAgain {
         /// The file.
         file: PathBuf,
+        /// The name of the withdrawn file, if it is another size of the same photo.
+        size: Option<String>,
         /// The reason of the last withdrawal.
         reason: Option<String>,
     },
@@ -336,6 +342,10 @@ fn and_more(count: usize) -> String {
 
 fn in_brackets(words: Option<&str>) -> String {
     words.map(|words| format!(" (\"{}\")", shortened(words))).unwrap_or_default()
+}
+
+fn in_size(name: Option<&str>) -> String {
+    name.map(|name| format!(" in its size {}", shortened(name))).unwrap_or_default()
 }
 
 fn listed(names: &[String]) -> String {

@@ -72,10 +72,9 @@ export async function attest(file, key, node, anchor, options = {}) {
   const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
   const desk = writer.desk();
   const past = vouches ? await desk.pastOf(sha256) : { statements: [] };
-  const retraction = retractionIn(past, desk);
-  if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
 
-  const notices = notChecked(past);
+  /** @type {api.Notice[]} */
+  const notices = [];
   const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
   if (isCaption) notices.push(...notEnrolled(past));
   if (isCaption && options.photo) notices.push(...unreached(subjects, past, desk));
@@ -85,6 +84,14 @@ export async function attest(file, key, node, anchor, options = {}) {
     subjects = inherited.subjects;
     notices.push(...inherited.notices);
   }
+
+  // The statement vouches for each of its sizes.
+  const pasts = [past];
+  const sizes = new Set(vouches ? subjects.map(({ digest }) => digest.sha256) : []);
+  for (const size of sizes) if (size !== sha256) pasts.push(await desk.pastOf(size));
+  const retraction = retractionIn(pasts, desk);
+  if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
+  notices.unshift(...notChecked(pasts));
   for (const { message } of notices) warn(message);
 
   const logged = await writer.log(subjects, type, predicate, sha256);

@@ -12,17 +12,23 @@ import { photosAmong, sizesOf } from "./sizes.js";
 /** @import { Subject } from "./photo.js" */
 /** @import { PhotoStatement } from "./sizes.js" */
 
-/** Says why a file was withdrawn, unless a statement stands that the writer's readers trust. @param {Past} past @param {Desk} desk */
-export function retractionIn({ statements, ruling }, desk) {
-  const [newest] = ruling?.account?.authors.flatMap(({ withdrawals }) => withdrawals) ?? [];
-  if (!newest || statements.filter(desk.isTrusted).some(stands)) return null;
-  return `the file was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
+/**
+ * Says why a file of a new statement was withdrawn, if one is retracted.
+ * @param {Past[]} pasts That of the writer's own file comes first.
+ * @param {Desk} desk
+ */
+export function retractionIn(pasts, desk) {
+  const at = pasts.findIndex((past) => desk.isRetracted(past));
+  const [newest] = pasts[at]?.ruling?.account?.authors.flatMap(({ withdrawals }) => withdrawals) ?? [];
+  if (!newest) return null;
+  const what = at === 0 ? "the file" : "another size of the photo";
+  return `${what} was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
 }
 
-/** @param {Past} past @returns {Notice[]} */
-export function notChecked({ statements, gap }) {
-  const fates = statements.map(({ claim }) => claim.verdict.withdrawal);
-  const cause = gap ?? fates.find((fate) => fate?.status === "unknown")?.reason;
+/** @param {Past[]} pasts @returns {Notice[]} */
+export function notChecked(pasts) {
+  const fates = pasts.flatMap(({ statements }) => statements).map(({ claim }) => claim.verdict.withdrawal);
+  const cause = pasts.find(({ gap }) => gap)?.gap ?? fates.find((fate) => fate?.status === "unknown")?.reason;
   const message = `can't tell whether the file was withdrawn, or has other sizes: ${cause}`;
   return cause ? [{ kind: "not-checked", message }] : [];
 }

@@ -9,6 +9,7 @@ import { reportOf } from "./failure.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
+import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 
 /** @import { Known } from "./account.js" */
@@ -47,11 +48,16 @@ export class Desk {
   /** Whether a statement's words and sizes count. @param {Known} statement */
   counts = (statement) => this.isOwn(statement) || isInTerm(statement);
 
-  /** Whether readers who trust this key and its federation trust a statement's signer. @param {Known} statement */
-  isTrusted = (statement) => {
-    const role = statement.claim.verdict.attestor_key?.role ?? "attestor";
-    return this.isOwn(statement) || (role === "attestor" && isInTerm(statement));
-  };
+  /**
+   * Whether the author has taken a file back: in all of its statements, or in all that its federation's readers trust.
+   * @param {Past} past
+   */
+  isRetracted({ statements }) {
+    const vouched = statements.filter((one) => one.claim.verdict.attestor_key?.role === "attestor" && isInTerm(one));
+    return [statements, vouched].some(
+      (some) => some.some(({ withdrawn }) => withdrawn !== "no") && !some.filter(this.counts).some(stands),
+    );
+  }
 
   /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */
   async search(lookup, sha256) {

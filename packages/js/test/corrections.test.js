@@ -96,7 +96,18 @@ describe("corrections", { skip }, () => {
 
     assert.deepEqual(kindsOf(await sign("j", day, { caption: "ours" })), ["sizes-left-out"]);
     assert.deepEqual(captionsOf((await retract("j", day))[0].still_standing), ["early"]);
+    await assert.rejects(sign("j", late, { routine: true }), { check: "withdrawn" });
     assert.deepEqual((await retract("j", admin, { colleagues: true }))[0].still_standing, []);
+  });
+
+  test("a routine run revives no withdrawn size through another", async () => {
+    await sign("k small", day);
+    await retract("k small", day);
+    const sizes = { photo, renditions: [{ file: "k small" }] };
+    await assert.rejects(sign("k", day, { ...sizes, routine: true }), { message: /another size.*"staged"/ });
+    await sign("k", admin, sizes);
+    await assert.rejects(sign("k", day, { caption: "archive", routine: true }), { check: "withdrawn" });
+    assert.deepEqual(kindsOf(await sign("k", day, sizes)), ["vouches-again"]);
   });
 
   test("a routine run doesn't bring back a caption whose correction added a size", async () => {
@@ -105,7 +116,7 @@ describe("corrections", { skip }, () => {
     const run = () => sign("h", day, { caption: "Sunday", routine: true });
     assert.equal((await run()).status, "corrected");
     await withdraw(monday.receipt, "wrong day", day, log.url, log.anchor);
-    assert.equal((await run()).status, "withdrawn");
+    await assert.rejects(run(), { check: "withdrawn", message: /another size/ });
     assert.equal((await ask("h", [])).caption, "Saturday");
   });
 

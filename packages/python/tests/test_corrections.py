@@ -119,14 +119,24 @@ class Corrections(unittest.TestCase):
 
         self.assertEqual(kinds_of(self.sign(b"j", DAY, caption="ours")), ["sizes-left-out"])
         self.assertEqual(captions_of(self.retract(b"j", DAY)[0].still_standing), ["early"])
+        self.assertRaisesRegex(jurat.Failure, "so it was skipped", self.sign, b"j", late, routine=True)
         self.assertEqual(self.retract(b"j", ADMIN, colleagues=True)[0].still_standing, ())
+
+    def test_a_routine_run_revives_no_withdrawn_size_through_another(self):
+        self.sign(b"k small", DAY)
+        self.retract(b"k small", DAY)
+        sizes = {"photo": PHOTO, "renditions": [jurat.Rendition(b"k small")]}
+        self.assertRaisesRegex(jurat.Failure, 'another size.*"staged"', self.sign, b"k", DAY, **sizes, routine=True)
+        self.sign(b"k", ADMIN, **sizes)
+        self.assertRaisesRegex(jurat.Failure, "skipped", self.sign, b"k", DAY, caption="archive", routine=True)
+        self.assertEqual(kinds_of(self.sign(b"k", DAY, **sizes)), ["vouches-again"])
 
     def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
         monday = self.publish(b"h", "Sunday", b"h 640")
         self.sign(b"h", NIGHT, caption="Saturday", photo=PHOTO, renditions=[jurat.Rendition(b"h 500")])
         self.assertEqual(self.sign(b"h", DAY, caption="Sunday", routine=True).status, "corrected")
         jurat.withdraw(monday.receipt, "wrong day", DAY, self.log.url, self.log.anchor)
-        self.assertEqual(self.sign(b"h", DAY, caption="Sunday", routine=True).status, "withdrawn")
+        self.assertRaisesRegex(jurat.Failure, "another size", self.sign, b"h", DAY, caption="Sunday", routine=True)
         self.assertEqual(self.ask(b"h").caption, "Saturday")
 
     def test_new_sizes_do_not_shed_a_finding(self):

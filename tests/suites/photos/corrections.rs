@@ -204,6 +204,23 @@ fn an_admins_statement_lets_no_routine_run_undo_a_withdrawal() {
 }
 
 #[test]
+fn a_statement_from_before_an_enrolment_lets_no_routine_run_undo_a_withdrawal() {
+    let desk = Desk::newsroom();
+    desk.draw("archive/a", 1);
+    desk.run("keygen --name late -o late.key").success();
+    desk.run("attest archive/a-s.png --caption early --key late.key -o apart/").success();
+    desk.run("federation enrol fed:lab --key late.key").success();
+    desk.run(&format!("federation add-attestors late.enrol {ADMIN}")).success();
+    desk.run("attest archive/a-s.png --key day.key").success();
+    desk.refuses("withdraw archive/a-s.png --reason staged --key day.key", 0, "still vouches for the file");
+
+    desk.refuses("attest -r archive --key late.key", 0, "a-s.png stays withdrawn");
+    assert_eq!(desk.outcome("archive/a-s.png --online"), "withdrawn");
+    let photo = "attest --photo archive/a.png --rendition archive/a-s.png --key day.key";
+    desk.refuses(photo, 0, "a.png was withdrawn in its size a-s.png");
+}
+
+#[test]
 fn new_sizes_shed_no_finding_and_a_thief_adds_none() {
     let desk = Desk::newsroom();
     desk.draw("a", 1);

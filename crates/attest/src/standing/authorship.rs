@@ -26,8 +26,8 @@ pub(crate) struct Authored {
     pub(crate) state: State,
     pub(crate) is_own: bool,
     pub(crate) is_plain: bool,
-    /// True if the writer or an attestor signed it. A federation's readers trust no other of its keys.
-    is_trusted: bool,
+    /// True if an attestor logged it during their time in the federation, whose readers trust no other statement.
+    is_vouched: bool,
 }
 
 /// The present state of an author's statement.
@@ -71,10 +71,14 @@ impl Authorship {
         self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
     }
 
-    /// Returns true if the author has taken the file back, so that a new statement would undo a withdrawal for its readers.
+    /// Returns true if the author has taken the file back: in all of its statements, or in all that its federation's readers trust.
     pub(crate) fn is_retracted(&self) -> bool {
-        self.withdrawn().next().is_some() && !self.all.iter().any(|it| it.is_trusted && it.stands())
+        is_taken_back(self.all.iter()) || is_taken_back(self.all.iter().filter(|it| it.is_vouched))
     }
+}
+
+fn is_taken_back<'a>(mut statements: impl Iterator<Item = &'a Authored> + Clone) -> bool {
+    !statements.clone().any(Authored::stands) && statements.any(|it| it.state == State::Withdrawn)
 }
 
 impl LogView {
@@ -110,8 +114,8 @@ impl LogView {
                     State::Unproven
                 });
                 let is_plain = nature == Nature::Plain;
-                let is_trusted = is_own || self.enrolment_of(found.attestation.attestor()) != Ok(None);
-                authorship.all.push(Authored { found, state, is_own, is_plain, is_trusted });
+                let is_vouched = self.is_vouched(&found);
+                authorship.all.push(Authored { found, state, is_own, is_plain, is_vouched });
             }
         }
         authorship
@@ -140,6 +144,12 @@ impl LogView {
     fn are_colleagues(&self, key: &Vkey, other: &Vkey) -> Result<bool, Failure> {
         let Some(federation) = self.federation_of(key)? else { return Ok(false) };
         Ok(self.federation_of(other)? == Some(federation))
+    }
+
+    fn is_vouched(&self, Found { index, attestation, .. }: &Found) -> bool {
+        self.lookup.standing(attestation.attestor().key(), *index, None).is_some_and(|key| {
+            key.shown.role == Some(KeyRole::Attestor) && !key.enrolled_later && !key.federation_ended
+        })
     }
 
     fn state_of(&self, Found { index, attestation, .. }: &Found, is_own: bool) -> Result<State, Failure> {

@@ -9,7 +9,7 @@ use jurat_log::{
     Attestation, Entry,
     internal::{Redaction, Tombstone, withdrawal_subject},
 };
-use jurat_verify::internal::{Seen, each_entry};
+use jurat_verify::internal::{PhotoStatement, Seen, each_entry, statement::is_renamed};
 
 use super::{LogView, Plain, authorship::Authorship, digests_in};
 use crate::{
@@ -136,8 +136,11 @@ impl<'a> Sieve<'a> {
         let mut answers = Vec::with_capacity(files.len());
         for Prepared { file, attestation, .. } in files {
             let answer = view.as_ref().map_err(Failure::clone).and_then(|view| {
-                let retracted = view.retracted(attestation)?;
-                Ok(retracted.map(|it| Warning::Skipped { file: file.clone(), reason: view.last_reason(&it) }))
+                Ok(view.retracted(attestation)?.map(|(digest, retracted)| Warning::Skipped {
+                    file: file.clone(),
+                    size: other_size(attestation, &digest, file),
+                    reason: view.last_reason(&retracted),
+                }))
             });
             // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
             if answer.is_err() {
@@ -163,13 +166,26 @@ pub(crate) fn forewarnings(
 
     let mut warnings = Vec::new();
     let id = withdrawal_subject(attestation);
-    if let Some(retracted) = retracted
+    if let Some((digest, retracted)) = retracted
         && retracted.withdrawn().all(|found| withdrawal_subject(&found.attestation) != id)
     {
-        warnings.push(Warning::VouchesAgain { file: file.into(), reason: view.last_reason(&retracted) });
+        let size = other_size(attestation, &digest, file);
+        warnings.push(Warning::VouchesAgain {
+            file: file.into(),
+            size,
+            reason: view.last_reason(&retracted),
+        });
     }
     warnings.extend(view.not_enrolled(file, attestation));
     warnings
+}
+
+/// Returns the name that a photo's statement gives to a digest, unless the writer's own file may have that digest.
+fn other_size(attestation: &Attestation, digest: &Digest, file: &Path) -> Option<String> {
+    let photo = PhotoStatement::parse(attestation.payload()).filter(|it| !it.renditions.is_empty())?;
+    let names: Option<Vec<_>> =
+        photo.files().filter(|size| size.digest == *digest).map(|size| size.name.clone()).collect();
+    names.filter(|names| names.iter().all(|name| is_renamed(name, file)))?.pop()
 }
 
 impl LogView {
@@ -180,12 +196,12 @@ impl LogView {
         Some(Warning::NotEnrolled { file: file.into(), federation })
     }
 
-    /// Returns the author's statements about a file in a new statement, if that file is retracted.
-    fn retracted(&self, new: &Attestation) -> Result<Option<Authorship>, Failure> {
+    /// Returns the first retracted file of a new statement, with the author's statements about it.
+    fn retracted(&self, new: &Attestation) -> Result<Option<(Digest, Authorship)>, Failure> {
         for digest in digests_in(new) {
             let authorship = self.authorship(&digest, new.attestor());
             if authorship.is_retracted() {
-                return Ok(Some(authorship));
+                return Ok(Some((digest, authorship)));
             }
             authorship.gap.map_or(Ok(()), Err)?;
         }

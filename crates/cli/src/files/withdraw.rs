@@ -64,7 +64,7 @@ struct Logged {
     leaf_hash: String,
     /// The [digest](formats.md#withdrawals) under which readers look it up.
     subject: String,
-    /// The statements by other keys of the signer's federation, by which readers still trust the file.
+    /// The statements by other keys of the signer's federation that still vouch for the file.
     still_standing: Vec<StillStanding>,
     /// The receipts at hand whose statements are withdrawn. Offline, they still vouch for the file.
     withdrawn_receipts: Vec<String>,

@@ -15,7 +15,16 @@ from ._account import Said
 from ._anchor import Anchor, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
-from ._correction import Notice, inherit, not_checked, not_enrolled, outdated_subjects, retraction_in, unreached
+from ._correction import (
+    Notice,
+    inherit,
+    not_checked,
+    not_enrolled,
+    outdated_subjects,
+    pasts_of,
+    retraction_in,
+    unreached,
+)
 from ._desk import Desk, Past
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
@@ -158,11 +167,8 @@ def attest(
     desk = Desk(key.vkey, nodes)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
     past = desk.past_of(sha256) if vouches else Past()
-    retraction = retraction_in(past, desk)
-    if retraction and routine:
-        raise Failure("withdrawn", f"{retraction}, so it was skipped")
 
-    notices = not_checked(past)
+    notices: list[Notice] = []
     if type == PLAIN_TYPE and words.keys() == {"caption"}:
         notices += not_enrolled(past)
         if photo:
@@ -172,6 +178,12 @@ def attest(
         else:
             subjects, of_sizes = inherit(subjects[0], past, desk)
             notices += of_sizes
+
+    pasts = pasts_of(subjects, sha256, past, desk) if vouches else []
+    retraction = retraction_in(pasts, desk)
+    if retraction and routine:
+        raise Failure("withdrawn", f"{retraction}, so it was skipped")
+    notices = not_checked(pasts) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
 

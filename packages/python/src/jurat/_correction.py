@@ -33,19 +33,27 @@ class Notice:
     """The digests of the sizes that it is about."""
 
 
-def retraction_in(past: Past, desk: Desk) -> str | None:
-    """Says why a file was withdrawn, unless a statement stands that the writer's readers trust."""
+def pasts_of(subjects: Sequence[Subject], sha256: str, past: Past, desk: Desk) -> list[Past]:
+    """The pasts of all files of a new statement. That of the writer's own file, which is given, comes first."""
+    return [past, *(desk.past_of(size) for size in dict.fromkeys(map(_digest_of, subjects)) if size != sha256)]
+
+
+def retraction_in(pasts: Sequence[Past], desk: Desk) -> str | None:
+    """Says why a file of a new statement was withdrawn, if one is retracted."""
+    past = next(filter(desk.is_retracted, pasts), Past())
     withdrawals = (withdrawal for each in past.statements for withdrawal in each.claim.withdrawals)
     newest = max(withdrawals, key=lambda withdrawal: withdrawal.index, default=None)
-    if not newest or any(each.stands and desk.is_trusted(each) for each in past.statements):
+    if not newest:
         return None
+    what = "the file" if past is pasts[0] else "another size of the photo"
     reason = f' as "{quoted(newest.reason)}"' if newest.reason else ""
-    return f"the file was withdrawn in entry {newest.index}{reason}"
+    return f"{what} was withdrawn in entry {newest.index}{reason}"
 
 
-def not_checked(past: Past) -> list[Notice]:
-    fates = (each.claim.verdict.withdrawal for each in past.statements)
-    gap = past.gap or next((fate.reason for fate in fates if fate and fate.status == "unknown"), None)
+def not_checked(pasts: Sequence[Past]) -> list[Notice]:
+    fates = (each.claim.verdict.withdrawal for past in pasts for each in past.statements)
+    gap = next((past.gap for past in pasts if past.gap), None)
+    gap = gap or next((fate.reason for fate in fates if fate and fate.status == "unknown"), None)
     message = f"can't tell whether the file was withdrawn, or has other sizes: {gap}"
     return [Notice("not-checked", message)] if gap else []
 

@@ -48,10 +48,16 @@ class Desk:
         key = statement.claim.verdict.attestor_key
         return self.is_own(statement) or not key or is_in_term(key, statement.index)
 
-    def is_trusted(self, statement: Known) -> bool:
-        """Whether readers who trust this key and its federation trust a statement's signer."""
-        key = statement.claim.verdict.attestor_key
-        return self.counts(statement) and (self.is_own(statement) or not key or key.role == "attestor")
+    def is_retracted(self, past: Past) -> bool:
+        """Whether the author has taken a file back.
+
+        That holds for all of its statements, or for all that its federation's readers trust.
+        """
+        return any(map(self._are_taken_back, (past.statements, list(filter(_is_vouched, past.statements)))))
+
+    def _are_taken_back(self, statements: Sequence[Known]) -> bool:
+        has_withdrawn = any(each.withdrawn != "no" for each in statements)
+        return has_withdrawn and not any(each.stands and self.counts(each) for each in statements)
 
     def current(self, past: Past) -> Known | None:
         """The statement with the author's current words."""
@@ -100,6 +106,12 @@ class Desk:
         pasts = [self.past_of(sha256) for sha256 in dict.fromkeys(digests)]
         statements = newest_first(each for past in pasts for each in past.statements)
         return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
+
+
+def _is_vouched(statement: Known) -> bool:
+    """Whether an attestor logged a statement during their time in the federation."""
+    key = statement.claim.verdict.attestor_key
+    return key is not None and key.role == "attestor" and is_in_term(key, statement.index)
 
 
 def _gap_in(answer: Listing | Failure | None) -> str | None:
