@@ -219,6 +219,20 @@ test("an admin who retracts a file leaves a colleague's statement about its fold
   assert.match(await editor.locator("#found").innerText(), /1 more receipt/);
 });
 
+test("an admin can withdraw what a colleague signed before her enrolment, which the desk was told about", async () => {
+  council.write("memo.txt", "memo");
+  council.makeKey("late", "late");
+  council.submit("attest memo.txt --caption Early --key late.key");
+  council.submit("federation add-attestors late.pub --as fed:post --key admin.key --key late.key");
+  council.submit("attest memo.txt --caption Ours --key day.key");
+  await checkAs("day", ["memo.txt"]);
+  await withdraw("Forged");
+  assert.match(await editor.locator("#found").innerText(), /still vouches: entry \d+ by late/);
+
+  await checkAs("admin", ["memo.txt"]);
+  assert.match(await editor.getByText("Withdraw your").innerText(), /organisation's 1 statement/);
+});
+
 test("new sizes don't shed a finding, in the log's answer or in a pack", async () => {
   council.submit("attest ship-360.png --finding 'A ship was added' --key guest.key");
   council.submit("attest --photo ship-480.png --rendition ship-300.png --key day.key");
