@@ -94,7 +94,7 @@ export class Desk {
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
-      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], allKeys: true, ...others });
+      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], ...others }, "all-keys");
       const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);
       const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
       return { statements, ruling, standing, gap };

@@ -9,6 +9,11 @@ import { LOG, parseVkey } from "./vkey.js";
 /** @import * as api from "./index.js" */
 /** @import { Vkey } from "./vkey.js" */
 
+/**
+ * The keys of a federation that count. Readers trust its attestors during their terms. Writers ask about all of its keys.
+ * @typedef {"attestors" | "all-keys"} Scope
+ */
+
 const STANDINGS = ["unknown", "in-use", "in-grace", "revoked"];
 
 /** The text is not quoted, because it may be a private key. @param {string} text */
@@ -28,10 +33,11 @@ export const fingerprint = (key) => fingerprintOf(publicKey(key));
 /** The keys that a caller trusts, by fingerprint: anyone can choose any name. */
 export class Pins {
   /**
-   * A page knows the `standings` of its attestors. A writer asks about `allKeys` of a federation, in any role and at any time.
-   * @param {api.Demands & { standings?: api.Standing[], allKeys?: boolean }} demands
+   * A page knows the `standings` of its attestors.
+   * @param {api.Demands & { standings?: api.Standing[] }} demands
+   * @param {Scope} [scope]
    */
-  constructor({ attestors, federations, admitted = false, strangers, standings = [], allKeys = false }) {
+  constructor({ attestors, federations, admitted = false, strangers, standings = [] }, scope = "attestors") {
     /** A pin's term is a range of the log. @type {Map<string, { from?: number, to?: number, standing?: api.DatedStanding }>} */
     this.keys = new Map();
     /** The keys that are trusted whatever their federation. @type {Set<string>} */
@@ -39,7 +45,7 @@ export class Pins {
     /** The federations whose keys the log decides, if it is asked. */
     this.ids = new Set(federations?.filter((pin) => typeof pin === "string"));
     this.trustsAdmitted = admitted;
-    this.trustsAllKeys = allKeys;
+    this.trustsAllKeys = scope === "all-keys";
     /** Whether some trusted keys are in no list. */
     this.needsLog = admitted || this.ids.size > 0;
     /** The size of the log at which each key's federation was proven. @type {Map<string, number>} */

@@ -18,6 +18,7 @@ import { checkHistory, consult } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim, Genuine } from "./claim.js" */
+/** @import { Scope } from "./identity.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
 /** @import { Statement } from "./outcome.js" */
@@ -35,15 +36,14 @@ import { checkHistory, consult } from "./withdrawal.js";
  * @typedef {object} Extras
  * @property {number} [limit] The number of strangers' statements to fetch.
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
- * @property {boolean} [allKeys] Whether a federation's keys count in any role and at any time.
  */
 /** @typedef {api.Demands & Extras} Options */
 /** @typedef {Omit<api.Found, "attestations" | Exclude<keyof api.Judgement, "as_of">>} List */
 /** @typedef {ReturnType<Inquiry["conclude"]>} Ruling */
 
-/** @param {Evidence} evidence @param {Lookup | null} lookup @param {Options} options */
-export async function inquire(evidence, lookup, options) {
-  const inquiry = new Inquiry(evidence, options);
+/** @param {Evidence} evidence @param {Lookup | null} lookup @param {Options} options @param {Scope} [scope] */
+export async function inquire(evidence, lookup, options, scope) {
+  const inquiry = new Inquiry(evidence, options, scope);
   if (lookup) await inquiry.ask(lookup);
   if (evidence.pack) inquiry.unpack(evidence.pack);
   return inquiry.conclude();
@@ -65,11 +65,11 @@ export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, s
 const isGenuine = (claim) => claim.signed !== undefined;
 
 class Inquiry {
-  /** @param {Evidence} evidence @param {Options} options */
-  constructor(evidence, options) {
+  /** @param {Evidence} evidence @param {Options} options @param {Scope} [scope] */
+  constructor(evidence, options, scope) {
     this.evidence = evidence;
     this.options = options;
-    this.pins = new Pins(options);
+    this.pins = new Pins(options, scope);
     this.signers = new Set(evidence.claims.filter(isGenuine).map(({ verdict }) => verdict.fingerprint));
     /** The signers of all statements that may count. */
     this.seen = new Set(this.signers);

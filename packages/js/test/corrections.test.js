@@ -88,6 +88,13 @@ describe("corrections", { skip }, () => {
     await assert.rejects(sign("i", day, { photo, routine: true }), { check: "withdrawn" });
   });
 
+  test("a reader's options can't extend the trust in a federation to its admins", async () => {
+    const attested = await sign("the admin's file", admin);
+    const options = { federations: ["fed:paper"], node: log.url, allKeys: true, scope: "all-keys" };
+    const { outcome } = await judge("the admin's file", [attested], log.anchor, options);
+    assert.equal(outcome, "unknown-signer");
+  });
+
   test("a statement from before its key's enrolment gives no sizes, but is named and can be withdrawn", async () => {
     const late = generateKey("late");
     await sign("j", late, { caption: "early", photo, renditions: [{ file: "j small" }] });
