@@ -35,7 +35,6 @@ const MAX_KEYS_BYTES: u64 = 1 << 20;
 
 /// Arguments for a log that faces the public.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "A log for the public")]
 #[group(conflicts_with_all = ["follow", "guest", "without_log"], requires_all = ["public", "key", "spare", "copy"])]
 pub(super) struct PublicArguments {
     /// Set the log up for this address, such as https://log.example: with known writers only, and a configuration

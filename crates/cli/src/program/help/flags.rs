@@ -35,7 +35,15 @@ const FIND: &[Group] = &[
     ("The log, without 'jurat use'", &["node", "log", "council", "policy", "proxy"]),
 ];
 
-const COMMANDS: [(&str, &[Group]); 3] = [("verify", VERIFY), ("attest", ATTEST), ("find", FIND)];
+const INIT: &[Group] = &[
+    (USUAL, &["name", "passphrase-file"]),
+    ("A log for the public", &["public", "key", "spare", "copy", "copy-keys", "copy-region"]),
+    ("Further settings", &["origin", "writers", "allowance", "free-text", "base-port", "solo"]),
+    ("Followers", &["follow", "council", "policy", "network", "guest", "without-log", "proxy"]),
+];
+
+const COMMANDS: [(&str, &[Group]); 4] =
+    [("verify", VERIFY), ("attest", ATTEST), ("find", FIND), ("init", INIT)];
 
 /// Puts the flags of the commands under their headings.
 pub(crate) fn sort_flags(program: Command) -> Command {
