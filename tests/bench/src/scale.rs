@@ -3,7 +3,8 @@
 mod solo;
 
 use std::{
-    fs,
+    fs::{self, Metadata},
+    os::unix::fs::MetadataExt,
     path::Path,
     time::{Duration, Instant},
 };
@@ -23,6 +24,10 @@ const CHUNK: usize = 100_000;
 /// Number of times that the long log is compared with a new one.
 const TURNS: u8 = 4;
 const CONNECTIONS: usize = 16;
+/// Number of entries in the quiet log. With fewer, the size of an empty index would dominate.
+const QUIET_ENTRIES: usize = 5_000;
+/// The unit of [`MetadataExt::blocks`].
+const BLOCK_BYTES: u64 = 512;
 /// Number of members that are never replaced.
 const FOUNDERS: usize = 3;
 /// Time after which catching up reports its progress.
@@ -38,10 +43,21 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let solo = size("JURAT_BENCH_SOLO_ENTRIES", 10_000_000)?;
     let council = size("JURAT_BENCH_COUNCIL_ENTRIES", 1_000_000)?;
 
+    quiet_log(report, &runtime)?;
     if solo > 0 {
         solo::run(report, &runtime, solo)?;
     }
     if council >= SIZES[0] { grow_council(report, &runtime, council) } else { Ok(()) }
+}
+
+/// Measures the disk of a council that logs each entry in a batch of its own.
+fn quiet_log(report: &mut Report, runtime: &Runtime) -> Result<(), String> {
+    let mut council = Council::start()?;
+    runtime.block_on(saturate_all(&council.addresses(), 1, 1, Envelopes::new().make(QUIET_ENTRIES)))?;
+    council.stop(0)?;
+    let disk = bytes_of_log(&council.members[0].dir().join("data"));
+    report.figure("a quiet log: log and index", disk / QUIET_ENTRIES as f64, "bytes an entry");
+    Ok(())
 }
 
 fn grow_council(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(), String> {
@@ -66,7 +82,7 @@ fn grow_council(report: &mut Report, runtime: &Runtime, entries: usize) -> Resul
         let cpu = (council.cpu_seconds() - cpu) / 4.0;
         let start = council.restart(2)?;
         let (restarted, data) = (council.memory()[2], council.members[2].dir().join("data"));
-        let disk: f64 = ["log", "index", "index.redb"].iter().map(|name| bytes_in(&data.join(name))).sum();
+        let disk = bytes_of_log(&data);
         council.wait_until_ready()?;
         council.replace_last(&format!("new-{size}"))?;
         let copying = catch_up(&council, 3)?;
@@ -129,10 +145,20 @@ fn catch_up(council: &Council, newcomer: usize) -> Result<f64, String> {
     Ok(start.elapsed().as_secs_f64())
 }
 
+/// Returns the disk space of the log and its index. The index's file doubles in length long before it needs the space.
+fn bytes_of_log(data: &Path) -> f64 {
+    let allocated = |file: &Metadata| file.blocks() * BLOCK_BYTES;
+    ["log", "index", "index.redb"].iter().map(|name| sum_of_files(&data.join(name), allocated)).sum()
+}
+
 /// Returns the length of a file, or the sum of the lengths below a directory.
 fn bytes_in(path: &Path) -> f64 {
+    sum_of_files(path, Metadata::len)
+}
+
+fn sum_of_files(path: &Path, size: fn(&Metadata) -> u64) -> f64 {
     match fs::read_dir(path) {
-        Ok(entries) => entries.flatten().map(|entry| bytes_in(&entry.path())).sum(),
-        Err(_) => path.metadata().map_or(0.0, |metadata| metadata.len() as f64),
+        Ok(entries) => entries.flatten().map(|entry| sum_of_files(&entry.path(), size)).sum(),
+        Err(_) => path.metadata().map_or(0.0, |metadata| size(&metadata) as f64),
     }
 }
