@@ -14,7 +14,7 @@ use super::{
 use crate::Attestor;
 
 /// Time that a client waits for a receipt before it asks another member, in milliseconds.
-const PATIENCE: u64 = 4_000;
+pub(super) const PATIENCE: u64 = 4_000;
 /// Time until a client tries another member if one can't be reached, in milliseconds.
 const RETRY: u64 = 200;
 

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Attestor, Plan, Scenario, Violation,
+    clients::PATIENCE,
     dice::Dice,
     plan::{Crash, Membership, Planned, Submission, Treason, Trouble, Wanted},
     plant::Tampered,
@@ -24,7 +25,7 @@ use crate::{
     world::World,
 };
 
-/// Time between two entries, in milliseconds. Each is logged before the next, so their order is known.
+/// Time between two entries, in milliseconds. Up to the first crash, each is logged before the next, so their order is known.
 const STEP: u64 = 800;
 /// The attestations that the council erases.
 const ERASED: [u64; 2] = [0, 2];
@@ -32,7 +33,9 @@ const ERASED: [u64; 2] = [0, 2];
 const KEPT: u64 = 1;
 /// The entry that proposes the erasure. The next two approve it.
 const PROPOSAL: u64 = 9;
-const ENTRIES: u64 = 15;
+/// Number of entries until the newcomer joins. An approval that a power cut loses must be repeated by then, since three
+/// approvals are no quorum of five members.
+const ENTRIES: u64 = 15 + PATIENCE.div_ceil(STEP);
 const TRAITOR: usize = 3;
 const NEWCOMER: usize = 4;
 
