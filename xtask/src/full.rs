@@ -22,7 +22,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 15] = [
+const PARTS: [(&str, Part); 16] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -37,6 +37,7 @@ const PARTS: [(&str, Part); 15] = [
     ("stories", || Ok(fresh_stories())),
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
     ("sim", || sim(&[])),
+    ("scenarios", named_scenarios),
     ("chaos", || chaos(&[])),
 ];
 
@@ -54,6 +55,15 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
         if names.is_empty() || names.iter().any(|wanted| wanted == name) {
             steps.extend(part()?.into_iter().map(|step| step.without_skipping().with_seed(seed).long()));
         }
+    }
+    Ok(steps)
+}
+
+/// Plays the simulator's scenarios that `sim` leaves out unless they are named.
+fn named_scenarios() -> Result<Vec<Step>, String> {
+    let mut steps = Vec::new();
+    for scenario in ["rejoins", "erasures", "stragglers", "growth", "tricks"] {
+        steps.extend(sim(&["--scenario", scenario, "--seeds", "100"].map(String::from))?);
     }
     Ok(steps)
 }
