@@ -25,6 +25,7 @@ impl Nginx {
     fn start(manual: &str, dir: &Path, port: u16, node: &str) -> Self {
         let block = manual.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
         let site = block
+            .replace("listen [::]", "# listen [::]")
             .replace("443 ssl", &format!("127.0.0.1:{port}"))
             .replace("ssl_certificate", "#")
             .replace("/srv/www/log", path(&dir.join("public")))
@@ -155,6 +156,28 @@ fn the_units_run_and_back_up_a_node_with_a_sealed_key() {
     let kept: Vec<_> = fs::read_dir(&backups).unwrap().map(|entry| entry.unwrap().path()).collect();
     let [backup] = &kept[..] else { panic!("{kept:?}") };
     jurat_in(root, ["doctor", "--strict", path(backup), "--passphrase-file", "phrase"]).success();
+}
+
+#[test]
+fn the_unit_waits_a_bounded_time_for_the_clock() {
+    let dir = tempfile::tempdir().unwrap();
+    let unit = include_str!("../../../packaging/jurat@.service");
+    let line = settings(unit, "ExecStartPre", "press", dir.path()).remove(0);
+    // The dash lets the node start after a timeout.
+    let line = line.strip_prefix('-').unwrap();
+    // The real timedatectl needs a booted system. This one prints a state, and counts its calls.
+    let wait = |state: &str, line: &str| {
+        fs::write(dir.path().join("script"), format!("#!/bin/sh\necho >>calls\n{state}\n")).unwrap();
+        let mut command = Command::new("sh");
+        let script = format!("rm -f calls; install script timedatectl; PATH=.:$PATH {line}");
+        command.args(["-c", &script]).current_dir(dir.path());
+        (finish(command).code, fs::read(dir.path().join("calls")).unwrap_or_default().len())
+    };
+
+    assert_eq!(wait("echo NTP=yes; [ $(wc -l <calls) -gt 2 ] || echo NTPSynchronized=no", line), (Some(0), 4));
+    assert_eq!(wait("echo NTP=no; echo NTPSynchronized=no", line), (Some(0), 1));
+    assert_eq!(wait("exit 1", line), (Some(0), 1));
+    assert_eq!(wait("echo NTP=yes; echo NTPSynchronized=no", &line.replace(" 60 ", " 1 ")).0, Some(124));
 }
 
 #[test]

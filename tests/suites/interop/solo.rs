@@ -81,10 +81,13 @@ fn the_page_leads_to_a_verdict_over_https() {
 
     guide.follow("Put nginx in front");
     let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
-    let site = site.replace(" /etc/", " etc/").replace("listen ", "listen 127.0.0.1:");
+    let site = site.replace(" /etc/", " etc/").replacen("listen ", "listen 127.0.0.1:", 1);
+    let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
+    let site = site.replace("listen [::]", if has_ipv6 { "listen [::1]" } else { "#" });
     let _nginx = Nginx::serve(&site, &guide.path(""));
     guide.set("SSL_CERT_FILE", path(&guide.path("etc/letsencrypt/live/localhost/fullchain.pem")));
     until_true("nginx", || guide.shell(&format!("jurat status {url}")).code == Some(0));
+    assert_eq!(std::net::TcpStream::connect(("::1", ports.base())).is_ok(), has_ipv6);
     guide.follow("Attest and verify");
 
     guide.shell(printed.lines().find(|line| line.contains("jurat use ")).unwrap()).success();

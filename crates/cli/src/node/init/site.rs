@@ -1,6 +1,6 @@
 //! The public address of a solo log, and the reverse proxy that serves it.
 
-use std::{fmt, num::NonZeroU16};
+use std::{fmt, net::{Ipv6Addr, UdpSocket}, num::NonZeroU16};
 
 /// The manual's configuration for nginx.
 const NGINX: &str = include_str!("nginx.conf");
@@ -41,7 +41,15 @@ impl Site {
 
     /// Returns the configuration with which nginx serves this address from a node's URL.
     pub(super) fn nginx(&self, node: &str) -> String {
+        let has_ipv6 = UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok();
+        self.nginx_for_kernel(node, has_ipv6)
+    }
+
+    fn nginx_for_kernel(&self, node: &str, has_ipv6: bool) -> String {
+        // nginx has no optional listeners: it fails to start if the kernel lacks an address family.
+        let comment = if has_ipv6 { "" } else { "# " };
         NGINX
+            .replace("listen [::]:443", &format!("{comment}listen [::]:{}", self.port))
             .replace("http://127.0.0.1:8100", node)
             .replace("listen 443", &format!("listen {}", self.port))
             .replace("log.example", &self.host)
@@ -57,6 +65,16 @@ impl fmt::Display for Site {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nginx_listens_on_ipv6_only_if_the_kernel_has_it() {
+        let site = Site::parse("https://log.example:8443").unwrap();
+        for (has_ipv6, expected) in [(true, &["8443", "[::]:8443"][..]), (false, &["8443"])] {
+            let text = site.nginx_for_kernel("http://127.0.0.1:8100", has_ipv6);
+            let listeners = text.lines().filter_map(|line| line.trim().strip_prefix("listen ")?.split(' ').next());
+            assert_eq!(listeners.collect::<Vec<_>>(), expected);
+        }
+    }
 
     #[test]
     fn only_a_host_and_a_port_reach_the_configuration() {
