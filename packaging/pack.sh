@@ -36,9 +36,13 @@ tar --create --gzip --file "$out/$name.tar.gz" --directory "$tree/usr" --owner=0
 
 gzip --best --no-name "$tree"/usr/share/man/man1/*.1
 mkdir "$tree/DEBIAN"
-version=$(cd "$here" && ./version.sh "$version")
-sed -e "s,@VERSION@,$version," -e "s,@ARCHITECTURE@,$architecture," -e "s,@REPOSITORY@,$repository," \
-    -e "s,@GLIBC@,$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)," "$here/debian/control" >"$tree/DEBIAN/control"
+# The newest symbol version in the binary is the oldest glibc that runs it.
+glibc=$(objdump --private-headers "$program" | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort --version-sort | tail -n 1)
+# The last expression drops the fields that stay empty while the manifest names no repository.
+sed -e "s,@VERSION@,$(cd "$here" && ./version.sh "$version")," -e "s,@ARCHITECTURE@,$architecture," \
+    -e "s,@REPOSITORY@,$repository," -e "s,@GLIBC@,${glibc:?the binary is not linked with glibc}," \
+    -e 's/ <>$//; /: $/d' "$here/debian/control" >"$tree/DEBIAN/control"
 install "$here/debian/postinst" "$here/debian/prerm" "$tree/DEBIAN"
-dpkg-deb --build --root-owner-group "$tree" "$out/jurat_${version}_$architecture.deb"
+# The file's name leaves out the commit, so that the manual can give it.
+dpkg-deb --build --root-owner-group "$tree" "$out/jurat_${version%%+*}_$architecture.deb"
 rm -r "$tree"

@@ -48,7 +48,9 @@ impl Placement {
     pub(crate) fn sizes(self, signed: &Picture, copy: &Picture, measured: Area, side: f64) -> Sizes {
         let (width, height) = signed.extent(Area::WHOLE);
         let [a, b, _, d, e, _] = self.to_part().inverse().0;
-        let part = ((a * width).hypot(d * height), (b * width).hypot(e * height));
+        // `hypot` would make the binary depend on glibc 2.35. Numbers of pixels can't overflow when squared.
+        let length = |across: f64, down: f64| (across * across + down * down).sqrt();
+        let part = (length(a * width, d * height), length(b * width, e * height));
         let available = copy.extent(self.part);
         let wanted = side / (width * measured.width()).max(height * measured.height());
         let scale = wanted.min(1.0).min(available.0 / part.0).min(available.1 / part.1);

@@ -238,3 +238,23 @@ fn package_versions_rise_with_each_commit() {
         run("dpkg", &format!("--compare-versions {} lt {}", pair[0], pair[1]));
     }
 }
+
+#[test]
+fn the_package_has_the_manuals_name_and_no_empty_field() {
+    if !is_installed("dpkg") || !is_installed("objdump") {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let mut pack = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/pack.sh"));
+    pack.arg(binary()).arg(dir.path()).env("DPKG_DEB_COMPRESSOR_TYPE", "none");
+    assert!(pack.output().unwrap().status.success());
+
+    let name = MANUAL.split("apt install ./target/package/").nth(1).unwrap().split("amd64").next().unwrap();
+    let mut fields = Command::new("sh");
+    fields.args(["-c", &format!("dpkg-deb --field {name}*.deb")]).current_dir(dir.path());
+    let fields = finish(fields).success().stdout;
+    assert!(fields.lines().all(|line| !line.trim_end().ends_with(':') && !line.contains("<>")), "{fields}");
+    // Other systems link newer symbols. A build on Debian 12 has to run on RHEL 9.
+    let is_debian_12 = fs::read_to_string("/etc/debian_version").is_ok_and(|text| text.starts_with("12."));
+    assert!(fields.contains(if is_debian_12 { "libc6 (>= 2.34)" } else { "libc6 (>= 2." }), "{fields}");
+}
