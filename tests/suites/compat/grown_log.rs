@@ -50,16 +50,16 @@ fn open(nodes: &[(&str, u16)]) -> (Calendar, Council, PathBuf) {
     (calendar, council, saved)
 }
 
-fn replace(file: &Path, old: &str, new: &str) {
+pub(super) fn replace(file: &Path, old: &str, new: &str) {
     fs::write(file, fs::read_to_string(file).unwrap().replace(old, new)).unwrap();
 }
 
-fn root_in(status: &Path) -> Value {
+pub(super) fn root_in(status: &Path) -> Value {
     serde_json::from_slice::<Value>(&fs::read(status).unwrap()).unwrap()["root"].take()
 }
 
 /// Creates a command of the user whose settings are in this directory.
-fn as_user(calendar: Calendar, settings: &Path, line: &str) -> Command {
+pub(super) fn as_user(calendar: Calendar, settings: &Path, line: &str) -> Command {
     let mut jurat = command();
     jurat.args(line.split(' ')).arg("--json").current_dir(settings.parent().unwrap());
     jurat.env_remove("JURAT_CONFIG").env("XDG_CONFIG_HOME", settings);
@@ -67,7 +67,7 @@ fn as_user(calendar: Calendar, settings: &Path, line: &str) -> Command {
     jurat
 }
 
-fn outcomes(command: Command) -> Vec<String> {
+pub(super) fn outcomes(command: Command) -> Vec<String> {
     finish(command).json_lines().iter().filter_map(|line| line["outcome"].as_str()).map(Into::into).collect()
 }
 

@@ -13,4 +13,5 @@ mod limited_council;
 mod mail;
 mod offer;
 mod pbft_restart;
+mod public_log;
 mod recorded_council;

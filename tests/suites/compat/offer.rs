@@ -17,7 +17,8 @@ macro_rules! of_all_releases {
             include_str!(concat!("../../compat/4c134ca/", $file)),
             include_str!(concat!("../../compat/9a29121/", $file)),
             include_str!(concat!("../../compat/eb3a74d/", $file)),
-            include_str!(concat!("../../compat/2453f7d/", $file))
+            include_str!(concat!("../../compat/2453f7d/", $file)),
+            include_str!(concat!("../../compat/5be78aa/", $file))
         )
     };
 }

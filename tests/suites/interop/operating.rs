@@ -174,7 +174,10 @@ fn the_unit_waits_a_bounded_time_for_the_clock() {
         (finish(command).code, fs::read(dir.path().join("calls")).unwrap_or_default().len())
     };
 
-    assert_eq!(wait("echo NTP=yes; [ $(wc -l <calls) -gt 2 ] || echo NTPSynchronized=no", line), (Some(0), 4));
+    assert_eq!(
+        wait("echo NTP=yes; [ $(wc -l <calls) -gt 2 ] || echo NTPSynchronized=no", line),
+        (Some(0), 4)
+    );
     assert_eq!(wait("echo NTP=no; echo NTPSynchronized=no", line), (Some(0), 1));
     assert_eq!(wait("exit 1", line), (Some(0), 1));
     assert_eq!(wait("echo NTP=yes; echo NTPSynchronized=no", &line.replace(" 60 ", " 1 ")).0, Some(124));
@@ -252,7 +255,7 @@ fn the_package_has_the_manuals_name_and_no_empty_field() {
     let name = MANUAL.split("apt install ./target/package/").nth(1).unwrap().split("amd64").next().unwrap();
     let mut fields = Command::new("sh");
     fields.args(["-c", &format!("dpkg-deb --field {name}*.deb")]).current_dir(dir.path());
-    let fields = finish(fields).success().stdout;
+    let fields = finish(fields).success().stdout.clone();
     assert!(fields.lines().all(|line| !line.trim_end().ends_with(':') && !line.contains("<>")), "{fields}");
     // Other systems link newer symbols. A build on Debian 12 has to run on RHEL 9.
     let is_debian_12 = fs::read_to_string("/etc/debian_version").is_ok_and(|text| text.starts_with("12."));

@@ -1,6 +1,10 @@
 //! The public address of a solo log, and the reverse proxy that serves it.
 
-use std::{fmt, net::{Ipv6Addr, UdpSocket}, num::NonZeroU16};
+use std::{
+    fmt,
+    net::{Ipv6Addr, UdpSocket},
+    num::NonZeroU16,
+};
 
 /// The manual's configuration for nginx.
 const NGINX: &str = include_str!("nginx.conf");
@@ -71,7 +75,8 @@ mod tests {
         let site = Site::parse("https://log.example:8443").unwrap();
         for (has_ipv6, expected) in [(true, &["8443", "[::]:8443"][..]), (false, &["8443"])] {
             let text = site.nginx_for_kernel("http://127.0.0.1:8100", has_ipv6);
-            let listeners = text.lines().filter_map(|line| line.trim().strip_prefix("listen ")?.split(' ').next());
+            let listeners =
+                text.lines().filter_map(|line| line.trim().strip_prefix("listen ")?.split(' ').next());
             assert_eq!(listeners.collect::<Vec<_>>(), expected);
         }
     }
