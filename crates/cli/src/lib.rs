@@ -37,13 +37,13 @@ use shared::{
     output::Output,
 };
 
-/// Prove who published a file or photo, and when, and bring corrections and withdrawals to its readers.
+/// A Byzantine-fault-tolerant transparency log: prove who published a file, and when.
 #[derive(Debug, Parser)]
 #[command(name = "jurat", version, max_term_width = 100)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Print JSON for programs: one object per line, see docs/json.md
+    /// Print JSON, one object per line; see docs/json.md
     #[arg(long, global = true)]
     json: bool,
 }

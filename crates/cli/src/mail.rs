@@ -1,4 +1,4 @@
-//! The commands under "Write to one another" in `jurat --help`.
+//! The commands under "Send messages" in `jurat --help`.
 
 mod common;
 pub(crate) mod dm;

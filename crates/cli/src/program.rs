@@ -1,4 +1,4 @@
-//! The commands under "Use this program" in `jurat --help`.
+//! The commands under "Help and shell setup" in `jurat --help`.
 
 pub(crate) mod completions;
 pub(crate) mod help;

@@ -41,7 +41,7 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
     a command that is killed, is interrupted twice or loses its terminal leaves temporary files,\n\
     .jurat-*, which can be deleted.\n\n\
     Example: jurat attest --manifest photos\n\
-    attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs\n\
+    attests a folder as a unit. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs\n\
     both.\n\n\
     Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
     logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
@@ -67,10 +67,10 @@ pub(crate) struct Arguments {
     /// Another size of the photo, which shares its statement; repeat it for up to 16
     #[arg(long, value_name = "FILE", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     rendition: Vec<PathBuf>,
-    /// The folder in which you serve the photo's files under their names, so that readers can compare their copies
+    /// The URL prefix under which you serve the photo's files, so that readers can compare their copies
     #[arg(long, value_name = "PREFIX", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     url: Option<String>,
-    /// Leave out a name at any depth, such as '*.tmp', or a path, from the directory or from here
+    /// Skip a name at any depth, such as '*.tmp', or a path relative to the given or current directory
     #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
     exclude: Vec<String>,
     /// Attest every file in the directories except receipts, links, hidden files, recycle bins, thumbnails, secret keys and withdrawn files
@@ -80,14 +80,14 @@ pub(crate) struct Arguments {
     /// vkey, if the envelope names it in another way
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
-    /// The node to submit to, such as http://127.0.0.1:8100. If it fails, the next --node is asked, and then the
+    /// The node to submit to, such as http://127.0.0.1:8100. Fails over to the next --node, then to the
     /// nodes in --policy
     #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy", "council"])]
     node: Option<String>,
     /// Where the receipt goes; for several files, a directory [default: beside each file]
     #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
     out: Option<PathBuf>,
-    /// Attest the digests alone: the names of the files stay private
+    /// Attest only the digests, keeping file names private
     #[arg(long, conflicts_with = "dsse")]
     no_names: bool,
     /// The predicate type, a URI
@@ -96,10 +96,10 @@ pub(crate) struct Arguments {
     /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
-    /// Your words about the files, which readers see with the verdict; they replace your or a colleague's earlier caption
+    /// A description that readers see with the verdict; replaces your or a colleague's earlier caption
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
     caption: Option<String>,
-    /// Speak against the files: readers who trust you, and ask the log, see them as disputed, with these words
+    /// Dispute the files; readers who trust you see this text when they verify online
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["caption", "predicate", "dsse"], value_parser = NonEmptyStringValueParser::new())]
     finding: Option<String>,
     /// Check the receipts against this policy before writing them
@@ -108,11 +108,11 @@ pub(crate) struct Arguments {
     /// Check the receipts against this history of the council before writing them
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Show the DSSE envelopes that would be sent, one a line, and send nothing
+    /// Print the DSSE envelopes, one per line, instead of submitting them
     #[arg(long)]
     print_dsse: bool,
-    /// Submit envelopes made elsewhere. The receipt of one goes to FILE.jurat; those of several are named
-    /// after what they are about
+    /// Submit DSSE envelopes signed elsewhere. A single receipt goes to FILE.jurat; several are named after their
+    /// subjects
     #[arg(long, value_name = "FILE", conflicts_with_all = ["files", "print_dsse", "recursive"])]
     dsse: Option<PathBuf>,
     #[command(flatten)]

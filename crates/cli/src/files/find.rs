@@ -33,12 +33,12 @@ use crate::{
 /// Find who attested a file, or what someone attested, and when
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat find report.pdf --node http://127.0.0.1:8100\n\
-    Exit code 1 if there is nothing. Shows what the node says; only a receipt proves it.\n\n\
+    Exit code 1 if nothing is found. Results come from the node; only a receipt proves them.\n\n\
     Example: jurat find report.pdf --prove -o report.proof --node http://127.0.0.1:8100\n\
-    keeps a proof of what the log has about the file, or that it has nothing, for\n\
+    saves a proof of the file's entries, or of their absence, for\n\
     'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
-    reads a published log or a copy, and needs no node. Each entry shown is checked against the\n\
+    reads any copy of the log, and needs no node. Each entry shown is checked against the\n\
     checkpoint.\n\n\
     Example: jurat find --similar screenshot.png --files-from https://images.example\n\
     lists the signed photos and the disputed pictures that a copy resembles. The copy and its hash stay\n\
@@ -50,19 +50,19 @@ pub(crate) struct Arguments {
     /// A file, a SHA-256 digest in hex, or an attestor's vkey
     #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
     what: OsString,
-    /// The node to ask, such as http://127.0.0.1:8100
+    /// The node to query, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "log")]
     node: Option<String>,
-    /// Or a log to read: the URL or directory where it is published, or a copy
+    /// Search a copy of the log at this URL or directory, instead of a node
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
     log: Option<OsString>,
-    /// Refuse a log whose checkpoint this policy does not accept
+    /// Verify the checkpoint against this policy
     #[arg(short = 'p', long, value_name = "FILE", conflicts_with = "size")]
     policy: Option<PathBuf>,
-    /// Or one that the members in this history of the council have not signed; --policy adds its outside witnesses
+    /// Verify the checkpoint against this council history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "size")]
     council: Option<PathBuf>,
-    /// Keep showing what a key signs, from where the last run stopped; the key may be in a file
+    /// Monitor a key's attestations, resuming where the last run stopped; the key may be in a file
     #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
     follow: bool,
     /// Where --follow keeps its position [default: in ~/.local/state/jurat]
@@ -83,11 +83,10 @@ pub(crate) struct Arguments {
     /// Where to write the proof
     #[arg(short, long, alias = "output", value_name = "FILE", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     out: Option<PathBuf>,
-    /// Prove it for the log's first N entries, of which there must be a checkpoint; without it, for
-    /// the latest one
+    /// Prove against the checkpoint of this size [default: the latest]
     #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     size: Option<u64>,
-    /// List the pictures that FILE resembles and that trusted signers have signed or disputed, the best match first
+    /// List similar pictures that trusted signers have signed or disputed, best match first
     #[arg(long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     similar: bool,
     /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory

@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// Make an attestor's key and print its vkey
+/// Generate a signing key and print its public key (vkey)
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key")]
 pub(crate) struct Arguments {
@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// Where to write the key [default: the last part of NAME, with .key]
     #[arg(short, long = "out", alias = "output", value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Ask for a passphrase on the terminal, and seal the key with it
+    /// Prompt for a passphrase, and encrypt the key with it
     #[arg(long, conflicts_with = "passphrase_file")]
     ask_passphrase: bool,
     #[command(flatten)]

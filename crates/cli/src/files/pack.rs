@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Put files and all that the log says about them into a ZIP, for a court or archive
+/// Bundle files with their statements and proofs in a ZIP, for a court or archive
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\
@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     /// The files or folders
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
-    /// The node to ask, such as http://127.0.0.1:8100
+    /// The node to query, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
     node: String,
     /// The ZIP to write, which must not exist
@@ -45,13 +45,13 @@ pub(crate) struct Arguments {
     /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
     #[arg(long, value_name = "DIR")]
     receipts: Option<PathBuf>,
-    /// Check the node's answers against this policy [default: the node's own history]
+    /// Check the node's responses against this policy [default: the node's own history]
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Check the node's answers against this history; --policy adds its outside witnesses
+    /// Check the node's responses against this history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Refuse any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }

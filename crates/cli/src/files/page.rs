@@ -42,7 +42,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
     writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and\n\
-    sends no request unasked. Without --policy its readers bring a policy of their own.\n\n\
+    sends no request on its own. Without --policy, readers supply their own.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
@@ -54,10 +54,10 @@ pub(crate) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or the council's history, as a node serves it at /api/v1/council; --policy adds its outside witnesses
+    /// The council history to build in, as a node serves it at /api/v1/council; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Refuse a history of any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Pin this vkey, or the one in a file; readers see the label
@@ -70,8 +70,8 @@ pub(crate) struct Arguments {
     /// [default: with --federation, a URL of --lookup, or else your remembered node]
     #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
-    /// Let readers look up receipts and withdrawals at this node or published log, when they ask or follow a link.
-    /// Repeat it, and the page turns to the next if one is silent, stale or can't prove its answer
+    /// Let readers look up receipts and withdrawals at this node or published copy, on request or from a link; repeat
+    /// it for failover from a node that is down, stale or gives no proof
     #[arg(long, value_name = "URL", value_parser = lookup_url)]
     lookup: Vec<String>,
     /// Let the page load linked files and signed photos from this origin as well as from its own, such as your image server

@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Seal a key with a passphrase, or change or remove its passphrase
+/// Encrypt a key with a passphrase, or change or remove its passphrase
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat passphrase ana.key\n\
     The key stays the same. A running node continues, and needs the new passphrase at its next start.")]
@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
     /// A key file, or the directory of a node or a backup
     #[arg(value_name = "KEY|DIR")]
     place: PathBuf,
-    /// A file whose first line is the new passphrase. Without it, a terminal is asked
+    /// Read the new passphrase from this file's first line [default: prompt]
     #[arg(long, value_name = "FILE")]
     new_passphrase_file: Option<PathBuf>,
     /// Remove the passphrase
@@ -80,7 +80,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if sealed && matches!(secret, SecretKey::Seed { .. }) {
         output.say(
             "the node needs it to start: give 'jurat run' --passphrase-file, or give the service a credential: \
-             docs/operating.md, \"A sealed key\"",
+             docs/operating.md, \"Key encryption\"",
         );
     }
     output.complain_of(exposure.map(|exposure| format!("warning: before you use it: {exposure}")));

@@ -17,7 +17,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     mut_arg("keys", |key| key.required(true).help("The key that revokes itself: its file, or its public half if it is in ssh-agent")),
-    mut_arg("sign_only", |file| file.help("Submit nothing: write the revocation to a file, for when it is needed")),
+    mut_arg("sign_only", |file| file.help("Save the revocation to a file for later, instead of submitting it")),
     mut_arg("sequence", |sequence| sequence.hide(true).conflicts_with("keys")),
     after_help = "Example: jurat revoke --key ana.key --sign-only ana.revocation --node http://127.0.0.1:8100\n\
     Keep the file apart from the key. Anyone who has it can run 'jurat operation submit ana.revocation'.\n\

@@ -43,7 +43,7 @@ const OWN_SIGNERS: &str =
 const NODES_WORD: &str =
     "the network is pinned on the node's word: compare its id or its words with a member's";
 
-/// Remember logs, your key and the signers that you trust; alone, show them
+/// Set or show your defaults: pinned logs, signing key and trusted signers
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat use https://log.example --key ana.key --attestor desk.pub\n\
     pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\n\
@@ -53,10 +53,11 @@ const NODES_WORD: &str =
     The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names.\n\
     --proxy is not remembered: set ALL_PROXY for that.")]
 pub(crate) struct Arguments {
-    /// The URLs or directories of the nodes, in the order in which to ask them, members first; or council.json, to stay offline; or a pinned log's origin
+    /// Node URLs or directories, in order of preference, members first; or council.json, to stay offline; or a pinned
+    /// log's origin
     #[arg(value_name = "URL|DIR|FILE|LOG")]
     sources: Vec<OsString>,
-    /// Refuse any network but this one: its id, or its words in quotes. Required to pin a further log
+    /// Require this network: its id, or its words in quotes. Required to pin an additional log
     #[arg(long, value_name = "ID", requires = "sources", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Attest with the key in this file, and trust it in the default log

@@ -50,12 +50,12 @@ const RECEIPT_FLAGS: [&str; 14] = [
     "registry",
 ];
 
-/// Check who signed files and when, and with --online whether that still stands
+/// Verify who signed files and when; with --online, check for withdrawals too
 #[derive(Debug, Default, Args)]
 #[command(override_usage = "jurat verify [OPTIONS] [FILE]...")]
 #[command(after_help = "Example, after 'jurat use URL': jurat verify report.pdf --online\n\
-    reads the receipt in report.pdf.jurat, and asks the log what became of the file. It accepts only the\n\
-    signers that you trust. Exit code 1 if the receipt does not hold, 3 if it can't be checked.\n\n\
+    reads the receipt in report.pdf.jurat, and queries the log for the file's status. It accepts only\n\
+    the signers that you trust. Exit code 1 if the receipt is invalid, 3 if it can't be checked.\n\n\
     Example: jurat verify report.pdf --policy council.policy\n\
     checks the receipt without settings and without a network.\n\n\
     Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
@@ -67,8 +67,8 @@ const RECEIPT_FLAGS: [&str; 14] = [
     the receipt.\n\n\
     Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json \\\n    \
     --node http://127.0.0.1:8100\n\
-    exit code 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
-    A council.json verifies from its genesis on: compare the network's id with the one that you know, or\n\
+    exits with 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
+    A council.json is verified from its genesis: compare the network's id with the one that you know, or\n\
     give --network.")]
 #[command(group = crate::shared::signers::required(), group = clap::ArgGroup::new("asked").multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
@@ -104,31 +104,31 @@ pub(crate) struct Arguments {
     /// Check the digests in a list such as SHA256SUMS, without reading the files
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "manifest", "leaf", "proof"])]
     checksums: Option<PathBuf>,
-    /// Leave out a name such as '*.tmp', or a path, from the directory or from here; a manifest has its own signed patterns
+    /// Skip a name such as '*.tmp', or a path relative to the given or current directory; a manifest has its own signed
+    /// patterns
     #[arg(long, value_name = "PATTERN", conflicts_with_all = ["leaf", "proof"])]
     exclude: Vec<String>,
     /// Instead of a file, check the receipt against the leaf hash of an entry of any kind, such as the
     /// commitment that 'jurat dm send --ordered' prints
     #[arg(long, value_name = "HASH", requires = "receipt", conflicts_with_all = ["files", "proof", "registry"], value_parser = files::parse_digest)]
     leaf: Option<Digest>,
-    /// Instead of a receipt, check this proof of what the log has about the file, or that it has
-    /// nothing, as 'jurat find --prove' gets it
+    /// Verify this inclusion or absence proof from 'jurat find --prove', instead of a receipt
     #[arg(long, value_name = "FILE", conflicts_with = "receipt")]
     proof: Option<PathBuf>,
     /// The proof must show that nobody attested the file
     #[arg(long, requires = "proof", conflicts_with_all = RECEIPT_FLAGS)]
     absent: bool,
-    /// With --absent: read this log, too, if it began when attestations needed no SHA-256 digest
+    /// With --absent: also scan this log; needed if its first rules allowed attestations without SHA-256
     #[arg(long, value_name = "URL|DIR", requires = "absent", conflicts_with_all = RECEIPT_FLAGS)]
     log: Option<String>,
-    /// The policy of the council, as 'jurat council policy' prints it
+    /// The council's policy, from 'jurat council policy'
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// The council's history, as a node serves it at /api/v1/council: right for receipts of every epoch. A policy
-    /// beside it adds its outside witnesses
+    /// The council's history, as a node serves it at /api/v1/council; verifies receipts of every epoch. --policy adds
+    /// its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Refuse a history of any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
@@ -140,7 +140,7 @@ pub(crate) struct Arguments {
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
-    /// Ask the nodes that 'jurat use' remembers for corrections, withdrawals, findings and thefts; one of them
+    /// Query your default nodes for corrections, withdrawals, findings and thefts; one of them
     /// learns the file's digest
     #[arg(long, group = "asked")]
     online: bool,

@@ -11,11 +11,11 @@ use crate::{
     shared::{keys::public_key::PublicKey, output::Output},
 };
 
-/// Convert another program's public key to a vkey, which names it everywhere in Jurat
+/// Convert a public key to a vkey, Jurat's public key format
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat vkey ~/.ssh/id_ed25519.pub --name lab.example/ana\n\
-    Takes Ed25519 keys in PEM, OpenSSH, minisign, hex, base64 or bare bytes, and Jurat's own key files,\n\
-    of which only the public half is shown.")]
+    Accepts Ed25519 keys in PEM, OpenSSH, minisign, hex, base64 or raw bytes, and Jurat's own key files.\n\
+    Prints only the public key.")]
 pub(crate) struct Arguments {
     /// The public key, or a file with it
     #[arg(value_name = "KEY|FILE")]

@@ -21,15 +21,15 @@ use crate::{
     statement::shortened,
 };
 
-/// Withdraw your statements about a file, or one statement, publicly and for good
+/// Withdraw your statements about a file, or one statement, publicly and permanently
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
     withdraws all your plain statements about the photo, whatever their captions. Findings and the\n\
     manifests of folders stay; but if you have no plain statement, the photo's only receipt is\n\
     withdrawn, whatever it says. A photo is withdrawn in all its sizes, with your earlier statements\n\
-    about each. Look-alikes are only named. If a colleague's statement keeps the file trusted, the\n\
-    command names it. To correct a caption, only attest again. To withdraw one statement, name its\n\
+    about each. Similar photos are only listed. If a colleague's statement keeps the file trusted, the\n\
+    command names it. To correct a caption, just attest again. To withdraw one statement, name its\n\
     receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
     show that they were withdrawn."
 )]
@@ -46,7 +46,7 @@ pub(crate) struct Arguments {
     /// The node to send it to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
     node: String,
-    /// Where to write the receipt of the withdrawal; of several, that of the latest statement
+    /// Where to write the withdrawal's receipt; with several statements, only the latest one's
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]

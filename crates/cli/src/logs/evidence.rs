@@ -30,7 +30,7 @@ use history::Conflict;
 use member::Lie;
 use subjects::FalseMap;
 
-/// Check proof that a log forked, or that a council member contradicted itself
+/// Check evidence of a fork (split view) or of a member's equivocation
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Verify(VerifyArguments),
@@ -39,11 +39,11 @@ pub(crate) enum Command {
     Submit(SubmitArguments),
 }
 
-/// Check evidence offline, and name the signers of the contradiction
+/// Check evidence offline, and name the keys that equivocated
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat evidence verify fork.evidence --policy council.policy\n\
     Example: jurat evidence verify epoch-0-view-0-sequence-7-prepare.evidence --council council.json\n\
-    It reads forks, contradicting votes, false subject maps and conflicting histories of a council.\n\
+    It reads forks, conflicting votes, false subject maps and conflicting histories of a council.\n\
     Exit code 0 if the file proves such a fault, 1 if it does not.")]
 pub(crate) struct VerifyArguments {
     /// The evidence
@@ -51,11 +51,10 @@ pub(crate) struct VerifyArguments {
     /// For a fork or a subject map: the policy of the log
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// For any kind: the history of the council, council.json as a node serves it at
-    /// /api/v1/council or genesis.json; a node's directory or URL will do
+    /// For any evidence: council.json (served at /api/v1/council), genesis.json, or a node's URL or directory
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Refuse a history of any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// For a subject map: any copy of the log, all of whose entries are read
@@ -73,13 +72,13 @@ pub(crate) struct ShowArguments {
     file: PathBuf,
 }
 
-/// Make evidence from two checkpoints of one log that contradict each other
+/// Create fork evidence from two conflicting checkpoints
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat evidence make mine.checkpoint theirs.checkpoint -o fork.evidence")]
 pub(crate) struct MakeArguments {
     /// A signed checkpoint
     first: PathBuf,
-    /// Another of the same log and size
+    /// Another checkpoint of the same log and size
     second: PathBuf,
     /// Where to write the evidence
     #[arg(short, long, alias = "output", value_name = "FILE")]
@@ -91,10 +90,10 @@ pub(crate) struct MakeArguments {
 #[command(
     after_help = "Example: jurat evidence submit epoch-0-view-0-sequence-7-prepare.evidence --as fed:lab \\\n    \
     --key admin.key --node http://127.0.0.1:8100\n\
-    Every member checks it when it is its turn. An approved proposal of --reinstate ends the quarantine."
+    Every member verifies the evidence. An approved --reinstate proposal ends the quarantine."
 )]
 pub(crate) struct SubmitArguments {
-    /// The evidence, as a node keeps it in its data directory
+    /// An evidence file from a node's data directory
     file: PathBuf,
     #[command(flatten)]
     by: By,

@@ -41,19 +41,19 @@ pub(crate) enum Command {
     Serve(ServeArguments),
 }
 
-/// Mirror a log, or change where it is read; a running node or mirror begins within seconds
+/// Mirror a log, or change its sources; needs no restart
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat mirror add council/node-1 http://log.example /backup/log --policy log.policy\n\
-    A source is the URL prefix of any server of C2SP tiles, or a directory with what one would serve.\n\
-    Without a source, the log is read where its policy says.\n\n\
+    A source is the URL prefix of any server of C2SP tiles, or a directory with the same files.\n\
+    The default sources are the URLs in the policy.\n\n\
     Example: jurat mirror add mirror http://127.0.0.1:8100 --council council.json --network ID\n\
     A council's history may come from anybody if the id is known: each step proves the next."
 )]
 pub(crate) struct AddArguments {
-    /// The node's directory, with its node.toml, or any other for a mirror without a node
+    /// A node's directory, or any directory for a standalone mirror
     dir: PathBuf,
-    /// Where the log is read; several are used at the same time
+    /// The log's sources, which are read in parallel
     #[arg(value_name = "SOURCE")]
     sources: Vec<String>,
     #[command(flatten)]
@@ -69,11 +69,10 @@ pub(crate) struct RuleArguments {
     /// Accept checkpoints that satisfy this policy of the log
     #[arg(short = 'p', long, value_name = "FILE", conflicts_with = "council")]
     policy: Option<PathBuf>,
-    /// Follow a council's log: council.json, genesis.json, a node's URL or directory. The checkpoints of its
-    /// members are accepted, also after the members change
+    /// Follow a council's log: council.json, genesis.json, a node's URL or directory. Tracks membership changes
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// With --council: refuse any network but this one: its id, or its words in quotes
+    /// With --council: require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }
@@ -85,7 +84,7 @@ impl RuleArguments {
     }
 }
 
-/// Show which logs are mirrored, and how far
+/// List mirrored logs and their progress
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat mirror list council/node-1\n\
     A running node or mirror reports the health of its sources at /logs.")]
@@ -108,12 +107,12 @@ pub(crate) struct RemoveArguments {
 /// Bring all copies up to date once, without a running node or mirror
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat mirror sync mirror\n\
-    The copies are plain one directory a log, which any web server can serve.\n\
-    Exit code 1 if a log has forked, 3 if one could not be read anywhere.")]
+    Each log is copied to its own directory, which any web server can serve.\n\
+    Exit code 1 if a log has forked, 3 if all sources of a log failed.")]
 pub(crate) struct SyncArguments {
     /// The node's or mirror's directory
     dir: PathBuf,
-    /// Seconds that a source may take for an answer
+    /// Request timeout for mirror sources
     #[arg(long, env = "JURAT_MIRROR_TIMEOUT", value_name = "SECONDS", default_value_t = MirrorConfig::default().timeout)]
     timeout: u64,
     #[command(flatten)]
@@ -123,7 +122,7 @@ pub(crate) struct SyncArguments {
 /// Arguments for reaching the sources.
 #[derive(Debug, Args)]
 struct OutgoingArguments {
-    /// Root certificates (PEM) that are trusted for https, besides those of the machine
+    /// Additional root certificates (PEM) for HTTPS
     #[arg(long, env = "JURAT_OUTGOING_ROOTS", value_name = "FILE")]
     roots: Option<PathBuf>,
 }
@@ -149,19 +148,19 @@ impl OutgoingArguments {
 pub(crate) struct ServeArguments {
     /// The mirror's directory
     dir: PathBuf,
-    /// Where to listen for HTTP
+    /// HTTP listen address
     #[arg(long, env = "JURAT_HTTP_LISTEN", value_name = "ADDRESS")]
     listen: SocketAddr,
     /// Maximum number of HTTP connections
     #[arg(long, env = "JURAT_HTTP_MAX_CONNECTIONS", value_name = "N", default_value_t = 1024)]
     max_connections: usize,
-    /// Seconds after which the sources are asked again
+    /// Polling interval for mirror sources
     #[arg(long, env = "JURAT_MIRROR_INTERVAL", value_name = "SECONDS", default_value_t = MirrorConfig::default().interval)]
     interval: u64,
-    /// Seconds that a source may take for an answer
+    /// Request timeout for mirror sources
     #[arg(long, env = "JURAT_MIRROR_TIMEOUT", value_name = "SECONDS", default_value_t = MirrorConfig::default().timeout)]
     timeout: u64,
-    /// What to log: error, warn, info, debug, trace, or a filter
+    /// Log level: error, warn, info, debug, trace, or a filter
     #[arg(long, env = "JURAT_LOG_LEVEL", value_name = "LEVEL", default_value = "info")]
     log_level: String,
     #[command(flatten)]

@@ -47,43 +47,43 @@ struct LogArguments {
     log: Option<String>,
 }
 
-/// Name a peer; a running node or mirror begins within seconds
+/// Add a peer; needs no restart
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat peer add reader http://lab.example:8100\n\
-    A peer that showed a fork is asked again only after it was added again.")]
+    A peer that served a fork stays disabled until you add it again.")]
 pub(crate) struct AddArguments {
     #[command(flatten)]
     log: LogArguments,
-    /// Its URL, with USER:PASSWORD@ if it needs that
+    /// The peer's URL, with USER:PASSWORD@ if needed
     #[arg(value_name = "URL")]
     address: String,
-    /// Its use: the log is read there, or a follower passes submissions on to it. Without a
-    /// peer for submissions they go to where the log is read
+    /// The peer's purpose: sync to read the log, push to forward submissions. Without a push peer, submissions go to
+    /// the sync peers
     #[arg(long, value_enum, default_value_t = Use::Sync)]
     bucket: Use,
-    /// Its role in the network
+    /// The peer's role in the network
     #[arg(long, value_enum, default_value_t = Part::Participant)]
     role: Part,
-    /// Refuse an address that is reached in another way: clearnet, onion, rns or loopback
+    /// Require the address to use this transport
     #[arg(long, value_enum)]
     transport: Option<Way>,
 }
 
-/// Forget a peer
+/// Remove a peer
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat peer remove reader http://lab.example:8100")]
 pub(crate) struct RemoveArguments {
     #[command(flatten)]
     log: LogArguments,
-    /// Its URL
+    /// The peer's URL
     #[arg(value_name = "URL")]
     address: String,
-    /// The use to end
+    /// The bucket to remove the peer from
     #[arg(long, value_enum, default_value_t = Use::Sync)]
     bucket: Use,
 }
 
-/// Show the peers, their health, and when each is asked next
+/// List peers with their health and next retry
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat peer list reader")]
 pub(crate) struct ListArguments {
@@ -95,7 +95,7 @@ pub(crate) struct ListArguments {
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat peer import reader peers.manifest --signer seeds.example+1b..+A7.. --network ID\n\
-    Those that are reached over a private transport are used at once; others only with --clearnet."
+    Peers on a private transport are used at once; others only with --clearnet."
 )]
 pub(crate) struct ImportArguments {
     #[command(flatten)]
@@ -103,7 +103,7 @@ pub(crate) struct ImportArguments {
     /// The manifest, a signed note
     #[arg(value_name = "FILE")]
     manifest: PathBuf,
-    /// The vkey of a trusted signer; several if repeated
+    /// The vkey of a trusted signer; repeatable
     #[arg(long, value_name = "VKEY", required = true)]
     signer: Vec<Vkey>,
     /// The network of the manifest: its id, or its words in quotes

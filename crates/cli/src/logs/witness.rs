@@ -45,7 +45,7 @@ pub(crate) struct TrustArguments {
 /// Stop cosigning a log's checkpoints
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness forget council/node-1 log.example\n\
-    What was cosigned is remembered, in case the log is trusted again.")]
+    The last cosigned checkpoint is kept, in case the log is trusted again.")]
 pub(crate) struct ForgetArguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
@@ -53,7 +53,7 @@ pub(crate) struct ForgetArguments {
     origin: String,
 }
 
-/// Show the logs that a node follows, and what it cosigned last
+/// List witnessed logs, with the last checkpoint cosigned for each
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness list council/node-1")]
 pub(crate) struct ListArguments {
@@ -61,11 +61,11 @@ pub(crate) struct ListArguments {
     dir: PathBuf,
 }
 
-/// Show the keys of a node's cosignatures, for the policies of others
+/// Print a node's public cosigning keys, for use in policies
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness keys council/node-1\n\
-    Each answer to a log has a line of either key. A policy that asks for one of the second kind\n\
-    makes receipts that outlive quantum computers.")]
+    The node cosigns with both keys: Ed25519 and ML-DSA-44. For post-quantum receipts, require the\n\
+    ML-DSA key in your policy.")]
 pub(crate) struct KeysArguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,

@@ -21,7 +21,7 @@ const MAX_PREIMAGE_BYTES: usize = 64 << 20;
 /// Number of attempts after which the Python package gives up.
 const MAX_ATTEMPTS: u64 = 10_000_000_000;
 
-/// Make and check proofs of work: tapehash, as in the Python package, and Equihash
+/// Compute and check proofs of work: tapehash, as in the Python package, and Equihash
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Digest(DigestArguments),
@@ -43,16 +43,16 @@ pub(crate) struct DigestArguments {
     /// Print 1 if the digest has at least this linear difficulty; else 0, with exit code 1
     #[arg(long, value_name = "N", group = "form")]
     check: Option<LinearDifficulty>,
-    /// Write the digest's 32 bytes as they are
+    /// Write the digest as 32 raw bytes
     #[arg(long, group = "form", conflicts_with = "json")]
     to_raw: bool,
 }
 
-/// Find a nonce that, appended to a body, gives a digest of the wanted difficulty
+/// Find a nonce that, appended to a body, gives a digest of the target difficulty
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat hashcash work --preimage 'hello world' --difficulty 1000\n\
     appends 8 bytes, big-endian, and prints the first nonce from --start on that succeeds.\n\
-    With --algorithm equihash also the solution, without which it can't be checked.")]
+    With --algorithm equihash, it also prints the solution, which a check needs.")]
 pub(crate) struct WorkArguments {
     #[command(flatten)]
     body: PreimageArguments,
@@ -68,16 +68,16 @@ pub(crate) struct WorkArguments {
     /// Maximum number of attempts
     #[arg(long, value_name = "N", default_value_t = MAX_ATTEMPTS)]
     max_attempts: u64,
-    /// How many threads search [default: one for each processor]
+    /// Number of threads [default: one per CPU]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
 }
 
-/// Check that the digest of a preimage has the wanted difficulty
+/// Check that the digest of a preimage has the target difficulty
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat hashcash check --preimage 'hello world' --nonce 755 --difficulty 1000\n\
-    exit code 1 if it is not."
+    Exit code 1 if the digest does not meet the difficulty."
 )]
 pub(crate) struct CheckArguments {
     #[command(flatten)]
@@ -112,10 +112,10 @@ struct PreimageArguments {
 
 #[derive(Debug, Args)]
 struct FunctionArguments {
-    /// The function
+    /// The proof-of-work function
     #[arg(long, value_enum, default_value_t = Algorithm::Tapehash1)]
     algorithm: Algorithm,
-    /// tapehash1 and 3: bytes of the program, 1 to 65536 [default: 20, or 64 with tapehash3]
+    /// tapehash1 and 3: code size in bytes, 1 to 65536 [default: 20, or 64 with tapehash3]
     #[arg(long, value_name = "BYTES")]
     code_size: Option<u32>,
     /// tapehash2 and 3: length of the tape in units of 32 bytes, 1 to 65536 [default: 2]
@@ -128,14 +128,14 @@ enum Algorithm {
     Tapehash1,
     Tapehash2,
     Tapehash3,
-    /// Asymmetric: n = 64, k = 3, costly to do and cheap to check
+    /// Asymmetric: n = 64, k = 3, costly to solve and cheap to check
     Equihash,
 }
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct DifficultyArguments {
-    /// Linear: the attempts that it takes on average, 0 to 2^256
+    /// Linear difficulty: the expected number of attempts, 0 to 2^256
     #[arg(long, value_name = "N", alias = "check")]
     difficulty: Option<LinearDifficulty>,
     /// Leading zero bits, 0 to 256
@@ -145,7 +145,7 @@ struct DifficultyArguments {
 
 #[derive(Debug, Args)]
 struct WidthArguments {
-    /// How many bytes a nonce has: 4 or 8
+    /// Nonce size in bytes: 4 or 8
     #[arg(long, value_name = "BYTES", default_value_t = 8)]
     nonce_bytes: u8,
 }

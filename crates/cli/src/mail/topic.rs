@@ -13,7 +13,7 @@ use jurat_client::bulletin_json::BulletinJson;
 
 use crate::{Failure, mail::common::text::shown_text, shared::output::Output};
 
-/// Post public bulletins, priced by work, and read them
+/// Post and read public bulletins, rate-limited by proof of work
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Post(post::Arguments),

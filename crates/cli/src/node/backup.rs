@@ -63,19 +63,19 @@ const MADE_FROM: &str = "It was made from ";
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat backup council/node-1 node-1.backup\n\
     Copies the key, the settings, the council's history, the witness's records and the withheld list,\n\
-    and the entries and dates of a solo log. It finds the files where the node has them, and checks the\n\
-    copy before naming it. 'jurat doctor' checks it again later. To restore the node, copy the backup\n\
-    into its place and run 'jurat council rejoin'.")]
+    and the entries and dates of a solo log. It uses the node's own paths, and verifies the backup\n\
+    before giving it its final name. 'jurat doctor' checks it again later. To restore the node, copy the\n\
+    backup into its place and run 'jurat council rejoin'.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
-    /// The directory to make
+    /// The directory to create
     out: PathBuf,
-    /// Seal the copy of the key with the first line of this file, before it is written
+    /// Encrypt the copy of the key with the first line of this file, before it is written
     #[arg(long, value_name = "FILE")]
     new_passphrase_file: Option<PathBuf>,
-    /// A file whose first line opens a sealed key; or set JURAT_PASSPHRASE. Without either, only the key's length is
-    /// checked
+    /// Read the key's passphrase from this file's first line; or set JURAT_PASSPHRASE. Without either, only the key's
+    /// length is checked
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -90,9 +90,9 @@ struct Saved {
     name: String,
     /// Time of the backup, in RFC 3339.
     time: String,
-    /// True if the key is sealed with a passphrase.
+    /// True if the key is encrypted with a passphrase.
     sealed: bool,
-    /// False if the key is sealed and no passphrase was given, so that only its length was checked.
+    /// False if the key is encrypted and no passphrase was given, so that only its length was checked.
     key_checked: bool,
     /// The number of copied entries of a solo log; null for other nodes.
     log_size: Option<u64>,

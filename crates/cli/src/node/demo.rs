@@ -33,21 +33,21 @@ use photo::Desk;
 use receipts::{POLICY, Receipts};
 use user::User;
 
-/// Show all parts of Jurat on a trial council of four nodes
+/// Run a tour of Jurat on a temporary four-node council
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat demo report.pdf\n\n\
-    A photo is attested, the primary is killed, the caption is corrected, and a crop leads to it.\n\
+    Attests a photo, kills the primary, corrects the caption, and finds the photo from a crop.\n\
     A vote, a bulletin, a sealed message and a mirror follow.\n\n\
-    The nodes are four processes of their own on loopback, with data in a temporary directory that is\n\
-    removed at the end. Receipts lie beside the attested files, the policy in jurat-demo.policy.")]
+    The nodes are four separate processes on loopback, with data in a temporary directory that is\n\
+    removed at the end. Receipts are saved beside the files, and the policy as jurat-demo.policy.")]
 pub(crate) struct Arguments {
     /// Files to attest [default: README.md]
     files: Vec<PathBuf>,
-    /// Kill no node, and serve the council and a reader's page until Ctrl-C or SIGTERM; with --json, only start the
+    /// Keep all nodes and a verify page running until Ctrl-C or SIGTERM; with --json, only start the
     /// council and attest the named files
     #[arg(long)]
     keep: bool,
-    /// Listen on this port and the next seven [default: free ones]
+    /// Listen on this port and the next seven [default: free ports]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
 }

@@ -20,17 +20,17 @@ use crate::{
 /// Check a node's configuration, clock, disk, ports, members and evidence, with advice
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat doctor council/node-1\n\
-    Reads, connects and listens for a moment; changes nothing. Works while the node runs and while it\n\
-    does not. Exit code 1 if anything is wrong, warnings aside.\n\n\
+    Changes nothing, and works on a running or stopped node. It briefly tests connections and ports.\n\
+    Exit code 1 for errors, but not for warnings.\n\n\
     Example: jurat doctor --strict /var/lib/jurat/press > /dev/null\n\
-    is for cron: it says nothing unless a person is needed.")]
+    is for cron: it is silent unless an operator must act.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml, or a backup
     dir: PathBuf,
-    /// Exit with 1 whenever a person is needed: also for a stopped node, a missing member or a waiting vote
+    /// Exit with 1 whenever an operator must act, including for a stopped node, a missing member or a waiting vote
     #[arg(long)]
     strict: bool,
-    /// The SOCKS5 proxy that 'jurat run' is given; no member is then reached without it
+    /// Connect to members only through this SOCKS5 proxy, as given to 'jurat run'
     #[arg(long = "proxy", value_name = "ADDRESS", value_parser = crate::shared::network::NodeProxy)]
     outgoing_proxy: Option<SocketAddr>,
     #[command(flatten)]

@@ -25,35 +25,35 @@ use crate::{
     },
 };
 
-/// Make a node that keeps a log alone, or one that follows the log of a council
+/// Create a single-node (solo) log, or a follower of an existing log
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat init mylog --name paper --public https://log.paper.example \\\n    \
     --key desk.key --spare spare.key --copy /mnt/jurat/paper\n\
-    sets up a log for the public, and says what is left to do. A passphrase seals all new keys.\n\n\
+    creates a public log, and lists the remaining steps. A passphrase encrypts all new keys.\n\n\
     Example: jurat init mylog --name ana --origin log.example/ana\n\
-    makes a log that anyone who reaches it can write to. Start it with 'jurat run mylog'.\n\n\
+    creates a log that anyone who reaches it can write to. Start it with 'jurat run mylog'.\n\n\
     Several organisations found a council with 'jurat council prepare', 'found' and 'accept'. A solo log\n\
     grows into one with 'jurat council join'.\n\n\
     Example: jurat init reader --name lib --follow http://127.0.0.1:8100 --council http://127.0.0.1:8100\n\
-    makes a follower: it mirrors the log, serves it to readers as a member does, cosigns what it\n\
-    verified, and passes submissions on. Give the network's id with --network, or compare the one that\n\
+    creates a follower: it mirrors the log, serves it to readers as a member does, cosigns what it\n\
+    verified, and forwards submissions. Give the network's id with --network, or compare the one that\n\
     is printed.")]
 #[command(mut_arg("passphrase_file", |arg| {
-    arg.help("Seal the new keys with the first line of this file; or set JURAT_PASSPHRASE")
+    arg.help("Encrypt the new keys with the first line of this file; or set JURAT_PASSPHRASE")
 }))]
 pub(crate) struct Arguments {
-    /// The directory to make
+    /// The directory to create
     dir: PathBuf,
     /// The node's name
     #[arg(long)]
     name: String,
-    /// The log is kept by this node alone, which is how a new one begins
+    /// Create a single-node log (the default)
     #[arg(long, conflicts_with = "follow")]
     solo: bool,
-    /// The log's origin: the address under which it will be served, without scheme
+    /// The log's origin: its public URL without the scheme
     #[arg(long, conflicts_with = "follow")]
     origin: Option<String>,
-    /// Follow the log that is read at this URL, and pass submissions on to it; several if repeated. Takes
+    /// Follow the log at this URL, and forward submissions to it; repeatable. Requires
     /// --policy or --council
     #[arg(long, value_name = "URL", conflicts_with_all = writers::FLAGS)]
     follow: Vec<String>,
@@ -62,10 +62,10 @@ pub(crate) struct Arguments {
     /// Let the follower take part in messages and gates, once a federation vouches for it
     #[arg(long, requires_all = ["follow", "council"], conflicts_with_all = not_for_guests())]
     guest: bool,
-    /// The guest doesn't copy the log, and so has no gates
+    /// Don't copy the log to the guest; this disables gates
     #[arg(long, requires = "guest", conflicts_with_all = not_for_guests())]
     without_log: bool,
-    /// Listen on this port and the next [default: free ones]
+    /// Listen on this port and the next [default: free ports]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
     #[command(flatten)]

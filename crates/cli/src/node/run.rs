@@ -38,7 +38,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
-    /// Check configuration, key, genesis and data, and stop
+    /// Check configuration, key, genesis and data, and exit
     #[arg(long)]
     check: bool,
     #[command(flatten)]

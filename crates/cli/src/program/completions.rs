@@ -5,7 +5,7 @@ use clap_complete::Shell;
 
 use crate::shared::output::Output;
 
-/// Print completions of commands and options for a shell
+/// Print a shell completion script
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat completions bash > /etc/bash_completion.d/jurat")]
 pub(crate) struct Arguments {

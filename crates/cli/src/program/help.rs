@@ -15,7 +15,7 @@ pub(crate) use flags::sort_flags;
 const USUAL_WAY: &str = "
   jurat use https://log.example --key you.key     remember a log and your key, once
   jurat attest --photo a.jpg --caption 'A pier'   sign and log a photo; again, to correct it
-  jurat verify a.jpg --online                     check it, and ask the log what became of it
+  jurat verify a.jpg --online                     verify it, and query its current status
   jurat find --similar copy.png --files-from .    find the signed photo from a copy
 ";
 
@@ -40,15 +40,15 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Run a node", &["demo", "init", "council", "run", "status", "doctor", "backup"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
     ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),
-    ("Write to one another", &["topic", "dm", "gate", "hashcash"]),
-    ("Use this program", &["completions", "manual", "help"]),
+    ("Send messages", &["topic", "dm", "gate", "hashcash"]),
+    ("Help and shell setup", &["completions", "manual", "help"]),
 ];
 
 /// Replaces clap's single list of commands by groups.
 pub(crate) fn group(command: Command) -> Command {
     let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
     let width = command.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
-    let mut list = format!("\n{header}The usual way:{header:#}{USUAL_WAY}");
+    let mut list = format!("\n{header}Quick start:{header:#}{USUAL_WAY}");
     for (title, names) in GROUPS {
         let _ = write!(list, "\n{header}{title}:{header:#}\n");
         for name in *names {

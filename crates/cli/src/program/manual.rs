@@ -9,12 +9,12 @@ use clap::Args;
 
 use crate::{Failure, names, shared::output::Output};
 
-/// Write the manual pages, one for each command
+/// Generate man pages
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat manual /usr/local/share/man/man1\n\
     'man jurat-council-prepare' then shows what 'jurat council prepare --help' says.")]
 pub(crate) struct Arguments {
-    /// The directory for them, which is made if it is missing
+    /// The output directory, created if missing
     dir: PathBuf,
 }
 

@@ -24,7 +24,7 @@ pub(crate) enum Command {
     Risk(RiskArguments),
 }
 
-/// List pairs of federations that mostly serve each other
+/// List pairs of federations flagged for collusion
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat collusion report --node http://127.0.0.1:8100")]
 pub(crate) struct ReportArguments {
@@ -32,7 +32,7 @@ pub(crate) struct ReportArguments {
     registry: RegistryArguments,
 }
 
-/// Show what a federation and its partners did for each other
+/// Show a federation's mutual proposals and approvals, by partner
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat collusion show fed:lab --node http://127.0.0.1:8100")]
 pub(crate) struct ShowArguments {
@@ -43,7 +43,7 @@ pub(crate) struct ShowArguments {
     registry: RegistryArguments,
 }
 
-/// Show how an approval would change what two federations do for each other
+/// Show the collusion risk of approving a proposal
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat collusion risk PROPOSAL --approver fed:press --node http://127.0.0.1:8100"
@@ -53,7 +53,7 @@ pub(crate) struct ShowArguments {
     <PROPOSAL>"
 )]
 pub(crate) struct RiskArguments {
-    /// The proposal's id, or its beginning
+    /// The proposal's id, or a prefix
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     /// The federation that would approve it

@@ -19,7 +19,7 @@ pub(crate) use words::{action_in_words, resolution_in_words};
 
 use crate::{Failure, shared::output::Output};
 
-/// Collect signatures for an operation of the registry, and submit it
+/// Collect signatures for a registry operation, and submit it
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Show(show::Arguments),

@@ -20,7 +20,7 @@ use crate::{
 /// Maximum number of pages that are read of one list.
 const MAX_PAGES: usize = 1000;
 
-/// Show proposals that wait for your federation, and its own that wait for others
+/// List pending proposals to and from your federation
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pending --as fed:press --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {

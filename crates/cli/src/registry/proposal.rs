@@ -13,7 +13,7 @@ pub(crate) use check::Checked;
 
 use crate::{Failure, shared::output::Output};
 
-/// Propose what several federations must agree on, and vote
+/// Create proposals and vote on them
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     List(list::Arguments),

@@ -36,7 +36,7 @@ static IS_CONFIRMED: AtomicBool = AtomicBool::new(false);
 /// Adds `--yes` to a command that asks, or to those below it. `path` has its words.
 pub(crate) fn with_flag(command: Command, path: &str) -> Command {
     if ASKING.contains(&path) {
-        let help = "Don't ask on a terminal, although this can't be undone";
+        let help = "Skip the confirmation prompt; the action can't be undone";
         return command.arg(Arg::new("yes").long("yes").action(ArgAction::SetTrue).help(help));
     }
     command.mut_subcommands(|below| {

@@ -39,11 +39,11 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// Arguments that select a log, and how much of it.
 #[derive(Debug, Args)]
 pub(crate) struct LogArguments {
-    /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
+    /// The log: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, alias = "node", value_name = "URL|DIR")]
     pub(crate) log: OsString,
-    /// The log as of this signed checkpoint, or of the one in this receipt, and not of its latest
+    /// Read the log as of this signed checkpoint or receipt [default: the latest]
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
 }

@@ -28,10 +28,10 @@ pub(crate) struct By {
 /// Arguments for the end of a key's use.
 #[derive(Debug, Args)]
 pub(crate) struct GraceArguments {
-    /// Until when the key still works, such as 2026-12-01T00:00:00Z [default: an hour from now; revoked keys: at once]
+    /// End of the key's grace period, such as 2026-12-01T00:00:00Z [default: an hour from now; revoked keys: at once]
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<OrderedTime>,
-    /// Or for how many days from now
+    /// Length of the grace period, instead of --until
     #[arg(long, value_name = "DAYS", conflicts_with = "until")]
     grace: Option<u64>,
 }

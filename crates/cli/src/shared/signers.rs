@@ -22,10 +22,10 @@ use crate::{
 /// Arguments that name the signers of a log's checkpoint.
 #[derive(Debug, Args)]
 pub(crate) struct SignerArguments {
-    /// Refuse a checkpoint that this policy does not accept
+    /// Verify the checkpoint against this policy
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Or one that the council with this history has not certified; --policy adds its outside witnesses
+    /// Verify the checkpoint against this council history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
 }

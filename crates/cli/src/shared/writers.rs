@@ -35,7 +35,7 @@ pub(crate) struct WriterArguments {
     /// Who may write to the log
     #[arg(long, value_name = "WHO")]
     writers: Option<Mode>,
-    /// A daily allowance: strangers=256MiB for all of them together, federations=1GiB for each known one, or in a
+    /// A daily quota: strangers=256MiB shared by all strangers, federations=1GiB per known federation, or in a
     /// proposal fed:lab=5GiB; repeatable
     #[arg(long, value_name = "WHO=SIZE", value_parser = allowance)]
     allowance: Vec<WriterSetting>,
@@ -48,7 +48,7 @@ pub(crate) struct WriterArguments {
 enum Mode {
     /// Anyone, without limit
     Open,
-    /// Known federations, and strangers within one shared allowance
+    /// Known federations, and strangers within one shared quota
     Limited,
     /// Only federations that have a seat or were admitted
     Known,

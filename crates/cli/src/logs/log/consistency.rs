@@ -14,16 +14,16 @@ use crate::{
     },
 };
 
-/// Prove that a log has only grown from one size to another
+/// Build a consistency proof between two log sizes
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log consistency 100 --log http://127.0.0.1:8100 --policy council.policy\n\
-    Prints both roots and the proof (RFC 6962, section 2.1.2), which was checked."
+    Prints both roots and the verified proof (RFC 6962, section 2.1.2)."
 )]
 pub(crate) struct Arguments {
     /// The smaller size, 1 or more
     old: u64,
-    /// The larger size; the checkpoint's if left out
+    /// The larger size [default: the checkpoint's]
     new: Option<u64>,
     #[command(flatten)]
     log: CheckedLogArguments,

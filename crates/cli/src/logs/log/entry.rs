@@ -14,7 +14,7 @@ use crate::{
 /// Show one entry, checked against the log's checkpoint
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log entry 5 --log http://127.0.0.1:8100 --policy council.policy\n\
-    Without --council or --policy nothing says who stands behind the checkpoint.")]
+    Without --council or --policy, the checkpoint's signatures are not verified.")]
 pub(crate) struct Arguments {
     /// The entry's index, from 0
     index: u64,

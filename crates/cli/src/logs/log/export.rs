@@ -20,16 +20,15 @@ use crate::{
     },
 };
 
-/// Copy a log, every entry checked, into a directory of tiles that any web server can serve
+/// Export a verified copy of a log as static tiles
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log export log-2026 --log http://127.0.0.1:8100 --policy council.policy\n\
-    With --checkpoint FILE, the log as it was then: a signed checkpoint, or any receipt, restores its\n\
-    size."
+    With --checkpoint FILE, exports the log as of that signed checkpoint or receipt."
 )]
 #[command(group = crate::shared::signers::required())]
 pub(crate) struct Arguments {
-    /// The directory to make
+    /// The directory to create
     out: PathBuf,
     #[command(flatten)]
     log: LogArguments,

@@ -24,10 +24,10 @@ use crate::{
     },
 };
 
-/// Check a stopped node's log from the entries up: hashes, tiles, index, root, checkpoints
+/// Check a stopped node's log for corruption: entries, hashes, tiles, index, root, checkpoints
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log fsck council/node-1\n\
-    Exit code 1 if anything is wrong, or still wrong after --repair; each finding names its file.\n\
+    Exit code 1 if anything is wrong, or still wrong after --repair; each error names its file.\n\
     A repair trusts only the root that this node recorded. Run it as the node's user.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml

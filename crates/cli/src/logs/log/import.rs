@@ -32,11 +32,11 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log import --log log-2026 --council old.json --node http://127.0.0.1:8100\n\
-    Attestations keep their attestors' signatures; their index and time are those of the new log. What\n\
-    is there already stays where it is, so a run that was cut short is just run again.\n\n\
-    Revocations, federations and erasures don't move. The command stops before it logs anything if a\n\
-    statement would look better without them, such as one by a stolen key. Name the newest copy of the\n\
-    old log, since an older one may lack a revocation."
+    Attestations keep their attestors' signatures; their index and time are those of the new log. The\n\
+    import is idempotent, so rerun it after an interruption.\n\n\
+    Revocations, federations and erasures are not imported. The command stops before it logs anything if\n\
+    a statement would appear more trustworthy without them, such as one by a stolen key. Name the newest\n\
+    copy of the old log, since an older one may lack a revocation."
 )]
 #[command(group = crate::shared::signers::required())]
 #[command(override_usage = "jurat log import [OPTIONS] --log <URL|DIR> --node <URL>\n       \
@@ -44,17 +44,17 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 pub(crate) struct Arguments {
     #[command(flatten)]
     source: SourceArguments,
-    /// The node that takes the attestations
+    /// The node to submit to
     #[arg(long, value_name = "URL")]
     node: String,
-    /// Go on without the statements that would look better in the new log than in the old
+    /// Skip statements that would appear more trustworthy in the new log than in the old
     #[arg(long)]
     leave_out: bool,
 }
 
 #[derive(Debug, Args)]
 struct SourceArguments {
-    /// Where the old log is: a URL, a directory of tiles, or a node's directory
+    /// The old log: a URL, a directory of tiles, or a node's directory
     #[arg(long, value_name = "URL|DIR")]
     log: OsString,
     #[command(flatten)]

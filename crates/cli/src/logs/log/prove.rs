@@ -16,12 +16,11 @@ use crate::{
     },
 };
 
-/// Prove that an entry is in the log: make its receipt from the log's tiles
+/// Build an entry's inclusion proof (its receipt) from the log's tiles
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log prove 5 --log mirror/log --policy council.policy -o report.pdf.jurat\n\
-    The receipt is one that 'jurat verify' checks. The node that took the attestation need not exist any\n\
-    more."
+    Check the receipt with 'jurat verify'. The node that accepted the attestation is not needed."
 )]
 pub(crate) struct Arguments {
     /// The entry's index, from 0

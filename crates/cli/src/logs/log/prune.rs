@@ -20,7 +20,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log prune log-2026 --below 100000\n\
     Entries from there on can still be read and proven, and receipts of all entries stay valid. A node\n\
-    needs its own log whole; let it not serve the beginning with http.minimum_index in its node.toml.")]
+    needs its whole log; to stop serving early entries, set http.minimum_index in node.toml.")]
 pub(crate) struct Arguments {
     /// A directory of tiles, such as 'jurat log export' makes
     dir: PathBuf,

@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// Show the last entries of a log, and new ones as they come
+/// Show the last entries of a log, and follow new ones
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log tail --node http://127.0.0.1:8100 -n 5 --follow\n\
     Shows what the node serves; only a receipt proves that an entry is in the log.")]

@@ -28,8 +28,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log withhold council/node-1 1207 --reason 'Court order 12 O 345/26'\n\
-    Holds at once, without a restart. The entry stays on the disk, and other members still serve it;\n\
-    'jurat proposal create --erase' asks the council to erase it."
+    Takes effect at once, without a restart. The entry stays on the disk, and other members still serve\n\
+    it; 'jurat proposal create --erase' asks the council to erase it."
 )]
 pub(crate) struct Arguments {
     /// The node's directory

@@ -22,18 +22,18 @@ const MAX_HANDED_IN: usize = 8 << 20;
 /// Maximum size of a state file, in bytes: it has a root for each bit of a size, and little else.
 const MAX_STATE_BYTES: usize = 8192;
 
-/// Submit a simple peer's records to a node, after checking that the peer's log only grew
+/// Submit a simple peer's records to a node, after a consistency check
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat peer pull http://lab.example:9000 --to http://127.0.0.1:8100 --state lab.json\n\
-    With a state, what was taken before is not asked for again, and a log that was rewritten since is\n\
-    noticed. docs/simple-peers.md says what a simple peer is; any node is one."
+    With --state, only new records are fetched, and a rewritten log is detected. Every node is also a\n\
+    simple peer: see docs/simple-peers.md."
 )]
 pub(crate) struct Arguments {
     /// The simple peer
     #[arg(value_name = "URL")]
     from: String,
-    /// The node or simple peer that takes the records
+    /// The node or simple peer to submit to
     #[arg(long, value_name = "URL")]
     to: String,
     /// A file that keeps the peer's state from one run to the next

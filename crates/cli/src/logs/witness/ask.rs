@@ -37,15 +37,15 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness ask report.pdf.jurat --log http://127.0.0.1:8100 \\\n    \
     --witness http://witness.example --policy with-witnesses.policy\n\
-    Adds the witnesses' lines to the receipts. A policy that asks for such lines, of type 0x04 or of the\n\
-    quantum-resistant 0x06, is one that the council alone can't satisfy.\n\
-    Members date only their latest checkpoint. If the policy needs their lines of type 0x06 on an older\n\
-    one, a second receipt beside the first proves the entry under a dated checkpoint. Keep both.")]
+    Adds the witnesses' cosignatures (type 0x04, or post-quantum 0x06) to the receipts. The council\n\
+    alone can't satisfy a policy that requires them. Members date only their latest checkpoint. If the\n\
+    policy needs their cosignatures of type 0x06 on an older one, a second receipt beside the first\n\
+    proves the entry under a dated checkpoint. Keep both.")]
 pub(crate) struct Arguments {
     /// The receipts, all of one log
     #[arg(required = true, value_name = "RECEIPT")]
     files: Vec<PathBuf>,
-    /// The log, from which witnesses are shown that it only grew: a URL or a directory
+    /// The log's URL or directory, for the consistency proofs that witnesses need
     #[arg(long, value_name = "URL|DIR")]
     log: OsString,
     /// A witness to ask: its URL without /add-checkpoint; repeatable
@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
     /// Change the receipts only if they satisfy this policy afterwards
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: PathBuf,
-    /// The council's history, with which the policy holds in every epoch
+    /// The council's history, so that the policy applies in every epoch
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
 }

@@ -15,10 +15,10 @@ use crate::{
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Show the address at which a node takes messages from anyone, and the current price
+/// Show a node's public message address and proof-of-work difficulty
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm address --node http://127.0.0.1:8100\n\
-    Publish your node's address: senders check that the node that answers has it.")]
+    Publish your node's address: senders use it to authenticate the node.")]
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]

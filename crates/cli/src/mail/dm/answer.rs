@@ -11,7 +11,7 @@ use crate::{
     shared::{output::Output, owner::other_answer},
 };
 
-/// Answer somebody who wrote to your node from outside
+/// Answer a message from a non-member
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
     All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat\n\

@@ -13,15 +13,15 @@ use crate::{
     },
 };
 
-/// Erase messages from your node for good
+/// Erase messages from your node permanently
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm erase council/node-2 576c1e50\n\
     jurat dm erase council/node-2 --read\n\
-    Your node seals what is left with a new key, so that no copy in its data can be read any more.")]
+    Your node re-encrypts the rest with a new key, so leftover copies on its disk become unreadable.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// The messages: their ids, or the first digits of them
+    /// The messages: their ids, or prefixes
     #[arg(value_name = "ID", required_unless_present = "read")]
     ids: Vec<String>,
     /// Erase all messages that were read

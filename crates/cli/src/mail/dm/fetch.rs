@@ -30,8 +30,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 #[command(
     after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
     Any member of the network has the answers, for a week, also when the node that wrote them is down.\n\
-    The command asks for all answers to anybody and opens yours here, so no node learns which are yours.\n\
-    They stay there. Only with --save is a file of more than 55 KiB fetched, which that node can see. A\n\
+    The command downloads all answers and decrypts yours locally, so no node learns which are yours.\n\
+    Fetching deletes nothing. A file over 55 KiB needs --save, and the node sees that download. A\n\
     guest also reports each message as delivered or lost. A report stays for a week, and returns only\n\
     while the guest is online, so fetch weekly."
 )]
@@ -47,7 +47,7 @@ pub(crate) struct Arguments {
     save: Option<PathBuf>,
     #[command(flatten)]
     words: WordsArguments,
-    /// The key file with which you wrote, if it was one
+    /// The key file that signed your message, if any
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
     #[command(flatten)]

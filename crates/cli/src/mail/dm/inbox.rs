@@ -31,13 +31,13 @@ use crate::{
     A message counts as read once it was written out: on a full disk or a closed pipe, the rest stays\n\
     unread. --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To\n\
     erase some, use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`. --exec gives a\n\
-    message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
+    message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
     JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
     follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// Show messages that were read before, too
+    /// Include read messages
     #[arg(long)]
     all: bool,
     /// Don't mark messages as read

@@ -17,7 +17,7 @@ use crate::{
 /// Show the metrics of your node's messages and gates, which /metrics omits
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm metrics council/node-1 > /var/lib/node_exporter/jurat.prom\n\
-    writes them in the format of Prometheus, for the node exporter's textfile collector.")]
+    writes them in Prometheus format, for the node exporter's textfile collector.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     dir: PathBuf,

@@ -16,8 +16,8 @@ use crate::{
 #[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
     jurat dm send council/node-1 --to node-2 --file map.png\n\
     If the other node is down, the members keep the message for 30 days; `jurat dm sent` shows what\n\
-    became of it. Without --text and --file the message is read from standard input. It has at most 100\n\
-    MiB by default.")]
+    became of it. Without --text and --file the message is read from standard input. The size limit is\n\
+    100 MiB by default.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
@@ -26,11 +26,10 @@ pub(crate) struct Arguments {
     to: Option<String>,
     #[command(flatten)]
     content: ContentArguments,
-    /// The message that this one answers: its id, or the first digits of it
+    /// The message that this one answers: its id, or a prefix
     #[arg(long, value_name = "ID")]
     reply_to: Option<String>,
-    /// Have the council order it: a commitment to it goes into the log, and the other node shows the
-    /// message once that is there
+    /// Log a commitment to the message; the recipient sees the message once that is logged
     #[arg(long)]
     ordered: bool,
 }

@@ -21,7 +21,7 @@ use crate::{
 #[command(after_help = "Example: jurat dm sent council/node-1\n\
     A message is delivered once the recipient's node has opened and stored it. Otherwise it is lost,\n\
     with a reason, or expires unconfirmed after 30 days. You see that it was read only if the\n\
-    recipient's node tells (mail.read_receipts).")]
+    recipient's node sends read receipts (mail.read_receipts).")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,

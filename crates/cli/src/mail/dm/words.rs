@@ -15,7 +15,7 @@ use crate::Failure;
 
 #[derive(Debug, Args)]
 pub(super) struct WordsArguments {
-    /// A file whose first line has the eight words. Without it they are asked for
+    /// Read the eight words from this file's first line [default: prompt]
     #[arg(long, value_name = "FILE", conflicts_with = "key")]
     words_file: Option<PathBuf>,
 }

@@ -32,28 +32,29 @@ use crate::{
     },
 };
 
-/// Send a sealed message without being a member: pays with work, and waits until it is stored
+/// Send a sealed message as a non-member, with a proof of work, and wait until it is stored
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm write --node http://127.0.0.1:8100 --to ADDRESS --text 'call me'\n\
     Only that node can open it, and nothing in it names you; the node sees your address unless --proxy\n\
-    hides it. Keep the eight words that are shown, best in your head: `jurat dm fetch` opens answers\n\
-    with them, and with --again your next message comes from the same person. No file and no node has\n\
-    them. Without --text and --file the message is read from standard input. It has at most 100 MiB by\n\
-    default. Each 640 KiB cost as much as a message, up front. If an upload is cut off, the same command\n\
-    with --again goes on with it."
+    hides it. Memorise the eight words that are shown: `jurat dm fetch` opens answers\n\
+    with them, and with --again your next message comes from the same person. They are stored nowhere.\n\
+    Without --text and --file the message is read from standard input. The size limit is 100 MiB by\n\
+    default. Each 640 KiB needs one message's proof of work, up front. To resume an upload, repeat the\n\
+    command with --again."
 )]
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100; for a guest, repeat it to name several members, in case one drops the message
     #[arg(long, value_name = "URL", required = true)]
     node: Vec<String>,
-    /// Its address, 64 hex digits, from whoever runs it: what `jurat dm address` shows there
+    /// The recipient's address (64 hex digits), which its operator gets from `jurat dm address`
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     to: VerifyingKey,
     /// The text to send
     #[arg(long, value_name = "TEXT")]
     text: Option<String>,
-    /// A file, which keeps its name; repeat it for several. The text and each file arrive as messages of one person
+    /// A file, which keeps its name; repeat it for several. The text and each file arrive as separate messages from one
+    /// sender
     #[arg(long, value_name = "FILE")]
     file: Vec<PathBuf>,
     /// Write as the same person as before: asks for the eight words that were shown then
@@ -61,14 +62,13 @@ pub(crate) struct Arguments {
     again: bool,
     #[command(flatten)]
     words: WordsArguments,
-    /// Sign it with this key file, as that of `jurat keygen`, instead of a key of eight words; its reader sees
-    /// the public half
+    /// Sign with this key from `jurat keygen`, instead of eight words; the recipient sees the public key
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// How many threads search for the stamp [default: one for each processor]
+    /// Number of proof-of-work threads [default: one per CPU]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
-    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the minimum]
+    /// Maximum proof-of-work difficulty, in the network's unit (zero bits or attempts) [default: 16 times the minimum]
     #[arg(long, value_name = "EFFORT")]
     max_effort: Option<u32>,
     #[command(flatten)]

@@ -26,7 +26,7 @@ const CHANGE_WAITS: &str = "it stays proposed, but is dropped if another member'
 pub(super) struct ChangeArguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// The gate: its name, or the first digits of its id
+    /// The gate: its name, or an id prefix
     pub(super) gate: String,
     /// How long to wait until the council has ordered the change, in seconds; 0 does not wait
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]

@@ -8,15 +8,15 @@ use jurat_server::{GateAnswer, GateRequest};
 use super::{aside, ask_gates, gates, other_answer, set_aside};
 use crate::{Failure, shared::output::Output};
 
-/// Erase the posts you have read from your node for good
+/// Erase the posts you have read from your node permanently
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate erase council/node-2 'snow on the pass'\n\
-    Unread posts stay. Your node seals what is left with a new key, so that no copy in its data can be\n\
-    read any more.")]
+    Unread posts stay. Your node re-encrypts the rest with a new key, so leftover copies on its disk\n\
+    become unreadable.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// Only in this gate: its name, or the first digits of its id
+    /// Only in this gate: its name, or an id prefix
     gate: Option<String>,
     /// Also erase files that were listed and not saved, and posts that a command failed on
     #[arg(long)]

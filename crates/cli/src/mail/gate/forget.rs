@@ -11,12 +11,12 @@ use crate::{Failure, shared::output::Output};
 /// Delete a gate from your node, with its unread posts
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate forget council/node-3 'snow on the pass'\n\
-    The other members are not told: they go on sending to this node until one removes it. A gate that\n\
-    stopped is forgotten before this node can be invited again.")]
+    The other members are not told: they keep sending to this node until one removes it. You must forget\n\
+    a stopped gate before you can be invited again.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// The gate: its name, or the first digits of its id
+    /// The gate: its name, or an id prefix
     gate: String,
 }
 

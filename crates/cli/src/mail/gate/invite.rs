@@ -9,8 +9,8 @@ use crate::{Failure, shared::output::Output};
 /// Add council members to a gate; they can read posts from then on
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate invite council/node-1 'snow on the pass' node-2 node-3\n\
-    A member that is away joins when it is back within half a week. Of two changes at the same time the\n\
-    council puts one first; the other is proposed again while this command waits.")]
+    An offline member joins if it returns within half a week. If two changes conflict, the council\n\
+    orders one first, and the other is retried while this command waits.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) change: ChangeArguments,

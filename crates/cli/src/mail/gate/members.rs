@@ -16,7 +16,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// The gate: its name, or the first digits of its id
+    /// The gate: its name, or an id prefix
     gate: String,
 }
 

@@ -19,17 +19,17 @@ const POLLS: usize = 25;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat gate post council/node-1 'snow on the pass' --text 'closed above 2000 m'\n\
-    Members that are away can read it for a week. Without --text and --file it is read from standard\n\
-    input. It has at most 100 MiB by default."
+    Offline members can read it for a week. Without --text and --file it is read from standard\n\
+    input. The size limit is 100 MiB by default."
 )]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// The gate: its name, or the first digits of its id
+    /// The gate: its name, or an id prefix
     gate: String,
     #[command(flatten)]
     content: ContentArguments,
-    /// The post that this one answers: its id, or the first digits of it
+    /// The post that this one answers: its id, or a prefix
     #[arg(long, value_name = "ID")]
     reply_to: Option<String>,
 }

@@ -31,21 +31,21 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat gate read council/node-2 --follow\n\
     jurat gate read council/node-2 --follow --exec ./on-post\n\
-    What was written out counts as read. --all shows it again; your node keeps it for a week\n\
+    A post counts as read once printed. --all shows it again; your node keeps it for a week\n\
     (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post\n\
     --reply-to`. A file stays unread until it was saved. --exec gives a post to a command on its\n\
-    standard input, and who said what where in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
+    standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
     and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
-    /// Only this gate: its name, or the first digits of its id
+    /// Only this gate: its name, or an id prefix
     gate: Option<String>,
-    /// Show posts and changes that you have read before, too
+    /// Include read posts and changes
     #[arg(long)]
     all: bool,
-    /// Show the whole conversation: as --all, with your own posts in their places
+    /// Show the whole conversation: like --all, plus your own posts
     #[arg(long, conflicts_with = "exec")]
     own: bool,
     /// Don't mark anything as read

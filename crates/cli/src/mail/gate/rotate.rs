@@ -6,10 +6,10 @@ use jurat_server::GateRequest;
 use super::change::{ChangeArguments, propose};
 use crate::{Failure, shared::output::Output};
 
-/// Renew your node's keys in a gate, so that stolen keys can't open later posts
+/// Rotate your node's keys in a gate, so that stolen keys can't open later posts
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate rotate council/node-1 'snow on the pass'\n\
-    Do it now and then: nothing else ends what a thief of the node's data can read.")]
+    Rotate regularly: only rotation stops a thief of the node's data from reading new posts.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) change: ChangeArguments,

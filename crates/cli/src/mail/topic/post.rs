@@ -27,7 +27,7 @@ use crate::{
 const BULLETINS: &str = "/api/v1/bulletins";
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Post a bulletin: pays with work on all processors, and waits until it is stored
+/// Post a bulletin with a proof of work, and wait until it is stored
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat topic post weather --text 'snow above 2000 m' --node http://127.0.0.1:8100\n\
@@ -43,13 +43,13 @@ pub(crate) struct Arguments {
     /// A file with the content
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// How many threads search for the stamp [default: one for each processor]
+    /// Number of proof-of-work threads [default: one per CPU]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
-    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the minimum]
+    /// Maximum proof-of-work difficulty, in the network's unit (zero bits or attempts) [default: 16 times the minimum]
     #[arg(long, value_name = "EFFORT")]
     max_effort: Option<u32>,
-    /// Post as this federation; cheaper if the node's federation trusts it
+    /// Post as this federation; lowers the difficulty if the node's federation trusts it
     #[arg(long = "as", value_name = "FEDERATION", value_parser = federation_id, requires = "key")]
     sender: Option<FederationId>,
     /// A key of that federation: a key file, or the directory of its node

@@ -15,10 +15,10 @@ use crate::{
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Show the current price of a bulletin
+/// Show the current proof-of-work difficulty of a bulletin
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat topic price weather --node http://127.0.0.1:8100\n\
-    The price rises as the topic or the node fills up, and is lower for federations that the node's\n\
+    The difficulty rises as the topic or the node fills up, and is lower for federations that the node's\n\
     federation trusts.")]
 pub(crate) struct Arguments {
     #[command(flatten)]

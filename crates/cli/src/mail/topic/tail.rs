@@ -15,17 +15,17 @@ use crate::{
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Show the bulletins of a topic, and new ones as they come
+/// Show the bulletins of a topic, and follow new ones
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat topic tail weather --node http://127.0.0.1:8100\n\
     Runs until interrupted, or until -n bulletins were shown.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     at: TopicArguments,
-    /// Show only bulletins that come from now on
+    /// Show only new bulletins
     #[arg(long)]
     new: bool,
-    /// Stop after this many
+    /// Stop after this many bulletins
     #[arg(short = 'n', long, value_name = "N")]
     count: Option<usize>,
 }

@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// Check the genesis of a council that you are founding, and complete your node's directory with it
+/// Verify a new council's genesis, and install it in your node's directory
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
     Take each member file from the member itself, not from whoever made the genesis. Then compare the\n\
@@ -35,15 +35,15 @@ use crate::{
     members, keys and rules. If the node has run with a wrong genesis, stop it and accept the right one\n\
     in the same way.")]
 pub(crate) struct Arguments {
-    /// The genesis, as 'jurat council found' wrote it
+    /// The genesis from 'jurat council found'
     genesis: PathBuf,
     /// The files of the other founders
     #[arg(value_name = "MEMBER", required = true)]
     members: Vec<PathBuf>,
-    /// Your node's directory, as 'jurat council prepare' made it
+    /// Your node's directory from 'jurat council prepare'
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Refuse another network than this: its id, or its words in quotes. Member files may then have expired
+    /// Require this network: its id, or its words in quotes. Also accepts expired member files
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     #[command(flatten)]

@@ -26,7 +26,7 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
 
-/// Call off a solo log's invitation, while it waits for its newcomers
+/// Cancel a solo log's pending invitation
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council cancel mylog\n\
     All invitations that were signed so far become void. The newcomers keep what they have copied.")]

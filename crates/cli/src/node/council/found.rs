@@ -18,14 +18,14 @@ use crate::{
     shared::{files, output::Output, writers::WriterArguments},
 };
 
-/// Make the genesis of a council from its founders' member files; nobody's key is needed
+/// Build a council's genesis from the founders' member files; needs no key
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council found *.member -o genesis.json\n\
     Send the genesis to all founders, and the member files to those who don't have them. Each of them\n\
-    checks it with 'jurat council accept'. In whatever order the files are given, the genesis is the\n\
-    same. Writers are limited by default: all strangers together may add 256 MiB a day.")]
+    checks it with 'jurat council accept'. The order of the files doesn't matter. Writers are limited by\n\
+    default: all strangers together may add 256 MiB a day.")]
 pub(crate) struct Arguments {
-    /// The founders' files, as 'jurat council prepare' wrote them: of 4 members or more, or of 1
+    /// The member files from 'jurat council prepare': at least 4, or exactly 1
     #[arg(value_name = "MEMBER", required = true)]
     members: Vec<PathBuf>,
     /// Where to write the genesis

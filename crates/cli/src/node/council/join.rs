@@ -34,7 +34,7 @@ use crate::{
 #[command(
     after_help = "Example: jurat council join node-5 --name node-5 --council council/node-1 --peer 10.0.0.5:8101 \\\n    \
     --http 10.0.0.5:8100\n\
-    Called again on the same directory it writes a new request, for the epoch that there is now.\n\
+    Rerun it on the same directory to write a new request for the current epoch.\n\
     A solo log takes three newcomers at once: docs/growing.md."
 )]
 pub(crate) struct Arguments {
@@ -45,22 +45,22 @@ pub(crate) struct Arguments {
 /// A node that wants to join, and the council that it wants to join.
 #[derive(Debug, Args)]
 pub(super) struct NewcomerArguments {
-    /// The directory to make; the request is NAME.change in it
+    /// The directory to create; the request is NAME.change in it
     dir: PathBuf,
-    /// The newcomer's name, which no member has or had, or that of the member that it replaces
+    /// The new member's name: never used before, or that of the member it replaces
     #[arg(long)]
     name: String,
     /// The council: a node's URL, a member's directory, council.json or genesis.json
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: OsString,
-    /// Where members reach the newcomer [default: a free port of this machine]
+    /// The new node's peer address [default: a free local port]
     #[arg(long, value_name = "HOST:PORT")]
     peer: Option<String>,
-    /// Where readers reach it; a URL if it has https [default: a free port of this machine]
+    /// The new node's HTTP address; give a URL for HTTPS [default: a free local port]
     #[arg(long, value_name = "HOST:PORT|URL")]
     http: Option<String>,
-    /// Where a founder is reached, NAME=HOST:PORT; may be given several times. A newcomer that takes no calls,
-    /// as behind NAT, needs all of them
+    /// A founder's peer address; repeatable. List all founders if the new node accepts no inbound connections, as
+    /// behind NAT
     #[arg(long, value_delimiter = ',', value_name = "NAME=HOST:PORT")]
     peer_address: Vec<String>,
     #[command(flatten)]

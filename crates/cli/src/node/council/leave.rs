@@ -18,7 +18,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat council leave --member node-2 --council http://127.0.0.1:8100 -o node-2.change\n\
-    It has an effect once a quorum of the members signed it ('jurat council sign') and it was submitted."
+    A quorum of members must sign the request ('jurat council sign') before you submit it."
 )]
 pub(crate) struct Arguments {
     /// The member that leaves

@@ -29,24 +29,24 @@ use crate::{
     },
 };
 
-/// Make a council for a trial, with the directories and keys of all members in one place
+/// Create a test council, with all members' directories and keys on this machine
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council new council --members 4\n\n\
-    This machine sees every member's key. Organisations that don't share one found their council with\n\
+    This machine sees every member's key. In production, found a council with\n\
     'jurat council prepare', 'found' and 'accept'.")]
 pub(crate) struct Arguments {
-    /// The directory to make
+    /// The directory to create
     dir: PathBuf,
-    /// Number of members: 4 or more, or 1 for a log kept alone
+    /// Number of members: 4 or more, or 1 for a solo log
     #[arg(long, default_value_t = 4)]
     members: usize,
     /// The members' names, separated by commas [default: node-1,node-2,..]
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     names: Vec<String>,
-    /// The log's origin: the address under which it will be served, without scheme
+    /// The log's origin: its public URL without the scheme
     #[arg(long)]
     origin: Option<String>,
-    /// Listen on ports from here on, two for each member [default: free ones]
+    /// The first port to listen on; each member uses two [default: free ports]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
     #[command(flatten)]

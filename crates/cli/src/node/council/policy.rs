@@ -13,17 +13,17 @@ use crate::{
     shared::{files, history::read_history, output::Output},
 };
 
-/// Print the policy file of a council, as it is or was
+/// Print a council's current or past policy file
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council policy council > council.policy\n\
-    Without --at and --epoch it is that of the last epoch that is known.")]
+    The default is the latest known epoch.")]
 pub(crate) struct Arguments {
     /// The council's directory or that of one of its nodes, council.json, or a node's URL
     source: OsString,
-    /// For receipts of a log of this size
+    /// Print the policy for this log size
     #[arg(long, value_name = "SIZE", conflicts_with = "epoch")]
     at: Option<u64>,
-    /// For receipts of this epoch
+    /// Print the policy for this epoch
     #[arg(long, value_name = "N")]
     epoch: Option<u64>,
 }

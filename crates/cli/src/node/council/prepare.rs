@@ -22,39 +22,38 @@ use crate::{
 
 const DAY: u64 = 24 * 60 * 60;
 
-/// Make your node's directory and key, and the member file that founders of a council exchange
+/// Create your node's directory, key and member file, to found a council
 #[derive(Debug, Args)]
 #[command(
     override_usage = "jurat council prepare [OPTIONS] --name <NAME> --origin <ORIGIN> --peer <HOST:PORT>\n       \
     --http <URL> <DIR>",
     after_help = "Example: jurat council prepare press --name press --origin log.example/council \\\n    \
     --peer press.example:8101 --http https://log.press.example\n\
-    Send press/press.member to the other founders. The key in the directory is for this machine alone.\n\
-    Called again on the same directory, it writes a new member file with the same key, and has\n\
-    the node listen where the new addresses lead."
+    Send press/press.member to the other founders. Keep the key on this machine.\n\
+    Rerunning it keeps the key, writes a new member file, and updates the listen addresses."
 )]
 pub(crate) struct Arguments {
-    /// The directory to make; the member file is NAME.member in it
+    /// The directory to create; the member file is NAME.member in it
     dir: PathBuf,
     /// Your organisation's name among the members
     #[arg(long)]
     name: String,
-    /// The log's origin, on which the founders agree: the address under which it will be served, without scheme
+    /// The log's origin, on which the founders agree: its public URL without the scheme
     #[arg(long)]
     origin: String,
-    /// Where the other members will reach your node
+    /// The address that other members connect to
     #[arg(long, value_name = "HOST:PORT")]
     peer: String,
-    /// Where your node will serve the log
+    /// Your node's public URL
     #[arg(long, value_name = "URL")]
     http: String,
-    /// Where it listens for the others, if not at the port in --peer
+    /// Listen address for peer links [default: the port in --peer]
     #[arg(long, value_name = "ADDRESS")]
     peer_listen: Option<SocketAddr>,
-    /// Where it listens for HTTP [default: the port in --http; 127.0.0.1:8100 for a reverse proxy]
+    /// HTTP listen address [default: the port in --http; 127.0.0.1:8100 for a reverse proxy]
     #[arg(long, value_name = "ADDRESS")]
     http_listen: Option<SocketAddr>,
-    /// For how many days a council can be founded with the member file
+    /// Days until the member file expires
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=365))]
     days: u64,
     #[command(flatten)]

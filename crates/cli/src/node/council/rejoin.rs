@@ -38,7 +38,7 @@ const FORK_RISK: &str = "entries that no survivor or copy has are lost, and thei
 const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
     processes never run again, and every survivor is honest and has its own latest data";
 
-/// Prepare a stopped node whose data is lost, old or damaged to run again under its name
+/// Recover a stopped node whose data is lost, outdated or corrupt
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council rejoin council/node-2\n\
     Then start the node: it copies the log from the other members, and gets a new voting key. No policy\n\
@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
     /// A newer history of the council, if members have changed since the backup: council.json or a node's URL
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// All members that lost their data, if the others are no quorum
+    /// All members that lost their data, if the others are not a quorum
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     lost: Vec<String>,
     /// The lost members that complete the survivors' quorum; each needs its key [default: the first in the council's
@@ -61,10 +61,10 @@ pub(crate) struct Arguments {
     /// Receipts, checkpoints, mirrors and backups that the log must reach; a solo log also takes entries from them
     #[arg(long, num_args = 1.., value_name = "FILE|URL|DIR")]
     reach: Vec<OsString>,
-    /// Consent to recovery from a disaster, which is recorded in the log; without this, its risk is printed
+    /// Confirm disaster recovery, which the log records; without this flag, only print the risk
     #[arg(long)]
     accept_risk: bool,
-    /// Go on although the member is running elsewhere; that node then loses its seat
+    /// Continue even if the member is running elsewhere; that node then loses its seat
     #[arg(long)]
     evict: bool,
     #[command(flatten)]

@@ -13,14 +13,14 @@ use crate::{Failure, shared::output::Output};
 #[command(
     after_help = "Example: jurat council replace node-5 --member node-2 --name node-5 --council http://10.0.0.1:8100 \\\n    \
     --peer 10.0.0.5:8101 --http 10.0.0.5:8100\n\
-    The council goes on meanwhile, and keeps its size.\n\n\
+    The council stays available and keeps its size.\n\n\
     Example: jurat council replace press-2 --member press --name press --council http://10.0.0.1:8100 \\\n    \
     --peer 10.0.0.5:8101 --http 10.0.0.5:8100 --from press --key spare.key\n\
-    gives your own node new keys, and moves your federation to it. Repeat the command to finish what it\n\
-    lists as to do."
+    gives your own node new keys, and moves your federation to it. Repeat the command to finish any\n\
+    remaining steps."
 )]
 pub(crate) struct Arguments {
-    /// The member that leaves, dead or alive
+    /// The member to replace; it need not be running
     #[arg(long, value_name = "NAME")]
     member: String,
     #[command(flatten)]

@@ -19,16 +19,16 @@ use crate::{
     },
 };
 
-/// Show a council's members and epochs, verified from its genesis on
+/// Show a council's members and epochs, verified from its genesis
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council show http://127.0.0.1:8100\n\
-    The network's id stands for the genesis: compare it with the one that you know.\n\n\
+    The network id is the hash of the genesis: compare it with the one that you know.\n\n\
     Example: jurat council show https://log.example --keep council.json\n\
     brings your history up to date. The source needs no trust, since each step proves the next.")]
 pub(crate) struct Arguments {
-    /// council.json, or the URL or directory of a node or a published log
+    /// council.json, or the URL or directory of a node or a published copy
     source: OsString,
-    /// Refuse a history of any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Keep the newest history in this file, and report a source that conflicts with it

@@ -15,17 +15,17 @@ use crate::{
     },
 };
 
-/// Sign a change of the council as one of its members
+/// Sign a membership change
 #[derive(Debug, Args)]
 #[command(
     override_usage = "jurat council sign [OPTIONS] <CHANGE>... <DIR>",
     after_help = "Example: jurat council sign node-5.change council/node-1\n\
-    Prints what is signed. Signing twice is harmless; copies signed apart are submitted together.\n\n\
+    Prints what is signed. Signing twice is harmless; submit separately signed copies together.\n\n\
     Example: jurat council sign press.change court.change archive.change mylog\n\
     invites three organisations to a solo log."
 )]
 pub(crate) struct Arguments {
-    /// The request, as 'jurat council join' or 'leave' wrote it; a solo log signs three requests to join together
+    /// The request from 'jurat council join' or 'leave'; a solo log signs three requests to join together
     change: PathBuf,
     /// The member's directory, with its key
     // The list begins with the further requests. If `change` were the list, no flag could stand before the directory.

@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// Submit a signed or approved change, and wait until the council has changed
+/// Submit a signed or approved membership change, and wait for it to take effect
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council submit node-5.change --node http://127.0.0.1:8100\n\
     Example: jurat council submit node-5.change --proposal $PROPOSAL --node http://127.0.0.1:8100")]
@@ -29,14 +29,14 @@ pub(crate) struct Arguments {
     /// requests
     #[arg(value_name = "CHANGE", required = true)]
     changes: Vec<PathBuf>,
-    /// The approved proposal that the change stands on, instead of members' signatures; of a replacement
-    /// the one that adds, then the one that removes
+    /// The approved proposal that authorises the change, instead of signatures; for a replacement, give the addition
+    /// and then the removal
     #[arg(long, value_name = "ID", num_args = 1, action = clap::ArgAction::Append, value_parser = TypedProposal::new)]
     proposal: Vec<TypedProposal>,
     /// A member's node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
     node: String,
-    /// How many seconds to wait for the new epoch, while the newcomer makes no progress
+    /// Stop waiting for the new epoch after this many seconds without progress
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
 }

@@ -9,24 +9,24 @@ use crate::Failure;
 /// Arguments for the cost of posting in a network, which never changes. It becomes part of the network's id if
 /// it is not the default.
 #[derive(Debug, Default, Args)]
-#[command(next_help_heading = "The work that bulletins and messages cost, for as long as the network lasts")]
+#[command(next_help_heading = "Proof of work for bulletins and messages (fixed in the genesis)")]
 pub(super) struct WorkArguments {
-    /// The function; equihash costs far more to solve and far less to check [default: tapehash1]
+    /// The proof-of-work function; equihash costs far more to solve and far less to check [default: tapehash1]
     #[arg(long, value_parser = ["tapehash1", "tapehash2", "tapehash3", "equihash"])]
     algorithm: Option<String>,
-    /// tapehash1 and 3: bytes of the program, 1 to 65536 [default: 64]
+    /// tapehash1 and 3: code size in bytes, 1 to 65536 [default: 64]
     #[arg(long, value_name = "BYTES")]
     code_size: Option<u32>,
     /// tapehash2 and 3: length of the tape in units of 32 bytes, 1 to 65536 [default: 2]
     #[arg(long, value_name = "N")]
     tape_size_multiplier: Option<u32>,
-    /// Unit of effort: zero bits, or attempts; with equihash, solutions [default: zero_bits]
+    /// Unit of difficulty: zero bits, or attempts; with equihash, solutions [default: zero_bits]
     #[arg(long, value_parser = ["zero_bits", "linear"])]
     rule: Option<String>,
-    /// Cost of a bulletin without congestion [default: 7 zero bits, or 128]
+    /// Base difficulty of a bulletin [default: 7 zero bits, or 128]
     #[arg(long, value_name = "EFFORT")]
     bulletin_effort: Option<u32>,
-    /// Minimum cost of a message; nodes ask for several seconds of one processor unless their owners set
+    /// Minimum difficulty of a message; nodes require several CPU seconds unless their owners set
     /// mail.effort [default: 1 zero bit, or 2]
     #[arg(long, value_name = "EFFORT")]
     message_effort: Option<u32>,

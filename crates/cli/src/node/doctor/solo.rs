@@ -46,7 +46,7 @@ pub(super) fn notes(node: &NodeDir) -> Vec<Finding> {
     if config.key.is_file() && !key_file::is_sealed(&config.key) {
         notes.push(note(
             "the node's key is not sealed, so a stolen disk or backup can sign for the log",
-            "run 'jurat passphrase DIR': docs/operating.md, \"A sealed key\"",
+            "run 'jurat passphrase DIR': docs/operating.md, \"Key encryption\"",
         ));
     }
     let advice = "publish it to another disk or a bucket: docs/mirrors.md, \"Publishing a log\"";

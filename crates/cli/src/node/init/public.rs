@@ -37,20 +37,20 @@ const MAX_KEYS_BYTES: u64 = 1 << 20;
 #[derive(Debug, Args)]
 #[group(conflicts_with_all = ["follow", "guest", "without_log"], requires_all = ["public", "key", "spare", "copy"])]
 pub(super) struct PublicArguments {
-    /// Set the log up for this address, such as https://log.example: with known writers only, and a configuration
-    /// for nginx. It is also the default origin
+    /// Set up a public log at this URL, with known writers only and an nginx configuration. Also sets the default
+    /// origin
     #[arg(long, value_name = "URL", value_parser = Site::parse)]
     pub(super) public: Option<Site>,
-    /// Enrol the key in this file as the first writer. A missing file gets a new key
+    /// Enrol the key in this file as the first writer. Generates a key if the file is missing
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Write a new spare admin key to this file, for you to take away
+    /// Write a new spare admin key to this file; store it on another machine
     #[arg(long, value_name = "FILE")]
     spare: Option<PathBuf>,
-    /// Copy the log continuously to an empty directory on another disk, or to a folder in an S3 bucket
+    /// Publish the log continuously to an empty directory on another disk, or to a folder in an S3 bucket
     #[arg(long, value_name = "DIR|URL")]
     copy: Option<String>,
-    /// A file with the bucket's keys, of which the node keeps a copy [default: AWS's variables]
+    /// The bucket's credentials file, which the node copies [default: AWS environment variables]
     #[arg(long, value_name = "FILE")]
     copy_keys: Option<PathBuf>,
     /// The bucket's region
@@ -72,9 +72,9 @@ pub(super) struct PublicLog {
     /// The file with the spare admin key.
     #[serde(serialize_with = "crate::names::serialize")]
     pub(super) spare: PathBuf,
-    /// True if the new keys are sealed with a passphrase.
+    /// True if the new keys are encrypted with a passphrase.
     pub(super) sealed: bool,
-    /// The directory or URL of the continuous copy.
+    /// The directory or URL of the published copy.
     pub(super) copy: String,
     /// The configuration for nginx.
     #[serde(serialize_with = "crate::names::serialize")]

@@ -24,21 +24,21 @@ const ATTEST: &[Group] = &[
         "The key and the log, without 'jurat use'",
         &["key", "passphrase-file", "node", "council", "policy", "proxy"],
     ),
-    ("Statements for programs", &["type", "predicate", "checksums", "dsse", "print-dsse"]),
+    ("Custom statements", &["type", "predicate", "checksums", "dsse", "print-dsse"]),
 ];
 
 const FIND: &[Group] = &[
     (USUAL, &["since", "until", "limit"]),
     ("Photos", &["similar", "files-from", "attestor", "federation", "bad-news"]),
-    ("Watching a key", &["follow", "position"]),
+    ("Monitoring a key", &["follow", "position"]),
     ("Proofs", &["prove", "out", "size"]),
     ("The log, without 'jurat use'", &["node", "log", "council", "policy", "proxy"]),
 ];
 
 const INIT: &[Group] = &[
     (USUAL, &["name", "passphrase-file"]),
-    ("A log for the public", &["public", "key", "spare", "copy", "copy-keys", "copy-region"]),
-    ("Further settings", &["origin", "writers", "allowance", "free-text", "base-port", "solo"]),
+    ("Public logs", &["public", "key", "spare", "copy", "copy-keys", "copy-region"]),
+    ("Other settings", &["origin", "writers", "allowance", "free-text", "base-port", "solo"]),
     ("Followers", &["follow", "council", "policy", "network", "guest", "without-log", "proxy"]),
 ];
 

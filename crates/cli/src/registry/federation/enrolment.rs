@@ -45,7 +45,7 @@ pub(crate) struct RequestArguments {
     /// A node of the network, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "council")]
     node: Option<String>,
-    /// The network, so that no node is asked: council.json, genesis.json or a directory with one of them
+    /// The network, for offline use: council.json, genesis.json or a directory with one of them
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
     /// Where to write the request [default: the key file's name, with .enrol]

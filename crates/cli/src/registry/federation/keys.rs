@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-/// Add keys to the admin group or a team, and say how many must sign; the new keys sign too
+/// Add keys to the admin group or a team, and set its threshold; the new keys sign too
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat federation add-keys ben.pub --threshold 2 --as fed:lab \\\n    \
     --key ana.key --key ben.key --node http://127.0.0.1:8100\n\
@@ -34,7 +34,7 @@ pub(crate) struct AddArguments {
     /// Number of the group's keys that must sign from then on
     #[arg(long, value_name = "N")]
     threshold: u8,
-    /// The team whose keys they are [default: the admin group]
+    /// The team to add the keys to [default: the admin group]
     #[arg(long, value_name = "TEAM", value_parser = team_id)]
     team: Option<TeamId>,
     #[command(flatten)]
@@ -54,10 +54,10 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
 #[command(
     after_help = "Example: jurat federation rotate-key ana.pub ana-2027.pub --as fed:lab --key ana.key \\\n    \
     --key ana-2027.key --grace 7 --node http://127.0.0.1:8100\n\
-    Whatever the old key is for: admin, team or attestor. The new key can be rotated after a day."
+    Works for admin, team and attestor keys. The new key can be rotated after a day."
 )]
 pub(crate) struct RotateArguments {
-    /// The old key: its fingerprint or the beginning of that, a vkey, hex, or a file with one
+    /// The old key: a fingerprint prefix, a vkey, hex, or a file with one
     #[arg(value_parser = TypedKey::new)]
     old: TypedKey,
     /// The new key
@@ -83,7 +83,7 @@ pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), 
     after_help = "Example: jurat federation retire-key '3f2a 91c4' --as fed:lab --key ana.key \\\n    \
     --node http://127.0.0.1:8100\n\
     'jurat federation show' lists the fingerprints. The key stops working at once, or after the grace\n\
-    that you give. Under the first version of the rules, it works for another hour unless you say\n\
+    period that you give. Under the first version of the rules, it works for another hour unless you say\n\
     otherwise. Without a node, the version is taken from the genesis. For a stolen key, see 'jurat\n\
     federation revoke-key'."
 )]
@@ -94,7 +94,7 @@ pub(crate) struct RetireArguments {
 
 #[derive(Debug, Args)]
 struct EndArguments {
-    /// The key: its fingerprint or the beginning of that, a vkey, hex, or a file with one
+    /// The key: a fingerprint prefix, a vkey, hex, or a file with one
     #[arg(value_name = "KEY", value_parser = TypedKey::new)]
     revoked: TypedKey,
     #[command(flatten)]

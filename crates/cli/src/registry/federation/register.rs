@@ -27,16 +27,16 @@ fn name(text: &str) -> Result<Name, TextError> {
     after_help = "Example: jurat federation register fed:lab --name 'The lab' --admin ana.pub \\\n    \
     --team board=ana-board.pub --team data=ben.pub --team legal=2:eva.pub,kim.pub \\\n    \
     --key ana.key --node http://127.0.0.1:8100 --sign-only register.json\n\
-    Each key is used once in the whole network. With --sign-only the others sign after you."
+    A key can be registered only once per network. With --sign-only the others sign after you."
 )]
 pub(crate) struct Arguments {
-    /// Its id for ever, such as fed:lab
+    /// The federation's permanent id, such as fed:lab
     #[arg(value_name = "FEDERATION", value_parser = federation_id)]
     federation: FederationId,
-    /// Its display name
+    /// The display name
     #[arg(long, value_parser = name)]
     name: Name,
-    /// A key that speaks for it: a vkey, hex, or a file with one of them; repeatable
+    /// An admin key: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "admin", value_name = "KEY", value_parser = public_key, required = true)]
     admins: Vec<VerifyingKey>,
     /// Number of admin keys that must sign its operations
@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
     /// Minimum number of active teams for proposing, approving and witnessing
     #[arg(long, default_value_t = DEFAULT_MIN_TEAM_COUNT, value_name = "N")]
     min_teams: u8,
-    /// Proposals that affect it need no witness from outside
+    /// Don't require an outside witness for proposals that affect the federation
     #[arg(long)]
     without_witness: bool,
     /// Let a quorum of the council replace the admin keys if they are lost or stolen; can't be changed later
@@ -77,18 +77,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 #[command(
     after_help = "Example: jurat federation configure --as fed:lab --min-teams 2 --witness false \\\n    \
     --key ana.key --node http://127.0.0.1:8100\n\
-    What is not given stays as the node says it is."
+    Omitted settings keep their current values."
 )]
 pub(crate) struct ConfigureArguments {
     #[command(flatten)]
     by: By,
-    /// Its display name
+    /// The display name
     #[arg(long, value_parser = name)]
     name: Option<Name>,
     /// Minimum number of active teams for proposing, approving and witnessing
     #[arg(long, value_name = "N")]
     min_teams: Option<u8>,
-    /// Whether proposals that affect it need a witness from outside
+    /// Require an outside witness for proposals that affect the federation
     #[arg(long, value_name = "BOOL")]
     witness: Option<bool>,
     /// Let a quorum of the council replace the admin keys if they are lost or stolen. Only founders of the council can
@@ -123,7 +123,7 @@ pub(super) fn configure(arguments: &ConfigureArguments, output: Output) -> Resul
     ask(&by.federation, Act::Configure(settings.with_recovery(*recoverable)), asking, output)
 }
 
-/// Dissolve a federation, for good
+/// Dissolve a federation permanently
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation dissolve --as fed:lab --key ana.key --node http://127.0.0.1:8100"

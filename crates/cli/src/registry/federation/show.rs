@@ -21,7 +21,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat federation show fed:lab --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// Its id
+    /// The federation's id
     #[arg(value_parser = federation_id)]
     federation: FederationId,
     #[command(flatten)]

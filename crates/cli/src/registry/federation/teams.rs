@@ -20,10 +20,10 @@ use crate::{
     --threshold 2 --key ana.key --node http://127.0.0.1:8100 --sign-only team.json"
 )]
 pub(crate) struct AddArguments {
-    /// The team's id, new in the federation
+    /// The team's id, unique within the federation
     #[arg(value_parser = team_id)]
     team: TeamId,
-    /// A key that signs for it: a vkey, hex, or a file with one of them; repeatable
+    /// A team key: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "member", value_name = "KEY", value_parser = public_key, required = true)]
     members: Vec<VerifyingKey>,
     /// Number of keys that must sign

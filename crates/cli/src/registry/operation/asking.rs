@@ -52,26 +52,26 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 /// Arguments for signing an operation and submitting it.
 #[derive(Debug, Args)]
 pub(crate) struct AskArguments {
-    /// A key file that signs, the public half of a key in ssh-agent, or a node's directory for its link key, which
+    /// A signing key file, a public key in ssh-agent, or a node's directory for its link key, which
     /// implies --node and --as; repeatable
     #[arg(short = 'k', long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "sign_only")]
     pub(crate) node: Option<String>,
-    /// Submit nothing: write the operation to a file that others sign too
+    /// Write the operation to a file for others to sign, instead of submitting it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "policy"])]
     pub(crate) sign_only: Option<PathBuf>,
-    /// The network, if no node is asked: council.json, genesis.json or a directory with one of them
+    /// The network, for offline use: council.json, genesis.json or a directory with one of them
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// The operation's sequence [default: the next one, as the node says]
+    /// The operation's sequence number [default: the next, from the node]
     #[arg(long, value_name = "N")]
     sequence: Option<u64>,
-    /// Keep the receipt
+    /// Save the receipt to this file
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
-    /// Refuse a receipt that this history or policy does not accept
+    /// Verify the receipt against this history or policy
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     #[command(flatten)]

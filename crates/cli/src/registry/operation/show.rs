@@ -21,10 +21,9 @@ use crate::{
 /// Explain an operation in a file, and show who signed it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
-    Without a node or log, the keys that the federation has are not known, nor how many of them must\n\
-    sign.")]
+    Give --node or --log to see the federation's keys and thresholds.")]
 pub(crate) struct Arguments {
-    /// The operation, as a command with --sign-only wrote it; or a request to enrol
+    /// An operation file from --sign-only; or a request to enrol
     file: PathBuf,
     #[command(flatten)]
     source: RegistrySource,

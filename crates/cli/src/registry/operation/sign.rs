@@ -18,11 +18,11 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Add signatures to an operation in a file
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation sign approve.json --key ana.key\n\
-    Prints what is signed. Signing twice is harmless; copies signed apart are submitted together.")]
+    Prints what is signed. Signing twice is harmless; submit separately signed copies together.")]
 pub(crate) struct Arguments {
-    /// The operation, as a command with --sign-only wrote it
+    /// An operation file from --sign-only
     file: PathBuf,
-    /// A key file that signs, the public half of a key in ssh-agent, or a node's directory for its link key; repeatable
+    /// A signing key file, a public key in ssh-agent, or a node's directory for its link key; repeatable
     #[arg(short = 'k', long = "key", value_name = "FILE", required = true)]
     keys: Vec<PathBuf>,
     /// Ask this node whose signatures are still missing

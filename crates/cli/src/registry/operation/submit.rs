@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
     /// Where to keep the receipt [default: the first FILE, with .jurat]
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
-    /// Refuse a receipt that this history or policy does not accept
+    /// Verify the receipt against this history or policy
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Sign with this key first, if the operation does nothing but enrol attestors; repeatable

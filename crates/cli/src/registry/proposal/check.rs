@@ -24,12 +24,12 @@ use crate::{
     },
 };
 
-/// Check what a proposal still needs: whose approval, which witness, and what each approval would look like
+/// Show a proposal's missing approvals and witnesses, and their collusion risk
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat proposal check PROPOSAL --node http://127.0.0.1:8100\n\
     Exit code 1 unless the proposal is approved.")]
 pub(crate) struct Arguments {
-    /// The proposal's id, or its beginning
+    /// The proposal's id, or a prefix
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     #[command(flatten)]

@@ -53,13 +53,13 @@ pub(crate) struct Arguments {
     /// Another federation that it affects; repeatable; a vote of the council needs none
     #[arg(long = "affects", value_name = "FEDERATION", value_parser = federation_id)]
     pub(super) affects: Vec<FederationId>,
-    /// The description for people
+    /// A human-readable description
     #[arg(long, value_parser = description, value_name = "TEXT")]
     pub(super) description: Description,
-    /// The rule for a witness from outside [default: for a deal, if an affected federation asks for one]
+    /// Whether an outside witness is needed [default: for a deal, if an affected federation asks for one]
     #[arg(long, value_name = "RULE")]
     witness: Option<Witness>,
-    /// The last moment at which it can be decided, such as 2026-12-01T00:00:00Z [default: in 14 days]
+    /// The voting deadline, such as 2026-12-01T00:00:00Z [default: in 14 days]
     #[arg(long, value_name = "TIME", value_parser = time)]
     expires: Option<OrderedTime>,
     #[command(flatten)]
@@ -168,28 +168,28 @@ struct What {
     end_admission: Option<FederationId>,
     #[command(flatten)]
     terms: WriterArguments,
-    /// Stop a federation for a while
+    /// Suspend a federation
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     suspend: Option<FederationId>,
     /// Let a suspended or quarantined federation take part again
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     reinstate: Option<FederationId>,
-    /// Set a number of the registry's policy, such as trust.success-step=250; repeatable
+    /// Set a parameter of the registry's policy, such as trust.success-step=250; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parameter, group = "what")]
     set_policy: Vec<(Parameter, u32)>,
     /// Replace all admin keys of a federation that opted in at its registration; the new keys sign too
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "new_admins")]
     recover: Option<FederationId>,
-    /// A new admin key for it: a vkey, hex, or a file with one of them; repeatable
+    /// With --recover: a new admin key: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "new-admin", value_name = "KEY", value_parser = public_key, requires = "recover", conflicts_with_all = actions_except("recover"), id = "new_admins")]
     new_admins: Vec<VerifyingKey>,
     /// Number of new admin keys that must sign its operations
     #[arg(long, default_value_t = 1, value_name = "N", requires = "recover", conflicts_with_all = actions_except("recover"))]
     new_threshold: u8,
-    /// Set what a bulletin costs in the whole network without congestion, in the unit of its effort
+    /// Set the base proof-of-work difficulty of bulletins, in the network's unit
     #[arg(long, value_name = "EFFORT", group = "what")]
     bulletin_price: Option<u32>,
-    /// Have the registry judge by a newer version of its rules, such as 5
+    /// Adopt a newer version of the registry's rules, such as 5
     #[arg(long, value_name = "VERSION", value_parser = rules, group = "what")]
     adopt_rules: Option<RulesVersion>,
     /// Add the node of a federation to the council

@@ -20,7 +20,7 @@ use crate::{
 /// Arguments that select a proposal, and the federation that decides.
 #[derive(Debug, Args)]
 struct About {
-    /// The proposal's id; its beginning is enough if you trust the node to say which one that is
+    /// The proposal's id; a prefix is enough if you trust the node to resolve it
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     #[command(flatten)]
@@ -39,7 +39,7 @@ impl About {
 /// Arguments that select a proposal, and the federation or the seat that answers it.
 #[derive(Debug, Args)]
 struct Answer {
-    /// The proposal's id; its beginning is enough if you trust the node to say which one that is
+    /// The proposal's id; a prefix is enough if you trust the node to resolve it
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     /// The federation that you act for; a member without one votes with its directory as --key
@@ -122,8 +122,8 @@ impl Answer {
 #[command(
     after_help = "Example: jurat proposal approve PROPOSAL --as fed:press --key /var/lib/jurat/press \\\n    \
     --node http://127.0.0.1:8100\n\
-    You decide once, so read 'jurat proposal show' first. A deal also needs a --team and its --key, and\n\
-    'jurat collusion risk' says what its approval would look like."
+    Your vote is final, so read 'jurat proposal show' first. A deal also needs a --team and its --key,\n\
+    and 'jurat collusion risk' shows the approval's collusion risk."
 )]
 pub(crate) struct ApproveArguments {
     #[command(flatten)]
@@ -137,7 +137,7 @@ pub(crate) struct ApproveArguments {
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat proposal reject PROPOSAL --as fed:press --key admin.key --node http://127.0.0.1:8100\n\
-    A vote goes on for as long as a quorum could still approve."
+    A vote stays open as long as a quorum could still approve."
 )]
 pub(crate) struct RejectArguments {
     #[command(flatten)]

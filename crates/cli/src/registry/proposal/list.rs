@@ -20,10 +20,10 @@ const SHORT: usize = 40;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat proposal list --awaiting fed:press --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// Only those that this federation made
+    /// Only proposals by this federation
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
     by: Option<FederationId>,
-    /// Only pending ones that affect this federation
+    /// Only pending proposals that affect this federation
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, conflicts_with = "by")]
     awaiting: Option<FederationId>,
     /// Maximum number of results

@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat proposal show PROPOSAL --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// The proposal's id, or its beginning
+    /// The proposal's id, or a prefix
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
     #[command(flatten)]

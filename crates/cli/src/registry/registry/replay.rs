@@ -21,13 +21,13 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat registry replay --log http://127.0.0.1:8100 --policy council.policy\n\
-    Reads every entry, checks it against the checkpoint, and judges every operation anew. Exit code 1 if\n\
-    anything does not hold, or the outcome is not what the council certified.\n\n\
+    Reads every entry, checks it against the checkpoint, and replays every operation. Exit code 1 if\n\
+    a check fails, or the result differs from what the council certified.\n\n\
     Example: jurat registry replay --log log-2026 --council council.json --checkpoint report.pdf.jurat\n\
     rebuilds it from an exported log, as it was when a receipt was given."
 )]
 pub(crate) struct Arguments {
-    /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
+    /// The log: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, value_name = "URL|DIR")]
     log: OsString,

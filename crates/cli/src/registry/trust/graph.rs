@@ -19,7 +19,7 @@ pub(crate) struct Arguments {
     /// svg, dot for Graphviz, or json [default: svg]
     #[arg(long)]
     format: Option<Format>,
-    /// Where to write it [default: standard output]
+    /// The output file [default: standard output]
     #[arg(short, long, alias = "output", value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]

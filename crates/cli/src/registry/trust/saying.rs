@@ -28,23 +28,23 @@ fn relationship(text: &str) -> Result<Relationship, String> {
 #[command(
     after_help = "Example: jurat trust establish fed:court --as fed:lab --relationship trusted --key ana.key \\\n    \
     --node http://127.0.0.1:8100\n\
-    If there is trust already, this changes only what you give, and never the score, its age or\n\
+    For an existing relationship, this changes only what you give, and never the score, its age or\n\
     counters: see 'jurat trust set'."
 )]
 pub(crate) struct EstablishArguments {
     /// The federation to trust
     #[arg(value_parser = federation_id)]
     target: FederationId,
-    /// none, peer, parent, child, trusted or allied; new trust needs one
+    /// none, peer, parent, child, trusted or allied; required for a new relationship
     #[arg(long, value_parser = relationship)]
     relationship: Option<Relationship>,
-    /// Initial score, in basis points; new trust has 5000 at most [default: 5000]
+    /// Initial score, in basis points; at most 5000 [default: 5000]
     #[arg(long, value_parser = score)]
     score: Option<Score>,
-    /// It may not witness for your federation
+    /// Don't let the target witness your proposals
     #[arg(long)]
     no_witness: bool,
-    /// It may witness for your federation, as with new trust
+    /// Let the target witness your proposals (the initial default)
     #[arg(long, conflicts_with = "no_witness")]
     may_witness: bool,
     #[command(flatten)]
@@ -82,7 +82,7 @@ fn known_trust(arguments: &EstablishArguments) -> Result<Option<TrustShown>, Fai
     Ok(page.answer.trust.into_iter().next())
 }
 
-/// Record how an interaction with a trusted federation went; its score follows
+/// Record an interaction with a trusted federation, and update its score
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat trust record fed:court went-well --as fed:lab --key ana.key \\\n    \
     --node http://127.0.0.1:8100")]
@@ -119,7 +119,7 @@ pub(super) fn record(arguments: &RecordArguments, output: Output) -> Result<(), 
     ask(&arguments.by.federation, act, &arguments.ask, output)
 }
 
-/// Set a score outright, within what was earned
+/// Set a trust score directly, up to its earned cap
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat trust set fed:court 3000 --as fed:lab --key ana.key --node http://127.0.0.1:8100"
@@ -128,7 +128,7 @@ pub(crate) struct SetArguments {
     /// The federation to score
     #[arg(value_parser = federation_id)]
     target: FederationId,
-    /// In basis points, 0 to 10000
+    /// The score in basis points, 0 to 10000
     #[arg(value_parser = score)]
     score: Score,
     #[command(flatten)]

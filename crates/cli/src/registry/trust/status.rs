@@ -17,12 +17,12 @@ use crate::{
     },
 };
 
-/// Show the stage that trust has reached, and what the next one takes
+/// Show a trust score's cap, and the requirements for the next one
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat trust status fed:lab fed:court --node http://127.0.0.1:8100\n\n\
     Example: jurat trust status fed:lab fed:court --after 10 --on 2027-06-01 \\\n    \
     --node http://127.0.0.1:8100\n\
-    shows what ten more interactions would make of it by then, if they go well and come as soon as each\n\
+    forecasts the score on that date, after ten more successful interactions at the highest rate that\n\
     counts.")]
 pub(crate) struct Arguments {
     /// The trusting federation
@@ -34,7 +34,7 @@ pub(crate) struct Arguments {
     /// Forecast after this many more successful interactions
     #[arg(long, value_name = "N")]
     after: Option<u16>,
-    /// Show how it would stand at this time, such as 2027-06-01
+    /// Forecast for this time, such as 2027-06-01
     #[arg(long, value_name = "TIME", value_parser = time)]
     on: Option<OrderedTime>,
     #[command(flatten)]

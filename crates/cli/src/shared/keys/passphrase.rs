@@ -26,8 +26,7 @@ const CREDENTIAL: &str = "jurat.passphrase";
 /// Arguments for passing a passphrase to a command.
 #[derive(Debug, Default, Args)]
 pub(crate) struct PassphraseArguments {
-    /// A file whose first line is the key file's passphrase; or set JURAT_PASSPHRASE. Without either, a
-    /// terminal is asked
+    /// Read the key's passphrase from this file's first line [default: JURAT_PASSPHRASE, or a prompt]
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }

@@ -12,7 +12,7 @@ use crate::Failure;
 /// Changes to a node's settings.
 #[derive(Debug, Args)]
 pub(crate) struct Overrides {
-    /// Where to listen for HTTP
+    /// HTTP listen address
     #[arg(long, env = "JURAT_HTTP_LISTEN", value_name = "ADDRESS")]
     http_listen: Option<SocketAddr>,
     /// Maximum number of HTTP connections
@@ -24,20 +24,20 @@ pub(crate) struct Overrides {
     /// Seconds that a submission waits while the council has no quorum
     #[arg(long, env = "JURAT_HTTP_NO_QUORUM_TIMEOUT", value_name = "SECONDS")]
     http_no_quorum_timeout: Option<u64>,
-    /// The first entry that is published; tiles that end before it are not served
+    /// The first entry to serve; tiles that end before it are hidden
     #[arg(long, env = "JURAT_HTTP_MINIMUM_INDEX", value_name = "INDEX")]
     http_minimum_index: Option<u64>,
     /// A policy that the served checkpoint must satisfy: witnesses that it lists with a URL are asked to
     /// cosign
     #[arg(long, env = "JURAT_HTTP_CHECKPOINT_POLICY", value_name = "FILE")]
     http_checkpoint_policy: Option<PathBuf>,
-    /// Where to listen for links
+    /// Listen address for peer links
     #[arg(long, env = "JURAT_PEER_LISTEN", value_name = "ADDRESS")]
     peer_listen: Option<SocketAddr>,
-    /// Where to reach a member, NAME=HOST:PORT; may be given several times
+    /// A member's peer address; repeatable
     #[arg(long, env = "JURAT_PEER_ADDRESSES", value_delimiter = ',', value_name = "NAME=HOST:PORT")]
     peer_address: Vec<String>,
-    /// Where the other members reach this node now, if that has changed: they are told
+    /// Announce this new peer address to the other members
     #[arg(long, env = "JURAT_PEER_ANNOUNCE", value_name = "HOST:PORT", value_parser = peer_address)]
     peer_announce: Option<PeerAddress>,
     /// The network's genesis
@@ -46,22 +46,22 @@ pub(crate) struct Overrides {
     /// The node's key file
     #[arg(short = 'k', long, env = "JURAT_KEY", value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Where the node keeps its data
+    /// The data directory
     #[arg(long, env = "JURAT_DATA", value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Where its witness keeps what it cosigned for other logs
+    /// The directory for checkpoints cosigned as a witness
     #[arg(long, env = "JURAT_WITNESS", value_name = "DIR")]
     witness: Option<PathBuf>,
-    /// Where the node keeps copies of other logs
+    /// The directory for mirrored logs
     #[arg(long, env = "JURAT_MIRRORS", value_name = "DIR")]
     mirrors: Option<PathBuf>,
-    /// Seconds after which the sources of mirrored logs are asked again
+    /// Polling interval for mirror sources
     #[arg(long, env = "JURAT_MIRROR_INTERVAL", value_name = "SECONDS")]
     mirror_interval: Option<u64>,
-    /// Seconds that a source of a mirrored log may take for an answer
+    /// Request timeout for mirror sources
     #[arg(long, env = "JURAT_MIRROR_TIMEOUT", value_name = "SECONDS")]
     mirror_timeout: Option<u64>,
-    /// Root certificates (PEM) that are trusted for https, besides those of the machine
+    /// Additional root certificates (PEM) for HTTPS
     #[arg(long, env = "JURAT_OUTGOING_ROOTS", value_name = "FILE")]
     outgoing_roots: Option<PathBuf>,
     /// Maximum number of bulletins per topic
@@ -73,26 +73,25 @@ pub(crate) struct Overrides {
     /// Maximum size of all bulletins, in MiB
     #[arg(long, env = "JURAT_BULLETINS_TOTAL_MIB", value_name = "MIB")]
     bulletins_total_mib: Option<usize>,
-    /// Maximum number of unread messages from people who are not members; 0 to take none
+    /// Maximum number of unread messages from non-members; 0 accepts none
     #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
     mail_from_anybody: Option<usize>,
-    /// Cost of such a message without congestion: zero bits or attempts, as the network counts [default:
-    /// several seconds of one processor]
+    /// Base proof-of-work difficulty for non-members' messages, in the network's unit [default: several CPU seconds]
     #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
     mail_effort: Option<u32>,
     /// Maximum size of a file in a message, post or answer, in MiB
     #[arg(long, env = "JURAT_MAIL_FILE_MIB", value_name = "MIB")]
     pub(crate) mail_file_mib: Option<std::num::NonZeroU32>,
-    /// Days after which a message that was read is erased; 0 to erase it at once
+    /// Days to keep read messages; 0 erases them at once
     #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
     mail_keep_read_days: Option<u32>,
     /// Tell members when their messages were read
     #[arg(long, env = "JURAT_MAIL_READ_RECEIPTS", value_name = "BOOL")]
     mail_read_receipts: Option<bool>,
-    /// Where to listen for the owner's HTTP requests, which need a token: a loopback address
+    /// Loopback listen address for the owner API, which requires a token
     #[arg(long, env = "JURAT_OWNER_LISTEN", value_name = "ADDRESS")]
     owner_listen: Option<SocketAddr>,
-    /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
+    /// A SOCKS5 proxy for all outgoing connections; the node won't start while it is down
     #[arg(long, visible_alias = "proxy", env = "JURAT_OUTGOING_PROXY", hide_env_values = true, value_name = "ADDRESS", value_parser = crate::shared::network::NodeProxy)]
     outgoing_proxy: Option<SocketAddr>,
     /// Refuse all addresses but onion, Reticulum and loopback ones
@@ -101,10 +100,10 @@ pub(crate) struct Overrides {
     /// Check attestations with Jurat's own curve arithmetic, which is faster than curve25519-dalek [default: true]
     #[arg(long, env = "JURAT_VECTOR_ARITHMETIC", value_name = "BOOL")]
     pub(crate) vector_arithmetic: Option<bool>,
-    /// What to log: error, warn, info, debug, trace, or a filter
+    /// Log level: error, warn, info, debug, trace, or a filter
     #[arg(long, env = "JURAT_LOG_LEVEL", value_name = "LEVEL")]
     log_level: Option<String>,
-    /// How to log
+    /// Log format
     #[arg(long, env = "JURAT_LOG_FORMAT", value_name = "FORMAT")]
     log_format: Option<LogFormat>,
 }

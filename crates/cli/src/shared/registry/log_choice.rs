@@ -27,17 +27,17 @@ pub(crate) struct LogChoice {
     /// The policy that the log's checkpoint must satisfy
     #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
     policy: Option<PathBuf>,
-    /// The council, whose genesis says how the registry began: council.json, genesis.json, a node's URL
-    /// or directory [default: where the log is]; without --policy its members must have signed
+    /// The council, for the registry's genesis: council.json, genesis.json, a node's URL
+    /// or directory [default: the log's location]; also verifies the checkpoint, unless you give --policy
     #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
     council: Option<OsString>,
-    /// Refuse a log of any network but this one: its id, or its words in quotes
+    /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// The log as of this signed checkpoint, or of the one in this receipt
+    /// Read the log as of this signed checkpoint or receipt
     #[arg(long, value_name = "FILE", requires = "log")]
     checkpoint: Option<PathBuf>,
-    /// The log as of this size, of which the node at the URL has a checkpoint
+    /// Read the log as of this size; the node must have a checkpoint for it
     #[arg(long, value_name = "SIZE", requires = "log", conflicts_with = "checkpoint")]
     at: Option<u64>,
 }

@@ -28,10 +28,10 @@ const MAX_ATTESTOR_PAGES: usize = 1_000;
 /// Optional arguments for the source of the registry.
 #[derive(Debug, Args)]
 pub(crate) struct RegistrySource {
-    /// The node to ask, such as http://127.0.0.1:8100; what it says is not proven
+    /// The node to query, such as http://127.0.0.1:8100; its response is not verified
     #[arg(long, value_name = "URL", conflicts_with_all = ["log", "policy", "council", "network", "checkpoint", "at"])]
     node: Option<String>,
-    /// Rebuild the registry from this log instead, verified: a URL, or a directory of tiles
+    /// Verify this log and rebuild the registry from it: a URL, or a directory of tiles
     #[arg(long, value_name = "URL|DIR")]
     log: Option<OsString>,
     #[command(flatten)]

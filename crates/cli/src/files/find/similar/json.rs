@@ -70,7 +70,7 @@ struct SimilarPicture {
     sha256: String,
     /// The latest caption by the signer or a colleague. `account` has its own date and signer.
     caption: Option<String>,
-    /// Time by which the photo was first logged, in RFC 3339. A published log proves only the time of its latest checkpoint.
+    /// Time by which the photo was first logged, in RFC 3339. A published copy proves only the time of its latest checkpoint.
     no_later_than: Option<String>,
     /// Those who vouch for that time.
     dated_by: DatedBy,
