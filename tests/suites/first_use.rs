@@ -164,7 +164,7 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
 #[test]
 fn the_readme_shows_a_tested_program() {
     let program: Vec<&str> = include_str!("../outside/src/bin/download.rs").lines().collect();
-    assert_eq!(blocks("In your own program", "rust"), [program]);
+    assert_eq!(blocks("In your own application", "rust"), [program]);
 }
 
 #[test]

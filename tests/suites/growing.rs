@@ -22,7 +22,7 @@ fn the_guide_leads_from_one_node_to_a_council_without_its_founder() {
 
     guide.follow("Start alone");
     guide.follow("The partners ask to join");
-    guide.follow("Calling it off");
+    guide.follow("Cancelling an invitation");
     let invited = guide.follow("Invite them");
     for words in [
         "upgrade first",

@@ -41,7 +41,7 @@ pub struct AsOf<T> {
     pub log_size: u64,
     /// The log's root, hex.
     pub root: String,
-    /// The time that the answer holds for, in RFC 3339: the current time if a node answers, the time of the
+    /// The time of this state, in RFC 3339: the current time if a node answers, the time of the
     /// last batch for a replayed log.
     pub time: String,
     /// The answer.

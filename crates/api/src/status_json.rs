@@ -59,7 +59,7 @@ pub struct Status {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<String>,
     /// Alarms that need the operator's attention: evidence that a log has forked, or that a member
-    /// contradicted itself. Normally empty.
+    /// equivocated. Normally empty.
     #[serde(default)]
     pub alarms: Vec<String>,
     /// Progress of following a log; absent unless the node is a follower.
@@ -75,7 +75,7 @@ pub struct Status {
     pub learner: Option<MemberStatus>,
     /// Number of seconds since the node started.
     pub uptime: u64,
-    /// Version of the program, with its commit if that is known, as in `0.1.0+184cb84a12d3`.
+    /// Version of the binary, with its commit if known, as in `0.1.0+184cb84a12d3`.
     pub version: String,
     /// Versions of the protocol that the node speaks with other members; absent on a follower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -170,19 +170,19 @@ pub struct MemberStatus {
     /// Milliseconds since its last complete message; 0 below one second and for the node itself, and null if there
     /// was none since the start.
     pub silence: Option<u64>,
-    /// Version of its program; null if there was no link since the start, or if it didn't report one.
+    /// Version of its binary; null if there was no link since the start, or if it didn't report one.
     #[serde(default)]
     pub version: Option<String>,
     /// Version of the protocol on the present or last link; null if there was none.
     #[serde(default)]
     pub protocol: Option<u16>,
-    /// Only if the two programs can't talk: why, and which one to upgrade.
+    /// Only if the two versions are incompatible: why, and which one to upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incompatible: Option<String>,
     /// Id of the member's network, if it differs from this node's, as 64 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_network: Option<String>,
-    /// The newest version of the registry's rules that its program knows, at least 1; null if it did not say.
+    /// The newest version of the registry's rules that it supports, at least 1; null if it did not say.
     #[serde(default)]
     pub registry_rules: Option<u8>,
 }

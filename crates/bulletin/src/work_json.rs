@@ -29,9 +29,9 @@ pub struct WorkJson {
     pub tape_size_multiplier: Option<u32>,
     /// Measure of effort: `zero_bits` or `linear`.
     pub rule: String,
-    /// Price of a bulletin without congestion.
+    /// Base difficulty of a bulletin.
     pub bulletins: u32,
-    /// Price of a message without congestion.
+    /// Base difficulty of a message.
     pub messages: u32,
 }
 

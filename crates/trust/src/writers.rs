@@ -46,9 +46,9 @@ pub struct WriterPolicy {
     pub mode: WriterMode,
     /// False if strangers may log only digests.
     pub free_text: bool,
-    /// Daily allowance of all strangers together, in bytes.
+    /// Daily quota of all strangers together, in bytes.
     pub strangers: u64,
-    /// Daily allowance of each known federation that has none of its own, in bytes.
+    /// Daily quota of each known federation that has none of its own, in bytes.
     pub federations: u64,
 }
 

@@ -13,6 +13,7 @@ use jurat_tests::{Attestor, Council, Http, Ports, binary, finish, jurat_in, path
 use super::skipped;
 
 const MANUAL: &str = include_str!("../../../docs/operating.md");
+const NGINX_CONF: &str = include_str!("../../../crates/cli/src/node/init/nginx.conf");
 
 pub(super) fn is_installed(program: &str) -> bool {
     Command::new(program).arg("--version").output().inspect_err(|_| skipped(program)).is_ok()
@@ -22,8 +23,7 @@ pub(super) struct Nginx(Child);
 
 impl Nginx {
     /// Starts nginx with the manual's configuration, without TLS. The rate is so low that any machine exceeds it.
-    fn start(manual: &str, dir: &Path, port: u16, node: &str) -> Self {
-        let block = manual.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
+    fn start(block: &str, dir: &Path, port: u16, node: &str) -> Self {
         let site = block
             .replace("443 ssl", &format!("127.0.0.1:{port}"))
             .replace("ssl_certificate", "#")
@@ -67,7 +67,7 @@ fn nginx_limits_every_submission_and_passes_events() {
     let council = Council::found();
     council.run(0);
     let ports = Ports::reserve();
-    let _nginx = Nginx::start(MANUAL, council.dir(), ports.base(), &council.url(0));
+    let _nginx = Nginx::start(NGINX_CONF, council.dir(), ports.base(), &council.url(0));
     let front = Http::new(([127, 0, 0, 1], ports.base()).into());
     until_true("nginx and the node", || front.get("/healthz").is_ok_and(|answer| answer.status == 200));
 
@@ -175,7 +175,9 @@ fn nginx_answers_451_with_the_reason_for_a_published_copy() {
         .unwrap();
 
     let ports = Ports::reserve();
-    let _nginx = Nginx::start(include_str!("../../../docs/withholding.md"), council.dir(), ports.base(), "");
+    let page = include_str!("../../../docs/withholding.md");
+    let block = page.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
+    let _nginx = Nginx::start(block, council.dir(), ports.base(), "");
     let front = Http::new(([127, 0, 0, 1], ports.base()).into());
     let answers = |status, words| {
         front.get("/tile/entries/000.p/1").is_ok_and(|answer| {

@@ -48,8 +48,8 @@ fn the_page_has_ten_commands_and_the_manuals_proxy() {
     };
     assert_eq!(blocks.map(count).sum::<usize>(), 10);
 
-    let written = include_str!("../../../crates/cli/src/node/init/nginx.conf");
-    assert!(include_str!("../../../docs/operating.md").contains(written));
+    let link = "](../crates/cli/src/node/init/nginx.conf)";
+    assert!(include_str!("../../../docs/operating.md").contains(link));
     assert!(include_str!("../../../packaging/jurat@.service").contains("\nReadWritePaths=-/mnt/jurat\n"));
 }
 

@@ -42,7 +42,7 @@ pub(crate) struct Arguments {
     /// The ZIP to write, which must not exist
     #[arg(short, long, alias = "output", value_name = "FILE", default_value = "evidence.zip")]
     out: PathBuf,
-    /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
+    /// The directory of receipts and manifests from 'jurat attest -o'
     #[arg(long, value_name = "DIR")]
     receipts: Option<PathBuf>,
     /// Check the node's responses against this policy [default: the node's own history]

@@ -51,10 +51,10 @@ use crate::{
     that it shows withdrawals and findings, and repeat it for other members, so that links work while\n\
     one is down.")]
 pub(crate) struct Arguments {
-    /// The policy to build in, as 'jurat council policy' prints it
+    /// The policy to build in, from 'jurat council policy'
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// The council history to build in, as a node serves it at /api/v1/council; --policy adds its outside witnesses
+    /// The council history to build in, from a node's /api/v1/council; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Require this network: its id, or its words in quotes

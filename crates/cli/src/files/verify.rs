@@ -50,7 +50,7 @@ const RECEIPT_FLAGS: [&str; 14] = [
     "registry",
 ];
 
-/// Verify who signed files and when; with --online, check for withdrawals too
+/// Verify who signed files and when; with --online, also their current status
 #[derive(Debug, Default, Args)]
 #[command(override_usage = "jurat verify [OPTIONS] [FILE]...")]
 #[command(after_help = "Example, after 'jurat use URL': jurat verify report.pdf --online\n\
@@ -95,7 +95,7 @@ pub(crate) struct Arguments {
     /// The receipt, if it is not in FILE.jurat
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
-    /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
+    /// The directory of receipts and manifests from 'jurat attest -o'
     #[arg(long, value_name = "DIR", conflicts_with_all = ["receipt", "leaf", "proof"])]
     receipts: Option<PathBuf>,
     /// The manifest that lists the file or folder, if it is not in FILE.jurat.json
@@ -124,7 +124,7 @@ pub(crate) struct Arguments {
     /// The council's policy, from 'jurat council policy'
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// The council's history, as a node serves it at /api/v1/council; verifies receipts of every epoch. --policy adds
+    /// The council's history, from a node's /api/v1/council; verifies receipts of every epoch. --policy adds
     /// its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,

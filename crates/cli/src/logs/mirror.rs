@@ -72,7 +72,7 @@ pub(crate) struct RuleArguments {
     /// Follow a council's log: council.json, genesis.json, a node's URL or directory. Tracks membership changes
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// With --council: require this network: its id, or its words in quotes
+    /// With --council, require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }

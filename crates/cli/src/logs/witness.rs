@@ -32,7 +32,7 @@ pub(crate) enum Command {
 #[command(after_help = "Example: jurat witness trust council/node-1 'log.example+67dc3e5d+AYqI..'\n\
     A log may have several keys: Ed25519, ECDSA on P-256, or ML-DSA-44.")]
 pub(crate) struct TrustArguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     /// The log's keys
     #[arg(value_name = "VKEY", required = true)]
@@ -47,7 +47,7 @@ pub(crate) struct TrustArguments {
 #[command(after_help = "Example: jurat witness forget council/node-1 log.example\n\
     The last cosigned checkpoint is kept, in case the log is trusted again.")]
 pub(crate) struct ForgetArguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     /// The log's origin
     origin: String,
@@ -57,7 +57,7 @@ pub(crate) struct ForgetArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness list council/node-1")]
 pub(crate) struct ListArguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
 }
 
@@ -67,7 +67,7 @@ pub(crate) struct ListArguments {
     The node cosigns with both keys: Ed25519 and ML-DSA-44. For post-quantum receipts, require the\n\
     ML-DSA key in your policy.")]
 pub(crate) struct KeysArguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     #[command(flatten)]
     passphrase: PassphraseArguments,

@@ -67,7 +67,7 @@ const MADE_FROM: &str = "It was made from ";
     before giving it its final name. 'jurat doctor' checks it again later. To restore the node, copy the\n\
     backup into its place and run 'jurat council rejoin'.")]
 pub(crate) struct Arguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     /// The directory to create
     out: PathBuf,

@@ -36,7 +36,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat run council/node-1")]
 pub(crate) struct Arguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     /// Check configuration, key, genesis and data, and exit
     #[arg(long)]

@@ -63,7 +63,7 @@ pub struct LetterJson {
     /// The member that wrote it, or its link key in hexadecimal if it has left; with `from_anybody` the signing
     /// key.
     pub from: String,
-    /// True if the letter came by the way that is open to strangers.
+    /// True if the letter came from a non-member.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub from_anybody: bool,
     /// Time of sending, by the sender's clock.

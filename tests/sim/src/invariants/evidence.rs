@@ -1,6 +1,6 @@
 //! Evidence is valid for anyone who knows the council, and never accuses an honest member.
 //!
-//! `docs/troubleshooting.md`, "A member that lies".
+//! `docs/troubleshooting.md`, "Equivocation".
 
 use super::{Facts, Invariant, Stepped, Verdict};
 

@@ -30,7 +30,7 @@ use crate::{
     Exit code 1 if anything is wrong, or still wrong after --repair; each error names its file.\n\
     A repair trusts only the root that this node recorded. Run it as the node's user.")]
 pub(crate) struct Arguments {
-    /// The node's directory, with its node.toml
+    /// The node's directory
     dir: PathBuf,
     /// Replace missing and damaged tiles, bundles and index; the old files are kept in data/damaged and data/lost-N
     #[arg(long)]

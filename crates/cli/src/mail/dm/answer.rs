@@ -16,9 +16,9 @@ use crate::{
 #[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
     All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat\n\
     dm fetch`; nobody learns whether that happened, except the member from which a file of more than 55\n\
-    KiB is fetched. Without --text and --file the answer is read from standard input.")]
+    KiB is fetched. Without --text and --file the command reads standard input.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The message's id or its first digits, or the key that signed it: `jurat dm inbox` shows both. If the
     /// message is erased, write key:KEY

@@ -19,7 +19,7 @@ use crate::{
     jurat dm erase council/node-2 --read\n\
     Your node re-encrypts the rest with a new key, so leftover copies on its disk become unreadable.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The messages: their ids, or prefixes
     #[arg(value_name = "ID", required_unless_present = "read")]

@@ -35,7 +35,7 @@ use crate::{
     JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
     follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// Include read messages
     #[arg(long)]

@@ -19,7 +19,7 @@ use crate::{
 #[command(after_help = "Example: jurat dm metrics council/node-1 > /var/lib/node_exporter/jurat.prom\n\
     writes them in Prometheus format, for the node exporter's textfile collector.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     dir: PathBuf,
 }
 

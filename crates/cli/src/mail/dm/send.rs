@@ -16,10 +16,10 @@ use crate::{
 #[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
     jurat dm send council/node-1 --to node-2 --file map.png\n\
     If the other node is down, the members keep the message for 30 days; `jurat dm sent` shows what\n\
-    became of it. Without --text and --file the message is read from standard input. The size limit is\n\
+    became of it. Without --text and --file the command reads standard input. The size limit is\n\
     100 MiB by default.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The name of the member
     #[arg(long, value_name = "NAME", required_unless_present = "reply_to")]

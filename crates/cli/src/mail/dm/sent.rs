@@ -23,7 +23,7 @@ use crate::{
     with a reason, or expires unconfirmed after 30 days. You see that it was read only if the\n\
     recipient's node sends read receipts (mail.read_receipts).")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
 }
 

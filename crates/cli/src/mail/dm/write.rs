@@ -39,7 +39,7 @@ use crate::{
     Only that node can open it, and nothing in it names you; the node sees your address unless --proxy\n\
     hides it. Memorise the eight words that are shown: `jurat dm fetch` opens answers\n\
     with them, and with --again your next message comes from the same person. They are stored nowhere.\n\
-    Without --text and --file the message is read from standard input. The size limit is 100 MiB by\n\
+    Without --text and --file the command reads standard input. The size limit is 100 MiB by\n\
     default. Each 640 KiB needs one message's proof of work, up front. To resume an upload, repeat the\n\
     command with --again."
 )]

@@ -24,11 +24,11 @@ const CHANGE_WAITS: &str = "it stays proposed, but is dropped if another member'
 /// Arguments that select a gate, and the time to wait for a change.
 #[derive(Debug, Args)]
 pub(super) struct ChangeArguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate: its name, or an id prefix
     pub(super) gate: String,
-    /// How long to wait until the council has ordered the change, in seconds; 0 does not wait
+    /// Seconds to wait for the council to order the change; 0 does not wait
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     wait: u64,
 }

@@ -12,7 +12,7 @@ use crate::{Failure, shared::output::Output};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate create council/node-1 'snow on the pass'")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate's name; only members see it
     name: String,

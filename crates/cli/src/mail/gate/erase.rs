@@ -14,7 +14,7 @@ use crate::{Failure, shared::output::Output};
     Unread posts stay. Your node re-encrypts the rest with a new key, so leftover copies on its disk\n\
     become unreadable.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// Only in this gate: its name, or an id prefix
     gate: Option<String>,

@@ -14,7 +14,7 @@ use crate::{Failure, shared::output::Output};
     The other members are not told: they keep sending to this node until one removes it. You must forget\n\
     a stopped gate before you can be invited again.")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate: its name, or an id prefix
     gate: String,

@@ -11,7 +11,7 @@ use crate::{Failure, shared::output::Output};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate list council/node-1")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
 }
 

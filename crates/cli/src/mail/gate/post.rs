@@ -19,11 +19,11 @@ const POLLS: usize = 25;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat gate post council/node-1 'snow on the pass' --text 'closed above 2000 m'\n\
-    Offline members can read it for a week. Without --text and --file it is read from standard\n\
+    Offline members can read it for a week. Without --text and --file the command reads standard\n\
     input. The size limit is 100 MiB by default."
 )]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate: its name, or an id prefix
     gate: String,

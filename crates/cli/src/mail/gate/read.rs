@@ -38,7 +38,7 @@ use crate::{
     and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
-    /// The directory of your node, which must be running
+    /// Your running node's directory
     pub(super) dir: PathBuf,
     /// Only this gate: its name, or an id prefix
     gate: Option<String>,

@@ -32,7 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[command(
     after_help = "Example: jurat topic post weather --text 'snow above 2000 m' --node http://127.0.0.1:8100\n\
     Bulletins are public, live for an hour and do not say who wrote them, not even with --as.\n\
-    Without --text and --file the content is read from standard input."
+    Without --text and --file the command reads standard input."
 )]
 pub(crate) struct Arguments {
     #[command(flatten)]

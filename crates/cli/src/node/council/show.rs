@@ -31,7 +31,7 @@ pub(crate) struct Arguments {
     /// Require this network: its id, or its words in quotes
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Keep the newest history in this file, and report a source that conflicts with it
+    /// Update the history in this file, and report any conflict
     #[arg(long, value_name = "COUNCIL.json")]
     keep: Option<PathBuf>,
 }

@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     /// The display name
     #[arg(long, value_parser = name)]
     name: Name,
-    /// An admin key: a vkey, hex, or a file with one of them; repeatable
+    /// An admin key: a vkey, hex, or a file with either; repeatable
     #[arg(long = "admin", value_name = "KEY", value_parser = public_key, required = true)]
     admins: Vec<VerifyingKey>,
     /// Number of admin keys that must sign its operations

@@ -23,7 +23,7 @@ pub(crate) struct AddArguments {
     /// The team's id, unique within the federation
     #[arg(value_parser = team_id)]
     team: TeamId,
-    /// A team key: a vkey, hex, or a file with one of them; repeatable
+    /// A team key: a vkey, hex, or a file with either; repeatable
     #[arg(long = "member", value_name = "KEY", value_parser = public_key, required = true)]
     members: Vec<VerifyingKey>,
     /// Number of keys that must sign

@@ -180,7 +180,7 @@ struct What {
     /// Replace all admin keys of a federation that opted in at its registration; the new keys sign too
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "new_admins")]
     recover: Option<FederationId>,
-    /// With --recover: a new admin key: a vkey, hex, or a file with one of them; repeatable
+    /// With --recover, a new admin key: a vkey, hex, or a file with either; repeatable
     #[arg(long = "new-admin", value_name = "KEY", value_parser = public_key, requires = "recover", conflicts_with_all = actions_except("recover"), id = "new_admins")]
     new_admins: Vec<VerifyingKey>,
     /// Number of new admin keys that must sign its operations
