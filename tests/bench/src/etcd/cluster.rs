@@ -1,4 +1,4 @@
-//! Three etcd processes with their default settings, and `h2load` as the client of their gRPC interface.
+//! Processes of etcd with their default settings, and `h2load` as the client of their gRPC interface.
 
 use std::{
     fs,
@@ -16,7 +16,6 @@ use crate::{
     http::{self, metric},
 };
 
-const MEMBERS: usize = 3;
 /// Time in which the members must elect a leader.
 const ELECTION: Duration = Duration::from_secs(30);
 
@@ -29,9 +28,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Starts the smallest cluster that survives the loss of a member.
     pub fn start() -> Result<Self, String> {
-        let mut addresses = free_addresses(2 * MEMBERS).map_err(|error| error.to_string())?;
-        let peers = addresses.split_off(MEMBERS);
+        Self::of(3)
+    }
+
+    pub fn of(members: usize) -> Result<Self, String> {
+        let mut addresses = free_addresses(2 * members).map_err(|error| error.to_string())?;
+        let peers = addresses.split_off(members);
         let all: Vec<String> =
             peers.iter().enumerate().map(|(n, peer)| format!("{n}=http://{peer}")).collect();
         let dir = tempfile::tempdir().map_err(|error| error.to_string())?;
@@ -60,6 +64,11 @@ impl Cluster {
 
     pub fn cpu_seconds(&self) -> f64 {
         self.members.iter().map(council::cpu_seconds_of).sum()
+    }
+
+    /// Returns the resident memory of all members, in MiB.
+    pub fn memory(&self) -> f64 {
+        self.members.iter().map(|member| council::resident(member.id())).sum()
     }
 
     /// Puts a value `count` times under one key, each time as a new revision.
