@@ -7,6 +7,8 @@
 //! Make an accepted bulletin durable before it is delivered or passed on. A crash in between loses nothing: the
 //! bulletin is read back, or comes again from a peer.
 
+mod tiers;
+
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -16,13 +18,15 @@ use core::ops::Bound;
 use jurat_crypto::{SolutionError, has_sealed_shape};
 
 use crate::{
-    Bulletin, BulletinError, ContentId, Effort, Header, Load, Posting, Rules, TopicId, UnixSeconds,
+    Bulletin, BulletinError, ContentId, Effort, Header, Load, MAX_CONTENT_BYTES, Posting, Rules, TopicId,
+    UnixSeconds,
     posting::{split, subject},
     price,
-    price::{TRUST_DISCOUNT, length_rise},
+    price::{TRUST_DISCOUNT, price_for_length},
     promise::{self, Promise},
     rules::{NotNow, timely},
 };
+use tiers::Tiers;
 
 /// Limits on the contents of a board.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -118,7 +122,7 @@ impl Refusal {
 /// The origin of a bulletin, which decides the price that it must have paid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Origin {
-    /// A user of this node or a peer.
+    /// The author, who pays the current price. For a peer, use [`Board::receive_relayed`].
     Sender {
         /// The node's trust in the sender, from 0 to 10 000.
         trust: u16,
@@ -168,6 +172,7 @@ pub struct Board {
     /// All bulletins, sorted by expiry.
     by_time: BTreeSet<(UnixSeconds, TopicId, ContentId)>,
     bytes: usize,
+    tiers: Tiers,
     subscribers: BTreeSet<(TopicId, Subscriber)>,
     refused: BTreeMap<&'static str, u64>,
 }
@@ -190,6 +195,7 @@ impl Board {
             topics: BTreeMap::new(),
             by_time: BTreeSet::new(),
             bytes: 0,
+            tiers: Tiers::new(rules.work.bulletins, rules.work.rule),
             subscribers: BTreeSet::new(),
             refused: BTreeMap::new(),
         }
@@ -211,7 +217,29 @@ impl Board {
     ///
     /// Expired bulletins count until [`Board::expire`] drops them.
     pub fn receive(&mut self, now: UnixSeconds, bytes: &[u8], origin: Origin) -> Result<Accepted, Refusal> {
-        match self.check(now, bytes, origin) {
+        self.record(self.check(now, bytes, origin))
+    }
+
+    /// Like [`Board::receive`], for a posting that another node has accepted and passes on.
+    ///
+    /// The posting may be from a time when the price was lower. It is accepted if it and the bulletins here, taken
+    /// cheapest first, would each have met the price for a [trusted](crate::TRUSTED) sender. So an empty board accepts
+    /// all bulletins of another board with the same limits and base price, in any order.
+    pub fn receive_relayed(&mut self, now: UnixSeconds, bytes: &[u8]) -> Result<Accepted, Refusal> {
+        if self.tiers.base != self.least {
+            self.tiers = Tiers::new(self.least, self.rules.work.rule);
+            for posting in self.topics.values().flat_map(|shelf| shelf.by_time.values()) {
+                self.tiers.add(posting);
+            }
+        }
+        let checked =
+            self.check_at(now, bytes, |topic, length| self.tiers.price(&self.limits, topic, length));
+        self.record(checked)
+    }
+
+    /// Stores a posting that passed the check, or counts its refusal.
+    fn record(&mut self, checked: Result<Posting, Refusal>) -> Result<Accepted, Refusal> {
+        match checked {
             Ok(posting) => Ok(self.insert(posting)),
             Err(refusal) => {
                 *self.refused.entry(refusal.reason()).or_default() += 1;
@@ -223,6 +251,21 @@ impl Board {
     /// Checks everything that must hold before a posting is accepted. Nothing is hashed until all checks that
     /// need no hash have passed.
     pub fn check(&self, now: UnixSeconds, bytes: &[u8], origin: Origin) -> Result<Posting, Refusal> {
+        self.check_at(now, bytes, |topic, length| match origin {
+            Origin::Sender { trust } => self.price_for(topic, length, trust),
+            Origin::Disk => {
+                self.least.min(self.rules.work.bulletins).halved(self.rules.work.rule, TRUST_DISCOUNT)
+            }
+        })
+    }
+
+    /// Checks a posting, at the price that `price` returns for its topic and length.
+    fn check_at(
+        &self,
+        now: UnixSeconds,
+        bytes: &[u8],
+        price: impl FnOnce(&TopicId, usize) -> Effort,
+    ) -> Result<Posting, Refusal> {
         let (Promise { effort, solution }, bytes) = split(bytes)?;
         let (header, content) = Header::split(bytes)?;
         self.rules.work.function.suits(solution.as_ref())?;
@@ -242,13 +285,9 @@ impl Board {
         if let Some(retry_after) = self.full(now, &header.topic, content.len()) {
             return Err(Refusal::Full { retry_after });
         }
-        let (rule, longer) = (self.rules.work.rule, length_rise(content.len()));
-        let asked = match origin {
-            Origin::Sender { trust } => self.price(&header.topic, trust).doubled(rule, longer),
-            Origin::Disk => self.least.min(self.rules.work.bulletins).halved(rule, TRUST_DISCOUNT),
-        };
+        let asked = price(&header.topic, content.len());
         if effort < asked {
-            let crowded = asked > self.least.doubled(rule, longer);
+            let crowded = asked > price_for_length(self.least, self.rules.work.rule, content.len());
             let retry_after = if crowded { self.relief(now, &header.topic) } else { 0 };
             return Err(Refusal::Cheap { promised: effort.amount(), asked: asked.amount(), retry_after });
         }
@@ -259,16 +298,29 @@ impl Board {
         Ok(Posting { effort, solution, bulletin: Bulletin::decode(bytes)? })
     }
 
-    /// Returns the effort that a bulletin of this topic must promise now. A bulletin of more than
-    /// [`PAID_BYTES`](crate::PAID_BYTES) pays [`length_rise`] more.
+    /// Returns the effort that a bulletin of this topic with `length` bytes of content must promise now.
+    /// [`Board::check`] asks a sender with this `trust` for exactly that.
     #[must_use]
-    pub fn price(&self, topic: &TopicId, trust: u16) -> Effort {
+    pub fn price_for(&self, topic: &TopicId, length: usize, trust: u16) -> Effort {
         let loads = [
             Load { used: self.shelf_len(topic), quota: self.limits.per_topic },
             Load { used: self.by_time.len(), quota: self.limits.bulletins },
             Load { used: self.bytes, quota: self.limits.bytes },
         ];
-        price(self.least, self.rules.work.rule, &loads, trust)
+        let rule = self.rules.work.rule;
+        price_for_length(price(self.least, rule, &loads, trust), rule, length)
+    }
+
+    /// Maximum size of a bulletin's content on this board, in bytes.
+    #[must_use]
+    pub fn max_content_bytes(&self) -> usize {
+        MAX_CONTENT_BYTES.min(self.limits.bytes)
+    }
+
+    /// Returns true if the board as a whole can hold another bulletin of `length` bytes. Its topic may still be full.
+    #[must_use]
+    pub fn has_capacity(&self, length: usize) -> bool {
+        self.by_time.len() < self.limits.bulletins && self.bytes.saturating_add(length) <= self.limits.bytes
     }
 
     /// Drops the bulletins that have expired at `now`, and returns their keys, so that they can be removed from
@@ -284,6 +336,7 @@ impl Board {
                 shelf.contents.remove(&content);
                 if let Some(posting) = shelf.by_time.remove(&(time, content)) {
                     self.bytes -= posting.bulletin.content().len();
+                    self.tiers.remove(&posting);
                 }
                 if shelf.by_time.is_empty() {
                     self.topics.remove(&topic);
@@ -377,6 +430,7 @@ impl Board {
         let header = *posting.bulletin.header();
         let (topic, time, content) = (header.topic, header.time, header.content_id);
         self.bytes += posting.bulletin.content().len();
+        self.tiers.add(&posting);
         self.by_time.insert((time, topic, content));
         let shelf = self.topics.entry(topic).or_default();
         shelf.contents.insert(content);
@@ -393,7 +447,7 @@ impl Board {
         if self.shelf_len(topic) >= self.limits.per_topic {
             return Some(self.relief(now, topic));
         }
-        let full = self.by_time.len() >= self.limits.bulletins || self.bytes + length > self.limits.bytes;
+        let full = !self.has_capacity(length);
         let next = self.by_time.first().map_or(0, |(time, ..)| self.end(*time).saturating_add(1));
         full.then(|| next.saturating_sub(now.0))
     }

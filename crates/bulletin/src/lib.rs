@@ -8,6 +8,7 @@ extern crate alloc;
 mod board;
 mod bulletin;
 pub mod compat;
+mod deprecated;
 mod mailbox;
 mod message;
 mod posting;
@@ -30,7 +31,7 @@ pub use bulletin::{
 pub use mailbox::{Delivery, MAIL_LIFE, MAX_WAITING, MailRefusal, Mailboxes, SenderToken, WaitingMail};
 pub use message::{Inbox, MESSAGE_HEADER_BYTES, Message, MessageRefusal, Received};
 pub use posting::Posting;
-pub use price::{Load, MAX_RISE, PAID_BYTES, TRUST_DISCOUNT, TRUSTED, length_rise, price};
+pub use price::{Load, MAX_RISE, PAID_BYTES, TRUST_DISCOUNT, TRUSTED, length_rise, price, price_for_length};
 pub use private::{
     Authors, Freshness, MAX_PAYLOAD_BYTES, MAX_SEQUENCES, PRIVATE_LIFE, PrivateEvent, PrivatePayload,
     PrivateRefusal, PrivateRules, SequenceDomain, mail_payload, sign_private,

@@ -21,6 +21,15 @@ pub fn length_rise(bytes: usize) -> u32 {
     if rise > TRUST_DISCOUNT { TRUST_DISCOUNT } else { rise }
 }
 
+/// Returns the effort that a bulletin with `length` bytes of content must promise, where a short one costs `quoted`.
+///
+/// This is for a payer who got the quote from a remote node. With the board at hand, use
+/// [`Board::price_for`](crate::Board::price_for).
+#[must_use]
+pub fn price_for_length(quoted: Effort, rule: EffortRule, length: usize) -> Effort {
+    quoted.doubled(rule, length_rise(length))
+}
+
 /// The use of a quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Load {
@@ -32,7 +41,7 @@ pub struct Load {
 
 impl Load {
     /// Returns the doublings of the price: none up to half the quota, then evenly up to [`MAX_RISE`].
-    fn rise(self) -> u32 {
+    pub(crate) fn rise(self) -> u32 {
         let beyond = (2 * self.used as u128).saturating_sub(self.quota as u128);
         let rise = beyond * u128::from(MAX_RISE) / (self.quota as u128).max(1);
         u32::try_from(rise).unwrap_or(MAX_RISE).min(MAX_RISE)
@@ -45,6 +54,11 @@ impl Load {
 #[must_use]
 pub fn price(base: Effort, rule: EffortRule, loads: &[Load], trust: u16) -> Effort {
     let rise = loads.iter().map(|load| load.rise()).max().unwrap_or(0);
+    price_at(base, rule, rise, trust)
+}
+
+/// Returns the effort to ask for if the load has doubled the price `rise` times.
+pub(crate) fn price_at(base: Effort, rule: EffortRule, rise: u32, trust: u16) -> Effort {
     let asked = base.doubled(rule, rise);
     if trust >= TRUSTED { asked.halved(rule, TRUST_DISCOUNT) } else { asked }
 }

@@ -23,7 +23,7 @@ use std::{
 };
 
 use jurat_bulletin::{
-    Accepted, Board, BoardLimits, BulletinKey, Origin, Refusal, Rules, Subscriber, TRUSTED, UnixSeconds,
+    Accepted, Board, BoardLimits, BulletinKey, Origin, Refusal, Rules, Subscriber, UnixSeconds,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_gossip::{
@@ -51,10 +51,6 @@ const LIMITS: QuotaLimits = QuotaLimits {
     bad: 32,
     cut_off: 60_000,
 };
-
-/// The trust in members. The council has admitted them, so each may pass on a bulletin that a neighbour with a
-/// slightly less crowded board accepted for a lower price.
-const FROM_MEMBER: Origin = Origin::Sender { trust: TRUSTED };
 
 /// Work for the caller, to be done in this order.
 #[derive(Debug, Default)]
@@ -251,7 +247,8 @@ impl BulletinExchange {
     /// Accepts a posting of a non-member and passes it on. `trust` is this node's trust in the sender, 0 to
     /// 10 000. A refusal is counted and changes nothing else.
     pub fn post(&mut self, posting: &[u8], trust: u16, now: Now) -> Result<BulletinKey, Refusal> {
-        let accepted = self.take(posting, Origin::Sender { trust }, now)?;
+        let accepted = self.board.receive(unix_seconds(now), posting, Origin::Sender { trust })?;
+        self.keep_posting(&accepted, posting);
         if let Some(spreader) = &mut self.spreader {
             // The board accepts nothing longer than a body that can be spread.
             let body = item::body(POSTING, posting);
@@ -376,24 +373,23 @@ impl BulletinExchange {
         combine(all, self.spread_private, u64::saturating_sub)
     }
 
-    fn take(&mut self, posting: &[u8], origin: Origin, now: Now) -> Result<Accepted, Refusal> {
-        let accepted = self.board.receive(unix_seconds(now), posting, origin)?;
+    /// Stores and delivers a posting that the board has accepted.
+    fn keep_posting(&mut self, accepted: &Accepted, posting: &[u8]) {
         self.counts.accepted += 1;
         self.items.insert(item::name(&accepted.key), Item::Bulletin(accepted.key));
         if !accepted.subscribers.is_empty() {
             self.effects.deliver.push((self.effects.persist.len(), accepted.subscribers.clone()));
         }
         self.effects.persist.push(PersistedPosting { key: accepted.key, bytes: posting.into() });
-        Ok(accepted)
     }
 
     /// Accepts a body that a member passed on: a posting or an item for gates.
     fn take_from(&mut self, from: ReplicaId, body: &[u8], now: Now) -> Result<(), NotTaken> {
         let taken = match body.split_first() {
             Some((&POSTING, posting)) => {
-                let taken = self.take(posting, FROM_MEMBER, now);
+                let taken = self.board.receive_relayed(unix_seconds(now), posting);
                 self.counts.from_members += u64::from(taken.is_ok());
-                taken.map(drop).map_err(NotTaken::Posting)
+                taken.map(|accepted| self.keep_posting(&accepted, posting)).map_err(NotTaken::Posting)
             }
             Some((&GATE_ITEM, item)) => self.take_gate_item(from, item, now),
             _ => Err(NotTaken::Kind),

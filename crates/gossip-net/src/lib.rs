@@ -14,8 +14,8 @@ pub use host::{Host, StartError};
 pub use records::RecordError;
 
 pub use jurat_bulletin::{
-    BoardLimits, Bulletin, ContentId, DeliveryCode, EffortRule, NotSigned, Posting, Rules, SignedPost, Topic,
-    TopicId, UnixSeconds, WorkRules,
+    BoardLimits, Bulletin, ContentId, DeliveryCode, Effort, EffortRule, NotSigned, Posting, Rules,
+    SignedPost, Topic, TopicId, UnixSeconds, WorkRules,
 };
 pub use jurat_crypto::{Digest, LetterId, NetworkId, SigningKey, VerifyingKey};
 pub use jurat_gossip::{

@@ -409,10 +409,9 @@ impl Node {
 
     /// Searches for stamps for a moment.
     fn stamp(&mut self, application: &mut dyn Application, now: Moment) {
-        let (board, first) = (&self.board, self.entropy.next_u64());
+        let first = self.entropy.next_u64();
         let clocks = (now.unix, now.elapsed);
-        let price = |topic: &TopicId| board.price(topic, 0);
-        match self.stamps.work(&self.key, &self.rules, price, clocks, first) {
+        match self.stamps.work(&self.key, &self.rules, &self.board, clocks, first) {
             Some(Stamped::Post(posting)) => self.post(&posting, now),
             Some(Stamped::Message(message)) => self.pass_on(application, 0, message),
             None => {}

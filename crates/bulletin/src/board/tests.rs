@@ -139,8 +139,8 @@ fn the_price_rises_with_the_topic_and_the_refusal_states_it_and_when_to_retry() 
         board.receive(NOW, &posting.encode(), STRANGER).unwrap();
     }
     // Six of eight are half of the way from half to full.
-    assert_eq!(board.price(&topic("a"), 0), Effort::new(1 + 4));
-    assert_eq!(board.price(&topic("a"), crate::TRUSTED), Effort::new(5 - TRUST_DISCOUNT));
+    assert_eq!(board.price_for(&topic("a"), 0, 0), Effort::new(1 + 4));
+    assert_eq!(board.price_for(&topic("a"), 0, crate::TRUSTED), Effort::new(5 - TRUST_DISCOUNT));
     let cheap = posting(topic("a"), NOW.0, b"cheap", 2).encode();
     let refusal = Refusal::Cheap { promised: 2, asked: 5, retry_after: 3601 };
     assert_eq!(board.receive(NOW, &cheap, STRANGER), Err(refusal));
@@ -288,12 +288,12 @@ fn the_whole_board_has_its_limits_and_its_price() {
         post(&mut board, name, u32::try_from(i).unwrap(), 1).unwrap();
     }
     // Three of four are half of the way from half to full, also for topics without bulletins.
-    assert_eq!(board.price(&topic("d"), 0), Effort::new(1 + 4));
+    assert_eq!(board.price_for(&topic("d"), 0, 0), Effort::new(1 + 4));
     post(&mut board, "d", 4, 1).unwrap();
     assert_eq!(post(&mut board, "e", 0, 1), Err(Refusal::Full { retry_after: 3601 }));
     let mut board = Board::new(rules(), limits);
     post(&mut board, "a", 0, 750).unwrap();
-    assert_eq!(board.price(&topic("d"), 0), Effort::new(1 + 4));
+    assert_eq!(board.price_for(&topic("d"), 0, 0), Effort::new(1 + 4));
     assert_eq!(post(&mut board, "b", 0, 251), Err(Refusal::Full { retry_after: 3601 }));
     post(&mut board, "b", 0, 250).unwrap();
 }

@@ -103,7 +103,9 @@ impl BulletinExchange {
                 }
                 continue;
             }
-            if matches!(taken, Err(NotTaken::Posting(Refusal::Full { .. }))) {
+            // One full topic must not keep this member from fetching the others.
+            let is_full = matches!(taken, Err(NotTaken::Posting(Refusal::Full { .. })));
+            if is_full && !self.board.has_capacity(posting.0.len()) {
                 self.catching_up.finish(true, now.elapsed);
                 return self.count_sessions();
             }

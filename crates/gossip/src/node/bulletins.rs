@@ -4,9 +4,9 @@ use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
 
 use jurat_bulletin::{
     Bulletin, BulletinKey, ContentId, DeliveryCode, MAX_CONTENT_BYTES, MAX_SIGNED_TEXT_BYTES, NotSigned,
-    Origin, Posting, Refusal, SignedPost, TRUSTED, Topic, TopicId, UnixSeconds,
+    Origin, Posting, Refusal, SignedPost, Topic, TopicId, UnixSeconds,
 };
-use jurat_crypto::{Digest, VerifyingKey};
+use jurat_crypto::{Digest, VerifyingKey, has_sealed_shape};
 
 use super::{
     Application, Carry, Event, Moment, Node, NodeMessage,
@@ -27,14 +27,11 @@ const ROOM_MILLIS: u64 = 10_000;
 /// Maximum time by which a repeated text is dated ahead, in seconds.
 const MAX_REPEAT_SECONDS: u32 = 60;
 
-/// The trust in neighbours. A neighbour with a less crowded board accepted a bulletin for a lower price, and
-/// must be able to pass it on.
-const FROM_NEIGHBOUR: Origin = Origin::Sender { trust: TRUSTED };
-
 /// An error posting a bulletin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PublishError {
-    /// The content is too long.
+    /// The content is too long. For content in the format of a sealed letter, which no board accepts, the limit
+    /// is 0: use [`Node::send`].
     #[error("a bulletin carries at most {most} bytes of this kind, this one has {actual}")]
     TooLong {
         /// The limit.
@@ -68,8 +65,9 @@ impl Node {
     /// Only their times tell equal texts apart, so a repeated one is dated to the next free second, up to a minute
     /// ahead.
     pub fn publish(&mut self, topic: &Topic, text: &[u8]) -> Result<(), PublishError> {
-        if text.len() > MAX_SIGNED_TEXT_BYTES {
-            return Err(PublishError::TooLong { most: MAX_SIGNED_TEXT_BYTES, actual: text.len() });
+        let most = self.board.max_content_bytes().saturating_sub(MAX_CONTENT_BYTES - MAX_SIGNED_TEXT_BYTES);
+        if text.len() > most {
+            return Err(PublishError::TooLong { most, actual: text.len() });
         }
         for ahead in 0..=MAX_REPEAT_SECONDS {
             let time = UnixSeconds(self.now.unix.0.saturating_add(ahead));
@@ -90,8 +88,10 @@ impl Node {
     /// Posts content as it is. Nothing in it names the author, but neighbours see that it first came from this
     /// node.
     pub fn publish_unsigned(&mut self, topic: TopicId, content: Vec<u8>) -> Result<(), PublishError> {
-        if content.len() > MAX_CONTENT_BYTES {
-            return Err(PublishError::TooLong { most: MAX_CONTENT_BYTES, actual: content.len() });
+        // Content that the board would refuse at any time must fail here, while the caller can still be told.
+        let most = if has_sealed_shape(&content) { 0 } else { self.board.max_content_bytes() };
+        if content.len() > most {
+            return Err(PublishError::TooLong { most, actual: content.len() });
         }
         if self.stamps.is_full() {
             return Err(PublishError::Busy);
@@ -152,7 +152,6 @@ impl Node {
     /// Publishes a post of this node that has its stamp.
     pub(super) fn post(&mut self, posting: &Posting, now: Moment) {
         let bytes = posting.encode();
-        let header = posting.bulletin.header();
         match self.board.receive(now.unix, &bytes, Origin::Sender { trust: 0 }) {
             Ok(accepted) => {
                 self.keep(accepted.key, &bytes);
@@ -160,22 +159,25 @@ impl Node {
                 let outputs = self.spreader.broadcast(bytes.into(), now.elapsed).map(|(_, outputs)| outputs);
                 self.spread(outputs.unwrap_or_default(), now);
             }
-            // The price has risen or the board has filled since the work began: get another stamp when there
-            // may be room.
-            Err(Refusal::Cheap { .. } | Refusal::Full { .. } | Refusal::Expired { .. })
-                if !self.stamps.is_full() =>
-            {
-                let (topic, content) = (header.topic, posting.bulletin.content().to_vec());
-                self.stamps.push(Unstamped::Post { topic, content }, now.elapsed + ROOM_MILLIS);
+            // The price, the load or the clock has changed since the work began.
+            Err(Refusal::Cheap { .. }) => self.stamp_again(posting, now.elapsed),
+            Err(Refusal::Full { .. } | Refusal::Expired { .. } | Refusal::Future { .. }) => {
+                self.stamp_again(posting, now.elapsed + ROOM_MILLIS);
             }
             Err(Refusal::Duplicate) => {}
             Err(_) => self.counts.refused_posts += 1,
         }
     }
 
+    /// Queues a refused post for a new stamp. It takes the place in the queue that it has just left.
+    fn stamp_again(&mut self, posting: &Posting, not_before: u64) {
+        let content = posting.bulletin.content().to_vec();
+        self.stamps.push(Unstamped::Post { topic: posting.bulletin.topic(), content }, not_before);
+    }
+
     /// Accepts a bulletin that a neighbour passed on.
     fn take(&mut self, from: VerifyingKey, posting: &[u8], now: Moment) -> Result<(), Refusal> {
-        let taken = self.board.receive(now.unix, posting, FROM_NEIGHBOUR);
+        let taken = self.board.receive_relayed(now.unix, posting);
         if taken.as_ref().is_err_and(is_bad) {
             self.sent_bad(from);
         }

@@ -2,7 +2,7 @@
 
 use alloc::{collections::VecDeque, vec::Vec};
 
-use jurat_bulletin::{Bulletin, Effort, Message, Posting, Rules, StampSubject, TopicId, UnixSeconds};
+use jurat_bulletin::{Board, Bulletin, Effort, Message, Posting, Rules, StampSubject, TopicId, UnixSeconds};
 use jurat_crypto::{NonceSearch, SigningKey, VerifyingKey, WorkFunction};
 
 /// Maximum number of posts and messages waiting for their stamps.
@@ -56,7 +56,7 @@ pub(super) struct StampQueue {
 
 impl StampQueue {
     pub(super) fn is_full(&self) -> bool {
-        self.waiting.len() >= MAX_UNSTAMPED
+        self.len() >= MAX_UNSTAMPED
     }
 
     pub(super) fn len(&self) -> usize {
@@ -90,20 +90,20 @@ impl StampQueue {
         }
     }
 
-    /// Searches for a stamp for a moment. `price` returns the current price of a post on a topic; `first` is a
+    /// Searches for a stamp for a moment. A post pays the current price of `board`; `first` is a
     /// random nonce to begin with.
     pub(super) fn work(
         &mut self,
         key: &SigningKey,
         rules: &Rules,
-        price: impl Fn(&TopicId) -> Effort,
+        board: &Board,
         now: (UnixSeconds, u64),
         first: u64,
     ) -> Option<Stamped> {
         if self.search.is_none() {
             let due = self.waiting.iter().position(|waiting| waiting.not_before <= now.1)?;
             let what = self.waiting.remove(due)?.what;
-            let (what, subject) = begin(what, key, rules, price, now.0)?;
+            let (what, subject) = begin(what, key, rules, board, now.0)?;
             let nonces = subject.search(&rules.work).ok()?.starting_at(first);
             self.search = Some(Search { what, nonces, tried: 0 });
         }
@@ -127,13 +127,13 @@ fn begin(
     what: Unstamped,
     key: &SigningKey,
     rules: &Rules,
-    price: impl Fn(&TopicId) -> Effort,
+    board: &Board,
     now: UnixSeconds,
 ) -> Option<(Stamping, StampSubject)> {
     Some(match what {
         Unstamped::Post { topic, content } => {
             let bulletin = Bulletin::new(topic, now, 0, content).ok()?;
-            let posting = Posting::new(price(&topic), bulletin);
+            let posting = Posting::new(board.price_for(&topic, bulletin.content().len(), 0), bulletin);
             let subject = posting.subject(rules);
             (Stamping::Post(posting), subject)
         }

@@ -84,7 +84,7 @@ pub(crate) async fn price(
         let trust = sender.as_ref().map(trust);
         let work = WorkRules { bulletins: board.least(), ..rules.work };
         let rules = Rules { work, ..*rules };
-        PriceJson { trust, ..PriceJson::new(&topic, board.price(&topic, trust.unwrap_or(0)), &rules) }
+        PriceJson { trust, ..PriceJson::new(&topic, board.price_for(&topic, 0, trust.unwrap_or(0)), &rules) }
     })
     .await
 }

@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_attest::Signer;
-use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, TopicId, length_rise};
+use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, TopicId, price_for_length};
 use jurat_client::bulletin_json::{PostedJson, PriceJson};
 use jurat_member::{BULLETIN_SENDER, sender_body};
 use jurat_trust::FederationId;
@@ -91,7 +91,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let said = price::ask(&client, &topic, arguments.sender.as_ref());
     let said = crate::runtime()?.block_on(said)?;
     let rule = said.rules().ok_or_else(unknown)?.work.rule;
-    let effort = Effort::new(said.stamp.effort).doubled(rule, length_rise(content.len()));
+    let effort = price_for_length(Effort::new(said.stamp.effort), rule, content.len());
     let (answer, (posting, attempts)) = hand_in(&client, effort.amount(), |effort| {
         let (posting, attempts) = stamped(arguments, &said, topic, effort, &content, output)?;
         let path = match &sender {

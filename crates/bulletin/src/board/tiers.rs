@@ -1,0 +1,85 @@
+//! The price check for relayed bulletins, which doesn't depend on their order of arrival.
+//!
+//! A bulletin paid the price of the moment at which it was posted. A node that catches up receives the early, cheap
+//! ones among the late, expensive ones, so the current price would refuse them. Instead, the board accepts a relayed
+//! bulletin if each of its bulletins, taken cheapest first, would have met its price. Filling a board that way costs
+//! no less than filling it in order.
+//!
+//! Sorting isn't needed. A bulletin's *tier* is the number of doublings for load that its stamp covers, and the rule
+//! holds if, for each tier, the bulletins up to that tier don't raise the price beyond it.
+
+use alloc::collections::BTreeMap;
+
+use crate::{
+    BoardLimits, Effort, EffortRule, Load, MAX_CONTENT_BYTES, MAX_RISE, Posting, TRUSTED, TopicId,
+    price::price_at, price_for_length,
+};
+
+/// For each tier, the sum over the bulletins of that tier and all lower ones. The highest tier meets any price, and
+/// needs no sum.
+type Sums = [usize; MAX_RISE as usize];
+
+/// The load of a board, by tier.
+#[derive(Debug)]
+pub(super) struct Tiers {
+    /// The price without load, to which the tiers refer.
+    pub(super) base: Effort,
+    rule: EffortRule,
+    topics: BTreeMap<TopicId, Sums>,
+    bulletins: Sums,
+    bytes: Sums,
+}
+
+impl Tiers {
+    pub(super) const fn new(base: Effort, rule: EffortRule) -> Self {
+        Self { base, rule, topics: BTreeMap::new(), bulletins: [0; _], bytes: [0; _] }
+    }
+
+    pub(super) fn add(&mut self, posting: &Posting) {
+        self.update(posting, usize::saturating_add);
+    }
+
+    pub(super) fn remove(&mut self, posting: &Posting) {
+        self.update(posting, usize::saturating_sub);
+    }
+
+    /// Returns the lowest effort with which one more bulletin keeps to the rule.
+    pub(super) fn price(&self, limits: &BoardLimits, topic: &TopicId, length: usize) -> Effort {
+        let of_topic = self.topics.get(topic).copied().unwrap_or_default();
+        let is_full = |tier: &u32| {
+            let index = *tier as usize;
+            // A bulletin's own bytes don't raise its price, and the longest may have been posted last.
+            let bytes = (self.bytes[index] + length).saturating_sub(MAX_CONTENT_BYTES);
+            let loads = [
+                Load { used: of_topic[index], quota: limits.per_topic },
+                Load { used: self.bulletins[index], quota: limits.bulletins },
+                Load { used: bytes, quota: limits.bytes },
+            ];
+            loads.iter().any(|load| load.rise() > *tier)
+        };
+        // A bulletin adds to the sums of all higher tiers too, so it must be above the highest full one.
+        let tier = (0..MAX_RISE).rfind(is_full).map_or(0, |full| full + 1);
+        self.price_of_tier(tier, length)
+    }
+
+    fn price_of_tier(&self, tier: u32, length: usize) -> Effort {
+        price_for_length(price_at(self.base, self.rule, tier, TRUSTED), self.rule, length)
+    }
+
+    fn update(&mut self, posting: &Posting, apply: fn(usize, usize) -> usize) {
+        let topic = posting.bulletin.topic();
+        let length = posting.bulletin.content().len();
+        let is_paid = |tier: &u32| posting.effort >= self.price_of_tier(*tier, length);
+        let tier = (1..=MAX_RISE).take_while(is_paid).count();
+
+        let of_topic = self.topics.entry(topic).or_default();
+        for (sums, amount) in [(&mut *of_topic, 1), (&mut self.bulletins, 1), (&mut self.bytes, length)] {
+            for sum in &mut sums[tier..] {
+                *sum = apply(*sum, amount);
+            }
+        }
+        if *of_topic == Sums::default() {
+            self.topics.remove(&topic);
+        }
+    }
+}
