@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
 use jurat_gossip::{
-    Answer, Difference, Initiator, Progress, ReconcileError, ReconcileMessage, ReconcileSalt, Responder,
-    SYMBOL_BYTES,
+    Answer, Difference, Initiator, MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, Progress, ReconcileError,
+    ReconcileMessage, ReconcileSalt, Responder, SYMBOL_BYTES,
 };
 use proptest::prelude::*;
 
@@ -222,4 +222,18 @@ fn what_comes_out_of_turn_is_refused() {
 fn responder_sent(offer: &ReconcileMessage) -> u32 {
     let ReconcileMessage::Offer { symbols, .. } = offer else { panic!("an offer") };
     symbols.count().try_into().unwrap()
+}
+
+#[test]
+fn the_largest_set_is_reconciled_with_the_largest_messages() {
+    let all = items((0..).take(MAX_RECONCILED + 1));
+    let theirs = &all[..MAX_RECONCILED];
+    let mut session = reconcile(&theirs[MAX_WANTED..], theirs, [1, 2]).unwrap();
+    assert!(session.bytes > MAX_SYMBOLS_SENT * SYMBOL_BYTES);
+    let fetched = fetch(&mut session);
+    assert_eq!((fetched.len(), session.initiator.confirm(&fetched)), (MAX_WANTED, Ok(())));
+
+    let too_many = Some(ReconcileError::TooMany(all.len()));
+    assert_eq!(reconcile(&all, &[], [1, 2]).err(), too_many);
+    assert_eq!(reconcile(&[], &all, [1, 2]).err(), too_many);
 }

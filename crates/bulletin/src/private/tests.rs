@@ -128,6 +128,10 @@ fn what_would_leak_is_refused_in_each_of_the_three_places() {
     }
     let twice = mail().to_string().replacen('{', r#"{"kind":"mail","#, 1);
     assert_eq!(PrivatePayload::parse(twice.as_bytes()), Err(PrivateRefusal::Schema));
+    let mut longest = mail().to_string().into_bytes();
+    longest.resize(MAX_PAYLOAD_BYTES, b' ');
+    let signed = sign_private(&author(), NETWORK, 1, NOW, &longest).unwrap();
+    assert_eq!(rules().check(&signed, Freshness::At(NOW), &anyone()).err(), None);
     let long = vec![b' '; MAX_PAYLOAD_BYTES + 1];
     assert_eq!(PrivatePayload::parse(&long), Err(PrivateRefusal::TooLong(long.len())));
 }

@@ -1,5 +1,6 @@
 //! Boards that reach the same state, without sockets.
 
+mod crowded;
 mod mailing;
 
 use std::collections::BTreeSet;

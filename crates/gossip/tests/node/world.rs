@@ -143,6 +143,11 @@ impl World {
         }
     }
 
+    /// Number of records on a node's disk.
+    pub(crate) fn records(&self, machine: usize) -> usize {
+        self.machines[machine].disk.len()
+    }
+
     pub(crate) fn withhold(&mut self, machine: usize) {
         self.machines[machine].withholds = true;
     }
