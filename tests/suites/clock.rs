@@ -50,7 +50,12 @@ impl Cores {
             let name = MemberName::new(format!("node-{}", place + 1)).unwrap();
             Member::of_seed(name, &origin, &seeds[place]).unwrap()
         };
-        let genesis = Genesis::new(origin.clone(), (0..4).map(member).collect()).unwrap();
+        let genesis = Genesis::founded_with(
+            jurat_trust::RulesVersion::FIRST,
+            origin.clone(),
+            (0..4).map(member).collect(),
+        )
+        .unwrap();
         let core = |seed: &Seed| {
             let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), genesis.network()).unwrap();
             let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();

@@ -164,7 +164,8 @@ impl TryFrom<GenesisFile> for Genesis {
     fn try_from(file: GenesisFile) -> Result<Self, GenesisError> {
         let origin = Origin::new(file.origin).map_err(|_| GenesisError::Origin)?;
         let work = file.work.map(|work| work.rules()).transpose()?.unwrap_or_default();
-        let genesis = Self { writers: file.writers, ..Self::with_work(origin, file.members, work)? };
+        let genesis = Self::founded_with(RulesVersion::FIRST, origin, file.members)?.with_work_rules(work);
+        let genesis = Self { writers: file.writers, ..genesis };
         let number = file.registry_rules.unwrap_or(RegistryRules::First.number());
         if file.writers.is_some() && number < RulesVersion::FOURTH.number() {
             return Err(GenesisError::RegistryRules(number));
@@ -200,18 +201,20 @@ impl From<Genesis> for GenesisFile {
 impl Genesis {
     /// Creates a council of 1 or 4 to [`MAX_MEMBERS`] members that keeps the log of this origin. Posting has
     /// the default price.
-    pub fn new(origin: Origin, members: Vec<Member>) -> Result<Self, GenesisError> {
-        Self::with_work(origin, members, WorkRules::default())
-    }
-
-    /// Like [`new`](Self::new), with the given rules for proofs of work.
-    pub fn with_work(origin: Origin, members: Vec<Member>, work: WorkRules) -> Result<Self, GenesisError> {
+    ///
+    /// A new network takes [`RulesVersion::LATEST`], as `jurat init` does. The version is part of the network's id,
+    /// and the latest changes between releases, so store the genesis instead of creating it at each start.
+    pub fn founded_with(
+        rules: RulesVersion,
+        origin: Origin,
+        members: Vec<Member>,
+    ) -> Result<Self, GenesisError> {
         let mut genesis = Self {
             network: NetworkId(Digest::of(b"")),
             origin,
             members,
-            work,
-            registry_rules: RegistryRules::First.into(),
+            work: WorkRules::default(),
+            registry_rules: rules,
             writers: None,
         };
         genesis.check()?;
@@ -231,10 +234,12 @@ impl Genesis {
         genesis
     }
 
-    /// Like [`with_rules_version`](Self::with_rules_version), for the first three versions.
+    /// Sets the rules for proofs of work. They are included in the network's id.
     #[must_use]
-    pub fn with_registry_rules(self, registry_rules: RegistryRules) -> Self {
-        self.with_rules_version(registry_rules.into())
+    pub fn with_work_rules(self, work: WorkRules) -> Self {
+        let mut genesis = Self { work, ..self };
+        genesis.network = genesis.derive_network();
+        genesis
     }
 
     /// Sets the terms for writers, and the latest rules, which such terms need.
@@ -306,7 +311,7 @@ impl Genesis {
         if self.work != WorkRules::default() {
             out.extend_from_slice(&work::hashed(&self.work));
         }
-        if self.registry_rules() != RegistryRules::First {
+        if self.registry_rules != RulesVersion::FIRST {
             out.extend_from_slice(b"registry");
             out.push(self.registry_rules.number());
         }
@@ -333,12 +338,6 @@ impl Genesis {
     #[must_use]
     pub const fn rules_version(&self) -> RulesVersion {
         self.registry_rules
-    }
-
-    /// The [base](RulesVersion::base) of the [rules](Self::rules_version) with which the registry begins.
-    #[must_use]
-    pub const fn registry_rules(&self) -> RegistryRules {
-        self.registry_rules.base()
     }
 
     /// Origin of the council's log.

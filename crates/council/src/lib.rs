@@ -4,6 +4,7 @@
 
 mod accusation;
 mod change;
+mod deprecated;
 mod epoch_policy;
 mod founder;
 mod genesis;
@@ -20,6 +21,7 @@ pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, Wo
 pub use history::{
     CouncilHistory, EpochOfError, EpochStep, HistoryError, MAX_HISTORY_BYTES, Seat, StepError, state_digest,
 };
+pub use jurat_trust::RulesVersion;
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
 pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};

@@ -2,7 +2,7 @@
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::{JsonError, JsonProblem, SearchTerm, StatementError, internal::StandingEntry};
-use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules, Rejection, RulesVersion};
+use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, Rejection, RulesVersion};
 
 /// Reasons for which an ordered entry has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,7 +58,7 @@ pub fn judge_by_key(
         }
         KeyStanding::Unknown | KeyStanding::InUse | KeyStanding::InGrace(_) => {}
     }
-    if registry.rules() >= RegistryRules::Second {
+    if registry.version() >= RulesVersion::SECOND {
         check_findable()?;
     }
     Ok(())

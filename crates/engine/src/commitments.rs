@@ -96,7 +96,8 @@ mod tests {
             let (origin, name) = (Origin::new("log.example").unwrap(), MemberName::new("node-1").unwrap());
             let seed = Seed::from_bytes([1; 32]);
             let member = Member::of_seed(name, &origin, &seed).unwrap();
-            let genesis = Genesis::new(origin, vec![member]).unwrap();
+            let genesis =
+                Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin, vec![member]).unwrap();
             let disk = Arc::new(MemFs::new());
             let dir = DataDir::open(disk, Path::new("/data"), genesis.network()).unwrap();
             let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();

@@ -102,7 +102,7 @@ mod tests {
     fn founded() -> Registry {
         let founders = [("fed:a", 1), ("fed:b", 2), ("fed:c", 3), ("fed:d", 4)];
         let founders = founders.map(|(name, seed)| (federation(name), key(seed).verifying_key()));
-        Registry::founded_by(NETWORK, founders.to_vec()).unwrap()
+        Registry::founded_with(jurat_trust::RulesVersion::FIRST, NETWORK, founders.to_vec()).unwrap()
     }
 
     /// Applies an operation by federation a; `sequence` is its number in the federation's domain.

@@ -441,7 +441,10 @@ mod tests {
         let seeds: Vec<Seed> = (1..=7).map(|i| Seed::from_bytes([i; 32])).collect();
         let member = |(i, seed)| Member::of_seed(MemberName::new(format!("m{i}")).unwrap(), &origin, seed);
         let members = seeds.iter().enumerate().map(member).collect::<Result<_, _>>().unwrap();
-        let history = CouncilHistory::new(Genesis::new(origin.clone(), members).unwrap()).unwrap();
+        let history = CouncilHistory::new(
+            Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).unwrap(),
+        )
+        .unwrap();
         let electorate = Arc::new(Electorate::of(&history, Epoch(0)).unwrap().unwrap());
         let mut cosigning = Cosigning::new(&seeds[0]);
         for (size, refused) in [(1, 2), (2, 2)] {
@@ -479,7 +482,8 @@ mod tests {
         let seeds: Vec<Seed> = (1..=u8::MAX).take(MAX_MEMBERS).map(|i| Seed::from_bytes([i; 32])).collect();
         let member = |(i, seed)| Member::of_seed(MemberName::new(format!("m{i}")).unwrap(), &origin, seed);
         let members = seeds.iter().enumerate().map(member).collect::<Result<_, _>>().unwrap();
-        let genesis = Genesis::new(origin.clone(), members).unwrap();
+        let genesis =
+            Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).unwrap();
         let size = TreeSize::new(1).unwrap();
         let (root, registry) = (Digest::of(b"root"), Digest::of(b"registry"));
         let stamp = BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(1), registry };

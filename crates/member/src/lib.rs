@@ -49,8 +49,9 @@ pub use jurat_codec::EntryBytes;
 pub use jurat_council::{
     AddressError, ChangeRefusal, CouncilChange, CouncilHistory, EpochOfError, EpochStep, Founder,
     FounderError, Genesis, GenesisError, HistoryError, HttpUrl, LayoutError, MAX_HISTORY_BYTES, Member,
-    MemberName, MemberNameError, MembershipChange, Newcomer, NewcomerError, OrderRefusal, PeerAddress, Seat,
-    StepError, WorkError, WorkJson, judge_attestation, judge_attestor, judge_evidence, state_digest,
+    MemberName, MemberNameError, MembershipChange, Newcomer, NewcomerError, OrderRefusal, PeerAddress,
+    RulesVersion, Seat, StepError, WorkError, WorkJson, judge_attestation, judge_attestor, judge_evidence,
+    state_digest,
 };
 pub use jurat_exchange::{
     AnswerLetter, Arrival, BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, GateChange,

@@ -166,7 +166,15 @@ mod tests {
         let member = |of: u8| {
             Member::of_seed(MemberName::new(format!("node-{of}")).unwrap(), &origin, &seed(of)).unwrap()
         };
-        CouncilHistory::new(Genesis::new(origin.clone(), (1..=4).map(member).collect()).unwrap()).unwrap()
+        CouncilHistory::new(
+            Genesis::founded_with(
+                jurat_trust::RulesVersion::FIRST,
+                origin.clone(),
+                (1..=4).map(member).collect(),
+            )
+            .unwrap(),
+        )
+        .unwrap()
     }
 
     fn place(port: u16) -> PeerAddress {

@@ -538,7 +538,12 @@ mod tests {
         };
         let key = SigningKey::from_seed(&[1; 32]).verifying_key();
         let founders = [(FederationId::new("fed:one").unwrap(), key)];
-        let mut registry = Registry::founded_by(NetworkId(Digest::of(b"network")), founders).unwrap();
+        let mut registry = Registry::founded_with(
+            jurat_trust::RulesVersion::FIRST,
+            NetworkId(Digest::of(b"network")),
+            founders,
+        )
+        .unwrap();
         registry.advance(OrderedTime(time)).unwrap();
         registry.settle();
         (position, registry)

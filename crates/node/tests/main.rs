@@ -1,5 +1,6 @@
 //! Tests of the crate's public interface, as one program.
 
+mod embedded;
 mod hardening;
 mod hashcash;
 mod json;

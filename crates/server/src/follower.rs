@@ -81,17 +81,7 @@ pub(crate) struct Following {
     council_screens: AtomicBool,
 }
 
-/// Runs a node that follows a log until `stop` changes. Calls `ready` once it listens.
-pub async fn run_follower(
-    config: Config,
-    seed: Seed,
-    stop: watch::Receiver<bool>,
-    ready: impl FnOnce(Listening),
-) -> Result<(), RunError> {
-    run_follower_with(config, LaterSettings::default(), None, seed, stop, ready).await
-}
-
-/// Like [`run_follower`], with all settings. They may make the node a guest.
+/// Runs a follower or a guest until `stop` changes. Calls `ready` once it listens.
 pub async fn run_follower_with(
     config: Config,
     later: LaterSettings,

@@ -7,6 +7,7 @@ mod batches;
 mod bulletins;
 mod config;
 mod council_proofs;
+mod deprecated;
 mod directory;
 mod error;
 mod follower;
@@ -28,6 +29,7 @@ mod redactions;
 mod salvage;
 mod search;
 mod sockets;
+mod startup;
 mod subjects;
 mod succession;
 mod witness;
@@ -42,8 +44,10 @@ pub use config::{
     NodeFiles, OwnerConfig, PeerConfig, PublishConfig, share_port,
 };
 pub use council_proofs::add_council_proofs;
+#[expect(deprecated, reason = "existing applications call them")]
+pub use deprecated::{run, run_follower};
 pub use error::RunError;
-pub use follower::{check_follower, check_follower_with_key, run_follower};
+pub use follower::{check_follower, check_follower_with_key};
 pub use jurat_api::log_json::{Found, FoundAttestation, FoundSubject, ProvenSubject};
 use jurat_client::outgoing::Outgoing;
 pub use jurat_client::outgoing::OutgoingConfig;
@@ -53,13 +57,13 @@ pub use jurat_engine::{
     unix_millis, version, write_jobs,
 };
 pub use losses::{Loss, losses};
-pub use member::run;
 pub use mirror::{Getter, LogShown, MAX_MIRRORS, Peers as LogPeers, PeersError, Source, SourceError};
 pub use mirror_server::{serve_mirrors, sync_mirrors};
 pub use on_disk::{OnDisk, check, examine};
 pub use pages::policies_of;
 pub use search::{MAX_SEARCH_RESULTS, Search, search};
 pub use sockets::Listening;
+pub use startup::run_dir;
 pub use subjects::{NoProof, prove};
 pub use witness::{follower_witness, witness_named};
 
@@ -98,5 +102,6 @@ pub mod internal {
     pub use crate::publisher::BucketReader;
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint};
+    pub use crate::startup::move_new_data;
     pub use crate::succession::{Succession, predecessor_of};
 }

@@ -29,17 +29,7 @@ use crate::{
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
 
-/// Runs a node until `stop` changes. Calls `ready` once it listens.
-pub async fn run(
-    config: Config,
-    files: NodeFiles,
-    stop: watch::Receiver<bool>,
-    ready: impl FnOnce(Listening),
-) -> Result<(), RunError> {
-    Box::pin(run_with(config, LaterSettings::default(), None, files, stop, ready)).await
-}
-
-/// Like [`run`], with the settings that [`Config`] has no fields for, and a record for commands.
+/// Runs a member until `stop` changes. Calls `ready` once it listens. `record` tells commands where its files are.
 pub async fn run_with(
     config: Config,
     later: LaterSettings,

@@ -123,7 +123,7 @@ pub(crate) fn recover(
     Ok((core, resume(journal)?))
 }
 
-/// Checks a node's files without starting it. It reads everything that [`run`](crate::run) would read, and
+/// Checks a node's files without starting it. It reads everything that [`run_dir`](crate::run_dir) would read, and
 /// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
     crate::directory::restored::Restored::check(config)?;

@@ -246,7 +246,7 @@ fn read_rules(reader: &mut Reader<'_>) -> Result<Action, DecodeError> {
     let number = reader.u8("version of the rules")?;
     match RegistryRules::numbered(number) {
         Some(rules) => Ok(Action::AdoptRules(rules)),
-        None if number > RegistryRules::LATEST.number() => Ok(Action::AdoptLaterRules(number)),
+        None if number > RegistryRules::Third.number() => Ok(Action::AdoptLaterRules(number)),
         None => Err(DecodeError::Value { what: "version of the rules", value: number.into() }),
     }
 }

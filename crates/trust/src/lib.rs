@@ -13,6 +13,7 @@ mod bootstrap;
 mod collusion;
 mod council;
 mod decision;
+mod deprecated;
 mod drawing;
 mod enrolment;
 mod erasure;

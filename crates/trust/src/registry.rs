@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{
-    CouncilSeat, Event, FederationId, KeyBytes, Name, OrderedTime, Policy, RegistryRules, Rejection,
-    RulesVersion, Settings, Status,
+    CouncilSeat, Event, FederationId, KeyBytes, Name, OrderedTime, Policy, Rejection, RulesVersion, Settings,
+    Status,
     federation::{Activity, Federation},
     indexes::Indexes,
     keys::{Keys, Role},
@@ -79,25 +79,6 @@ impl Registry {
         }
     }
 
-    /// Use [`founded_with`](Self::founded_with): this creates a registry under the [first rules](RegistryRules::First).
-    ///
-    /// New networks begin with later rules, so their logs don't replay from this registry.
-    pub fn founded_by(
-        network: NetworkId,
-        founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
-    ) -> Result<Self, Rejection> {
-        Self::founded_under(RegistryRules::First, network, founders)
-    }
-
-    /// Use [`founded_with`](Self::founded_with): this takes only the first three versions of the rules.
-    pub fn founded_under(
-        rules: RegistryRules,
-        network: NetworkId,
-        founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
-    ) -> Result<Self, Rejection> {
-        Self::founded_with(rules.into(), network, founders)
-    }
-
     /// Creates the registry of a network's genesis under the rules with which the network begins.
     ///
     /// Each founder becomes a federation on the council, with one admin key, its id as its name, and the Unix epoch
@@ -162,12 +143,6 @@ impl Registry {
     #[must_use]
     pub const fn version(&self) -> RulesVersion {
         self.rules
-    }
-
-    /// Returns the [base](RulesVersion::base) of the registry's [version](Self::version).
-    #[must_use]
-    pub const fn rules(&self) -> RegistryRules {
-        self.rules.base()
     }
 
     /// Sets the time for which queries are answered. In a quiet network the last batch may be days old, while

@@ -41,11 +41,6 @@ pub enum RegistryRules {
 }
 
 impl RegistryRules {
-    /// All versions, oldest first.
-    pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
-    /// Use [`RulesVersion::LATEST`] for a new network: this is only the last version that this type names.
-    pub const LATEST: Self = Self::Third;
-
     /// Returns the version's number.
     #[must_use]
     pub const fn number(self) -> u8 {
@@ -55,7 +50,7 @@ impl RegistryRules {
     /// Returns the version with this number, or `None` if this type doesn't name it.
     #[must_use]
     pub fn numbered(number: u8) -> Option<Self> {
-        Self::ALL.into_iter().find(|rules| rules.number() == number)
+        [Self::First, Self::Second, Self::Third].into_iter().find(|rules| rules.number() == number)
     }
 }
 
@@ -70,6 +65,12 @@ impl fmt::Display for RegistryRules {
 pub struct RulesVersion(u8);
 
 impl RulesVersion {
+    /// The [first version](RegistryRules::First).
+    pub const FIRST: Self = Self(1);
+    /// The [second version](RegistryRules::Second).
+    pub const SECOND: Self = Self(2);
+    /// The [third version](RegistryRules::Third).
+    pub const THIRD: Self = Self(3);
     /// The fourth version. It differs from the [third](RegistryRules::Third) as follows:
     ///
     /// - Any key can [revoke itself](crate::Operation::self_revocation). A revocation can claim a time of theft,

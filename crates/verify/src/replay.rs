@@ -280,12 +280,13 @@ mod tests {
         let origin = Origin::new("log.example/council").unwrap();
         let name = MemberName::new("lab").unwrap();
         let member = Member::of_seed(name, &origin, &Seed::from_bytes([1; 32])).unwrap();
-        CouncilHistory::new(Genesis::new(origin, vec![member]).unwrap()).unwrap()
+        CouncilHistory::new(Genesis::founded_with(RulesVersion::FIRST, origin, vec![member]).unwrap())
+            .unwrap()
     });
 
     fn fold() -> Fold<'static> {
         let (id, key) = (FederationId::new("fed:lab").unwrap(), key().verifying_key());
-        Fold::new(Registry::founded_by(NETWORK, [(id, key)]).unwrap(), &HISTORY)
+        Fold::new(Registry::founded_with(RulesVersion::FIRST, NETWORK, [(id, key)]).unwrap(), &HISTORY)
     }
 
     fn key() -> SigningKey {

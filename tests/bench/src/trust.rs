@@ -209,7 +209,8 @@ struct Crowd {
 
 impl Crowd {
     fn found(count: usize) -> Result<Self, String> {
-        let registry = Registry::founded_by(network(), []).map_err(|error| error.to_string())?;
+        let registry = Registry::founded_with(jurat_trust::RulesVersion::FIRST, network(), [])
+            .map_err(|error| error.to_string())?;
         let now = OrderedTime(START);
         let mut crowd = Self { registry, names: vec![], keys: vec![], sequences: vec![], now };
         for i in 0..count {

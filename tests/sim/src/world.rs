@@ -104,7 +104,9 @@ pub(super) fn setting(plan: Plan) -> Setting {
         Member::of_seed(name, &origin, seed).expect("a member")
     };
     let members = seeds.iter().take(plan.members).enumerate().map(member).collect();
-    let mut genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
+    let mut genesis = plan.with_rules(
+        Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).expect("a genesis"),
+    );
     if matches!(plan.scenario, super::Scenario::Rejoins | super::Scenario::Erasures | super::Scenario::Growth)
     {
         genesis = genesis.with_rules_version(jurat_trust::RulesVersion::LATEST);
@@ -116,7 +118,8 @@ pub(super) fn setting(plan: Plan) -> Setting {
 /// Returns the genesis of a network that has the same members in another order.
 fn other_genesis(setting: &Setting) -> Genesis {
     let members = setting.genesis.members().iter().rev().cloned().collect();
-    Genesis::new(setting.genesis.origin().clone(), members).expect("a genesis")
+    Genesis::founded_with(jurat_trust::RulesVersion::FIRST, setting.genesis.origin().clone(), members)
+        .expect("a genesis")
 }
 
 impl World {

@@ -25,10 +25,14 @@ pub(super) fn genesis(input: &[u8]) -> Option<()> {
 
 pub(super) fn genesis_seeds() -> Vec<Seed> {
     let genesis = fixtures::genesis();
-    let alone = Genesis::new(genesis.origin().clone(), genesis.members()[..1].to_vec()).expect("a genesis");
+    let alone = Genesis::founded_with(
+        jurat_trust::RulesVersion::FIRST,
+        genesis.origin().clone(),
+        genesis.members()[..1].to_vec(),
+    )
+    .expect("a genesis");
     let work = WorkRules { function: WorkFunction::Equihash, ..WorkRules::default() };
-    let open = Genesis::with_work(genesis.origin().clone(), genesis.members().to_vec(), work);
-    let open = open.expect("a genesis");
+    let open = genesis.clone().with_work_rules(work);
     let json = |genesis| serde_json::to_vec_pretty(genesis).expect("a genesis can be written");
     vec![seed("four", json(genesis)), seed("alone", json(&alone)), seed("equihash", json(&open))]
 }

@@ -37,7 +37,8 @@ pub(super) fn genesis() -> &'static Genesis {
         let names = ["ada", "ben", "cyd", "dan"].map(|name| MemberName::new(name).expect("a name"));
         let members = names.into_iter().zip(key_seeds());
         let members = members.map(|(name, seed)| Member::of_seed(name, &origin(), &seed).expect("a member"));
-        Genesis::new(origin(), members.collect()).expect("a genesis")
+        Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin(), members.collect())
+            .expect("a genesis")
     });
     &GENESIS
 }

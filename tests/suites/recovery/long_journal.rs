@@ -26,7 +26,8 @@ fn a_long_journal_is_executed_on_a_short_stack() {
             Member::of_seed(MemberName::new(format!("node-{place}")).unwrap(), &origin, seed).unwrap()
         };
         let members = (1..).zip(&seeds).map(member).collect();
-        let genesis = Genesis::new(origin.clone(), members).unwrap();
+        let genesis =
+            Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).unwrap();
         let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), genesis.network()).unwrap();
         let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();
         let keys = Keys { seed: seeds[0].clone() };

@@ -58,9 +58,8 @@ fn payloads_stay_out_of_the_stored_state_and_an_abandoned_flush_loses_nothing() 
         let keys = Keys { seed: Seed::from_bytes([1; 32]) };
         let origin = Origin::new("log.example/lab").unwrap();
         let member = Member::of_seed(MemberName::new("lab").unwrap(), &origin, &keys.seed).unwrap();
-        let genesis = Genesis::new(origin, vec![member])
-            .unwrap()
-            .with_rules_version(RulesVersion::numbered(version).unwrap());
+        let genesis =
+            Genesis::founded_with(RulesVersion::numbered(version).unwrap(), origin, vec![member]).unwrap();
         let dir = DataDir::open(Arc::new(MemFs::new()), "/data".as_ref(), genesis.network()).unwrap();
         let ledger = OnDisk::read(&dir).unwrap().ledger;
         let mut core = Core::recover(genesis, Limits::default(), &keys, ledger, None, [], now(0)).unwrap();

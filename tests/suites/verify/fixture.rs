@@ -85,7 +85,7 @@ pub(crate) fn found(origin: &str, number: u8) -> (Genesis, Vec<Seed>) {
     let member =
         |(seed, place)| Member::of_seed(MemberName::new(format!("node-{place}")).unwrap(), &origin, seed);
     let members = seeds.iter().zip(1..).map(member).collect::<Result<_, _>>().unwrap();
-    (Genesis::new(origin, members).unwrap(), seeds)
+    (Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin, members).unwrap(), seeds)
 }
 
 impl Fixture {

@@ -35,7 +35,8 @@ impl Paper {
             Member::of_seed(MemberName::new(format!("node-{place}")).unwrap(), &origin, seed).unwrap()
         };
         let members = seeds.iter().enumerate().map(member).collect();
-        let genesis = Genesis::new(origin.clone(), members).unwrap();
+        let genesis =
+            Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).unwrap();
         let paper = Self { dir: tempfile::tempdir().unwrap(), genesis, seeds };
         fs::write(paper.path("policy"), paper.policy()).unwrap();
         paper

@@ -40,7 +40,12 @@ fn run(registry: &mut Registry, by: &str, sequence: u64, act: Act, keys: &[u8]) 
 /// laboratory made and approved.
 fn world() -> World {
     let network = NetworkId(Digest::of(b"network"));
-    let mut registry = Registry::founded_by(network, [(id("fed:founder"), key(1).verifying_key())]).unwrap();
+    let mut registry = Registry::founded_with(
+        jurat_trust::RulesVersion::FIRST,
+        network,
+        [(id("fed:founder"), key(1).verifying_key())],
+    )
+    .unwrap();
     let team = TeamId::new("board").unwrap();
     for (seed, name) in [(10, "fed:lab"), (20, "fed:press"), (30, "fed:court/of?appeal")] {
         let set = |seed| KeySet::new([key(seed).verifying_key()], 1).unwrap();

@@ -104,7 +104,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     // The node's directory may be read-only, which is no reason to stop.
     if later.needs_data
-        && let Err(error) = crate::shared::node_data::move_new_data(&arguments.dir, &config, &files)
+        && let Err(error) = jurat_server::internal::move_new_data(&arguments.dir, &config, &files)
     {
         Output::new(false)
             .complain(&format!("a start without this log's data would not be noticed: {error}"));

@@ -3,30 +3,16 @@
 #[cfg_attr(not(unix), path = "node_data/other_system.rs")]
 mod system;
 
-use std::{error::Error, fs, path::Path, sync::Arc};
+use std::sync::Arc;
 
-use jurat_server::{Config, NodeFiles, internal::is_unused};
-use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs, StdFs};
+use jurat_server::{Config, NodeFiles};
+use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs};
 
 pub(crate) use self::system::{denied_access, free_bytes, is_write_denied, other_owner};
 
 /// The warning that goes with missing data, which may be on a volume that is not mounted.
 pub(crate) const IF_IT_HAS_RUN: &str = "if this node has run before, don't start it without its data: \
     docs/recovery.md";
-
-/// Moves a new solo log's empty data to the place that its first start names. Left in `dir`, it would make every start
-/// without the volume look like the first.
-pub(crate) fn move_new_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), Box<dyn Error>> {
-    let created = dir.join("data");
-    let mark = created.join("format");
-    if mark.exists() && is_unused(&created) {
-        DataDir::open_for(Arc::new(StdFs), &config.data, files.genesis.network(), &files.member.link)?;
-        if created.canonicalize()? != config.data.canonicalize()? {
-            fs::remove_file(&mark).map_err(|error| format!("can't remove {}: {error}", mark.display()))?;
-        }
-    }
-    Ok(())
-}
 
 /// Reads a stopped node's databases, tiles and bundles without changing them, and describes the first damage.
 /// Faults that keep the directory or the log from opening are left to the checks of a start.

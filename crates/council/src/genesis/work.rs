@@ -42,7 +42,11 @@ mod tests {
         let origin = Origin::new("log.example").unwrap();
         let name = MemberName::new("node-1").unwrap();
         let member = Member::of_seed(name, &origin, &Seed::from_bytes([1; 32])).unwrap();
-        let genesis = |work| Genesis::with_work(origin.clone(), vec![member.clone()], work).unwrap();
+        let genesis = |work| {
+            Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), vec![member.clone()])
+                .unwrap()
+                .with_work_rules(work)
+        };
         let default = genesis(WorkRules::default());
         let mut file = serde_json::to_value(&default).unwrap();
         assert_eq!(file["work"]["bulletins"], 7);

@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
 use jurat_pbft::{Recipient, ReplicaId, Sequence};
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 
 use super::{Core, Standing, refresh::is_old};
 use crate::{Event, Frame, Halt, Ledger, MemberSignatures, Sealed, cosigning::Progress};
@@ -16,7 +16,7 @@ impl<L: Ledger> Core<L> {
             Checkpoint::stamped(self.genesis().origin().clone(), size, root, stamp, &subjects);
         // A log that began with the first rules may contain attestations without SHA-256 digests, even if its
         // rules have changed since.
-        if self.genesis().registry_rules() >= RegistryRules::Second {
+        if self.genesis().rules_version() >= RulesVersion::SECOND {
             checkpoint = checkpoint.with_all_digests();
         }
         let electorate = self.electorate_for(stamp.epoch)?;

@@ -6,8 +6,8 @@ use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits, State, check_entries
 use jurat_pbft::{Config, Epoch, Message, View};
 use jurat_trust::{
     Act, ActionType, Description, Draft, EnrolmentRequest, FederationId, KeySet, MILLIS_PER_DAY, Name,
-    NewTeam, Operation, OrderedTime, Registration, RegistryRules, RevocationTerms, RulesVersion, Settings,
-    SignedOperation, TeamId,
+    NewTeam, Operation, OrderedTime, Registration, RevocationTerms, RulesVersion, Settings, SignedOperation,
+    TeamId,
     internal::{WriterMode, WriterPolicy},
 };
 use rand::{SeedableRng as _, rngs::StdRng};
@@ -116,7 +116,7 @@ fn a_primary_orders_no_forged_request_to_enrol_and_none_before_the_fifth_rules()
 #[test]
 fn a_primary_is_held_to_the_limits_of_growth_under_earlier_rules() {
     let mut net =
-        Net::with_genesis(&support::genesis(4).with_registry_rules(RegistryRules::Third), 0, 1, limits());
+        Net::with_genesis(&support::genesis(4).with_rules_version(RulesVersion::THIRD), 0, 1, limits());
     let keys = [101, 102].map(|seed| SigningKey::from_seed(&[seed; 32]));
     let set = |place: usize| KeySet::new([keys[place].verifying_key()], 1).unwrap();
     let team = TeamId::new("board").unwrap();

@@ -28,7 +28,12 @@ pub(crate) fn name(member: u8) -> MemberName {
 pub(crate) fn genesis(members: u8) -> Genesis {
     let origin = Origin::new(ORIGIN).expect("an origin");
     let member = |i| Member::of_seed(name(i), &origin, &seed(i)).expect("a member");
-    Genesis::new(origin.clone(), (1..=members).map(member).collect()).expect("a genesis")
+    Genesis::founded_with(
+        jurat_trust::RulesVersion::FIRST,
+        origin.clone(),
+        (1..=members).map(member).collect(),
+    )
+    .expect("a genesis")
 }
 
 pub(crate) fn newcomer(history: &CouncilHistory, member: u8) -> Newcomer {

@@ -40,7 +40,7 @@ fn a_newcomer_has_a_name_that_a_policy_can_have() {
         let origin = Origin::new(ORIGIN).unwrap();
         let mut members = genesis(4).members().to_vec();
         members[1] = Member::of_seed(MemberName::new(name).unwrap(), &origin, &seed(2)).unwrap();
-        assert!(jurat_member::Genesis::new(origin, members).is_err(), "{name}");
+        assert!(jurat_member::Genesis::founded_with(RulesVersion::FIRST, origin, members).is_err(), "{name}");
     }
     let history = net.cores[0].history().clone();
     net.submit_change(0, &signed(&history, named(&history, "councils"), 3));

@@ -21,8 +21,8 @@ pub(crate) fn everything(registry: &Registry, model: &Model) -> Same {
 pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
     crate::model::moves::name_proposals(model);
     prop_assert_eq!(registry.time().0, model.time);
-    prop_assert_eq!(registry.rules() >= RegistryRules::Second, model.second);
-    prop_assert_eq!(registry.rules() >= RegistryRules::Third, model.third);
+    prop_assert_eq!(registry.version().base() >= RegistryRules::Second, model.second);
+    prop_assert_eq!(registry.version().base() >= RegistryRules::Third, model.third);
     prop_assert_eq!(registry.version().number() >= 4, model.fourth);
     allowances(registry, model)?;
     prop_assert_eq!(registry.policy().value(Parameter::REFUSE), u32::from(model.refuse));

@@ -66,7 +66,7 @@ fn a_history_under_each_version_ends_in_the_certified_digest() {
         history(&mut world, "g");
         if let Some(rules) = adopted {
             pass(&mut world, &Action::AdoptRules(rules), &[]);
-            assert_eq!(world.registry.rules(), rules);
+            assert_eq!(world.registry.version().base(), rules);
             history(&mut world, "h");
         }
         assert_eq!(world.registry.digest().to_string(), certified, "from {began} to {adopted:?}");

@@ -153,16 +153,25 @@ fn the_same_evidence_counts_once() {
 #[test]
 fn founders_have_their_key_and_no_teams() {
     let founders = ["b", "a"].map(|name| (fed(name), public(&admin_key(name))));
-    let registry =
-        jurat_trust::Registry::founded_by(crate::rules::world::network(), founders.clone()).unwrap();
+    let registry = jurat_trust::Registry::founded_with(
+        jurat_trust::RulesVersion::FIRST,
+        crate::rules::world::network(),
+        founders.clone(),
+    )
+    .unwrap();
     let view = registry.federation(&fed("a")).unwrap();
     assert!(view.on_council && !view.operational && view.teams.is_empty());
     let ids: Vec<_> = registry.federations_after(None).map(|view| view.id).collect();
     assert_eq!(ids, [fed("a"), fed("b")]);
     let ids: Vec<_> = registry.federations_after(Some(&fed("a"))).map(|view| view.id).collect();
     assert_eq!(ids, [fed("b")]);
-    let found =
-        |founders: [_; 2]| jurat_trust::Registry::founded_by(crate::rules::world::network(), founders);
+    let found = |founders: [_; 2]| {
+        jurat_trust::Registry::founded_with(
+            jurat_trust::RulesVersion::FIRST,
+            crate::rules::world::network(),
+            founders,
+        )
+    };
     assert_eq!(
         found(["a", "a"].map(|name| (fed(name), public(name)))).unwrap_err(),
         Rejection::FederationExists(fed("a"))

@@ -97,7 +97,7 @@ fn nobody_adopts_rules_by_naming_the_members_or_with_the_votes_of_former_ones() 
 
 #[test]
 fn only_the_approvals_of_a_quorum_of_present_members_mend_two_different_lists() {
-    for rules in RegistryRules::ALL {
+    for rules in [RegistryRules::First, RegistryRules::Second, RegistryRules::Third] {
         for (others, version, outcome, former_votes) in [
             (["b", "c"], rules.into(), Outcome::None, 2),
             (["b", "e"], rules.into(), Outcome::None, 2),

@@ -160,7 +160,7 @@ fn a_hundred_successes_in_six_seconds_count_as_one() {
 fn a_forecast_is_what_happens() {
     for mut world in worlds() {
         world.run("e", trust("f", 4_000)).unwrap();
-        let rules = world.registry.rules();
+        let rules = world.registry.version().base();
         let forecast = |world: &World, successes, until| {
             world.registry.bootstrap_forecast(&fed("e"), &fed("f"), successes, until).unwrap()
         };
@@ -332,9 +332,12 @@ fn a_network_adopts_newer_rules() {
     }
     assert!(world.propose("e", &["f"]).is_err());
     let created = |world: &World| world.registry.federation(&fed("a")).unwrap().created_at;
-    assert_eq!((world.registry.rules(), created(&world)), (RegistryRules::First, OrderedTime(0)));
+    assert_eq!((world.registry.version().base(), created(&world)), (RegistryRules::First, OrderedTime(0)));
     adopt(&mut world).unwrap();
-    assert_eq!((world.registry.rules(), created(&world)), (RegistryRules::Second, OrderedTime(START)));
+    assert_eq!(
+        (world.registry.version().base(), created(&world)),
+        (RegistryRules::Second, OrderedTime(START))
+    );
     world.propose("e", &["f"]).unwrap();
     let restored = Registry::restore(&world.registry.snapshot(), &world.registry.settle());
     assert_eq!(restored.unwrap(), world.registry);

@@ -61,7 +61,7 @@ fn a_grace_can_end_sooner_but_not_later() {
 /// A thief can use a replaced key until its grace period ends, or until its owner ends it.
 #[test]
 fn yesterdays_key_signs_no_operation_once_it_is_revoked() {
-    let mut world = World::under(RegistryRules::LATEST);
+    let mut world = World::under(RegistryRules::Third);
     world.run("a", trust("e", 4_000)).unwrap();
     world.run("b", trust("a", 5_000)).unwrap();
     let own = world.propose("a", &["b"]).unwrap();

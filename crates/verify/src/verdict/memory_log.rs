@@ -76,7 +76,7 @@ impl MemoryLog {
     pub(super) fn new(rules: RulesVersion) -> Self {
         let origin = Origin::new("log.example").unwrap();
         let member = Member::of_seed(MemberName::new("paper").unwrap(), &origin, &seed()).unwrap();
-        let genesis = Genesis::new(origin, vec![member]).unwrap().with_rules_version(rules);
+        let genesis = Genesis::founded_with(rules, origin, vec![member]).unwrap();
         let mut registry = genesis.registry().unwrap();
         let history = CouncilHistory::new(genesis).unwrap();
         registry.set_roster(history.roster(Epoch(0)));

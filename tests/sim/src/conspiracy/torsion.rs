@@ -4,7 +4,7 @@ use curve25519_dalek::{EdwardsPoint, Scalar, constants::EIGHT_TORSION};
 use jurat_crypto::{KeyUse, Signature, SigningKey};
 use jurat_log::Checkpoint;
 use jurat_member::{Frame, Ledger as _, MemberSignatures};
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 use sha2::{Digest as _, Sha512};
 
 use super::{Audience, Memory, Node, Scene, Whisper, inventing::tell};
@@ -25,7 +25,7 @@ fn cosign(scene: &Scene<'_>, node: &Node<'_>) -> Option<MemberSignatures> {
     let (size, root) = ledger.head();
     let stamp = node.core.position().stamp?.into();
     let mut checkpoint = Checkpoint::stamped(genesis.origin().clone(), size, root, stamp, &ledger.subjects());
-    if genesis.registry_rules() >= RegistryRules::Second {
+    if genesis.rules_version() >= RulesVersion::SECOND {
         checkpoint = checkpoint.with_all_digests();
     }
 

@@ -94,8 +94,9 @@ impl<'a> Council<'a> {
             let name = MemberName::new(format!("m{id}")).expect("a name");
             Member::of_seed(name, &origin, &keys_of(id).seed).expect("a member")
         };
-        let genesis = Genesis::new(origin.clone(), (0..size).map(member).collect()).expect("a genesis");
-        let genesis = genesis.with_rules_version(RulesVersion::FOURTH);
+        let genesis =
+            Genesis::founded_with(RulesVersion::FOURTH, origin.clone(), (0..size).map(member).collect())
+                .expect("a genesis");
 
         let limits = Limits::default().with_timeout(setting.timeout);
         let node = |id| {

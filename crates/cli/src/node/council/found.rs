@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_member::{Genesis, Member};
+use jurat_member::{Genesis, Member, RulesVersion};
 use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
@@ -53,8 +53,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let members = files.iter().map(|file| file.founder.member());
     let members: Vec<Member> = members.collect::<Result<_, _>>().map_err(|error| refused(&error))?;
     let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
-    let genesis = Genesis::with_work(first.founder.origin().clone(), members, arguments.work.rules()?)
+    let work = arguments.work.rules()?;
+    let genesis = Genesis::founded_with(RulesVersion::LATEST, first.founder.origin().clone(), members)
         .map_err(|error| refused(&error))?
+        .with_work_rules(work)
         .with_writers(arguments.writers.policy(WriterMode::Limited)?);
     let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
     let is_earlier = |there: &[u8]| {

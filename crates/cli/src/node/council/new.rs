@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::Seed;
-use jurat_member::{Genesis, Member, MemberName};
+use jurat_member::{Genesis, Member, MemberName, RulesVersion};
 use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
@@ -169,8 +169,10 @@ fn found(arguments: &Arguments, layout: Layout, passphrase: Option<&[u8]>) -> Re
         seeds.push(seed);
     }
     // Refuse an invalid council before anything is written.
-    let genesis = Genesis::with_work(origin, members, arguments.work.rules()?)
+    let work = arguments.work.rules()?;
+    let genesis = Genesis::founded_with(RulesVersion::LATEST, origin, members)
         .map_err(|error| usage(&error))?
+        .with_work_rules(work)
         .with_writers(arguments.writers.policy(WriterMode::Open)?);
     let ports = ports(count, arguments.base_port)?;
     write_council(&arguments.dir, layout, &genesis, &seeds, &ports, passphrase)

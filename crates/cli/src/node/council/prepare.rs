@@ -6,7 +6,7 @@ use clap::Args;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::Seed;
 use jurat_log::UnixSeconds;
-use jurat_member::{Founder, Genesis, MemberName};
+use jurat_member::{Founder, Genesis, MemberName, RulesVersion};
 use jurat_server::{Config, unix_millis};
 use serde::Serialize;
 
@@ -96,7 +96,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let founder = Founder::of_seed(name.clone(), peer, http, origin.clone(), until, &seed);
     let member = founder.member().map_err(|error| usage(&error))?;
     // Refuse a name that no council can have before anything is written.
-    Genesis::new(origin, vec![member]).map_err(|error| usage(&error))?;
+    Genesis::founded_with(RulesVersion::LATEST, origin, vec![member]).map_err(|error| usage(&error))?;
     if again {
         move_listeners(&arguments.dir, http_listen, peer_listen)?;
     } else {

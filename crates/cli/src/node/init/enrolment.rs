@@ -7,7 +7,10 @@ use std::{
 
 use jurat_attest::Signer;
 use jurat_crypto::{NetworkId, SecretKey};
-use jurat_server::{Config, NodeFiles, internal::KnownAdmins};
+use jurat_server::{
+    Config, NodeFiles,
+    internal::{KnownAdmins, LaterSettings, run_with},
+};
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, KeyGroup, Operation, OperationSignature, SignedOperation,
 };
@@ -78,7 +81,9 @@ async fn submit(
 
     let (stop, stopped) = watch::channel(false);
     let (ready, listening) = oneshot::channel();
-    let node = jurat_server::run(config, files, stopped, |listening| _ = ready.send(listening.http));
+    let node = run_with(config, LaterSettings::default(), None, files, stopped, |listening| {
+        _ = ready.send(listening.http)
+    });
     let requests = async {
         let address = listening.await.map_err(Failure::unreachable)?;
         let client = Client::new(&format!("http://{address}"), TIMEOUT)?;

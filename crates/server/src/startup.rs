@@ -1,0 +1,63 @@
+//! Starting a node from its directory.
+
+use std::{error::Error, fs, path::Path, sync::Arc};
+
+use jurat_store::{DataDir, StdFs};
+use tokio::sync::watch;
+use tracing::warn;
+
+use crate::{
+    Config, ConfigError, Listening, NodeFiles, RunError, bulletins::files::limit_files,
+    config::read_settings, directory::last_run::LastRun, follower::run_follower_with, member::run_with,
+    on_disk::is_unused,
+};
+
+/// Runs the member, follower or guest in a directory, as `jurat run` does, until `stop` changes. Calls `ready` once
+/// the node listens. `passphrase` decrypts the node's key, if that is encrypted.
+///
+/// All of `node.toml` applies except `[log]`: the node logs through your application's `tracing` subscriber. The
+/// `JURAT_` variables that stand for flags are not read. `mail.file_mib` and `outgoing.private_only` apply to the
+/// whole process.
+pub async fn run_dir(
+    dir: impl AsRef<Path>,
+    passphrase: Option<&[u8]>,
+    stop: watch::Receiver<bool>,
+    ready: impl FnOnce(Listening),
+) -> Result<(), RunError> {
+    let dir = dir.as_ref();
+    let (config, later) = read_settings(dir)?;
+    let record =
+        LastRun::new(dir, &config, &config).map_err(|error| ConfigError::Read { path: dir.into(), error })?;
+    later.check_data(dir, &config)?;
+    if let Some(mib) = later.file_mib {
+        limit_files(mib);
+    }
+    config.warn_of_mistakes();
+
+    if config.follow.is_some() {
+        let seed = config.read_seed(passphrase)?;
+        return Box::pin(run_follower_with(config, later, Some(record), seed, stop, ready)).await;
+    }
+    let files = config.read_files(passphrase)?;
+    // The node's directory may be read-only, which is no reason to stop.
+    if later.needs_data
+        && let Err(error) = move_new_data(dir, &config, &files)
+    {
+        warn!(%error, "a start without this log's data would not be noticed");
+    }
+    Box::pin(run_with(config, later, Some(record), files, stop, ready)).await
+}
+
+/// Moves a new solo log's empty data to the place that its first start names. Left in `dir`, it would make every start
+/// without the volume look like the first.
+pub fn move_new_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), Box<dyn Error>> {
+    let created = dir.join("data");
+    let mark = created.join("format");
+    if mark.exists() && is_unused(&created) {
+        DataDir::open_for(Arc::new(StdFs), &config.data, files.genesis.network(), &files.member.link)?;
+        if created.canonicalize()? != config.data.canonicalize()? {
+            fs::remove_file(&mark).map_err(|error| format!("can't remove {}: {error}", mark.display()))?;
+        }
+    }
+    Ok(())
+}
