@@ -1,7 +1,6 @@
 #!/bin/sh
 # Packs every crate for a registry, and compiles each one from the packed files alone, with and without its default
-# features. Then compiles programs outside the workspace: the first example of each README, with the dependencies
-# that the README shows, and tests/outside.
+# features. Then compiles tests/outside against the packed crates.
 # usage: packaging/crates.sh TARGET_DIRECTORY
 #
 # `cargo package` can verify by itself, but it caches the packed crates by version. With a version that stays the same,
@@ -43,17 +42,6 @@ for crate in unpacked/*; do
         cargo check --package macros --package "$(basename "$crate")" $features --target-dir "$target/crates-checked"
     done
 done
-
-block() { awk -v first="\`\`\`$1" 'inside && /^```/ { exit } inside { print } $0 == first { inside = 1 }' "$2"; }
-for crate in unpacked/*; do
-    mkdir -p "$crate-example/src"
-    block rust "$crate/README.md" >"$crate-example/src/main.rs"
-    {
-        printf '[package]\nname = "%s-example"\nedition = "2024"\n\n' "$(basename "$crate")"
-        block toml "$crate/README.md" | sed 's/path = "[^"]*"/version = "*"/'
-    } >"$crate-example/Cargo.toml"
-done
-cargo check --package macros --package '*-example' --target-dir "$target/crates-checked"
 
 mkdir unpacked/outside
 cp -R "$outside/src" unpacked/outside

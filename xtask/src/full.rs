@@ -26,7 +26,7 @@ const PARTS: [(&str, Part); 16] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
-    ("crates", || Ok(vec![single_crates()])),
+    ("crates", || Ok(single_crates())),
     ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),
     ("interop", slow_interop),
     ("release", release),
@@ -68,9 +68,13 @@ fn named_scenarios() -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-/// Returns the step that compiles each crate alone, and programs outside the workspace that use them.
-fn single_crates() -> Step {
-    step("crates", &format!("packaging/crates.sh {}", target_dir().display()))
+/// Returns the steps that compile each crate alone, and run its README's examples outside the workspace.
+fn single_crates() -> Vec<Step> {
+    let target = target_dir();
+    vec![
+        step("crates", &format!("packaging/crates.sh {}", target.display())),
+        step("READMEs", &format!("packaging/readmes.sh {}", target.display())),
+    ]
 }
 
 /// Runs the pages' main flows in Firefox and WebKit, on a network that has only loopback.
@@ -124,7 +128,10 @@ mod tests {
     #[test]
     fn named_parts_run_alone_and_in_order() {
         let steps = full(&["histories".into(), "crates".into()]).unwrap();
-        assert_eq!(steps.iter().map(|step| &step.name).collect::<Vec<_>>(), ["crates", "histories"]);
+        assert_eq!(
+            steps.iter().map(|step| &step.name).collect::<Vec<_>>(),
+            ["crates", "READMEs", "histories"]
+        );
         assert!(full(&["history".into()]).unwrap_err().contains("histories"));
     }
 

@@ -5,6 +5,7 @@ mod crates;
 mod figures;
 mod fuzzing;
 mod manifest;
+mod publishing;
 mod repository;
 mod text;
 
@@ -45,6 +46,8 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     crates::dependencies_point_up,
     crates::protocol_crates_do_no_io,
     crates::crates_introduce_themselves,
+    publishing::crates_can_be_found,
+    publishing::readmes_work_outside_the_repository,
     crates::all_tests_are_built,
     commands::shared_code_imports_no_command,
     figures::tables_match_the_records,

@@ -1,5 +1,8 @@
 //! Attesting files in a Jurat log, keeping the receipts, and withdrawing statements.
 //!
+// The first definition of a link wins, so these replace the README's relative paths.
+//! [`jurat-verify`]: jurat_verify
+//!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod attester;

@@ -1,5 +1,8 @@
 //! Talking to a node of a Jurat network: requests over HTTPS or a proxy, keys and stamps.
 //!
+// The first definition of a link wins, so these replace the README's relative paths.
+//! [`jurat-api`]: jurat_api
+//!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod client;

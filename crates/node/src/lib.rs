@@ -1,5 +1,12 @@
 //! The program and the whole node of Jurat, a transparency log that independent organisations run together.
 //!
+// The first definition of a link wins, so these replace the README's relative paths.
+//! [`jurat-cli`]: jurat_cli
+//! [`jurat-client`]: jurat_client
+//! [`jurat-codec`]: jurat_codec
+//! [`jurat-member`]: jurat_member
+//! [`jurat-server`]: jurat_server
+//!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 pub use jurat_cli as cli;
