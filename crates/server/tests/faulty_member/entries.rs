@@ -7,7 +7,7 @@ use jurat_crypto::{Digest, KeyName, SigningKey};
 use jurat_log::{Attestation, Entry, LeafIndex, RefusedEntry, STATEMENT_PAYLOAD_TYPE};
 use jurat_member::{EntryBytes, Event, Frame, Ledger as _, Limits, internal::entries_in};
 use jurat_pbft::{Message, Recipient, Sequence};
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 
 use crate::{
     net::{Net, START, commitment, id},
@@ -210,10 +210,10 @@ fn an_attestation_that_nobody_would_find_counts_under_the_first_rules_only() {
     let attestation = Attestation::sign(&key, name, STATEMENT_PAYLOAD_TYPE, statement.into()).unwrap();
     let entry = Entry::Attestation(attestation.clone());
     for (rules, logged) in [
-        (RegistryRules::First, entry.clone()),
-        (RegistryRules::Second, Entry::Refused(RefusedEntry::Attestation(attestation))),
+        (RulesVersion::FIRST, entry.clone()),
+        (RulesVersion::SECOND, Entry::Refused(RefusedEntry::Attestation(attestation))),
     ] {
-        let mut net = Net::founded(genesis(4).with_registry_rules(rules), Limits::default());
+        let mut net = Net::founded(genesis(4).with_rules_version(rules), Limits::default());
         net.submit_bytes(3, EntryBytes(entry.encode().into()));
         net.run(500);
         for core in &net.cores {
