@@ -21,10 +21,13 @@ GIT_AUTHOR_DATE='@0 +0000' GIT_COMMITTER_DATE='@0 +0000' git --git-dir "$reposit
 
 manifest() { awk 'inside && /^```/ { exit } inside { print } $0 == "```toml" { inside = 1 }' "crates/$1/README.md"; }
 
-# One workspace compiles each dependency once. It leaves out the READMEs' profiles: the examples run for seconds, and
-# optimising a whole node takes many minutes.
+# One workspace compiles each dependency once. The READMEs' profile would optimise a whole node, which takes many
+# minutes, so this optimises only the cryptography that could make a cluster time out.
 cp Cargo.lock "$out"
-printf '[workspace]\nresolver = "3"\nmembers = ["examples/*"]\n\n[profile.dev]\ndebug = false\n' >"$out/Cargo.toml"
+{
+    printf '[workspace]\nresolver = "3"\nmembers = ["examples/*"]\n\n[profile.dev]\ndebug = false\n'
+    printf 'package.%s.opt-level = 1\n' curve25519-dalek jurat-crypto jurat-lanes sha2
+} >"$out/Cargo.toml"
 
 [ $# -gt 0 ] || set -- crates/*
 for crate; do
