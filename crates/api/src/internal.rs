@@ -16,7 +16,7 @@ pub use photos::{
     MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoKind, PhotoList, PhotoSigner,
     PhotoSigners, PhotoStatement,
 };
-pub use records::{Growth, Stretch};
+pub use records::{Growth, NewestRecords, RecordPosition, SizeSeries, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};

@@ -51,7 +51,7 @@ use axum::{
 use super::mirror::Mirrors;
 
 /// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
-/// node's front page shows.
+/// explorer shows on a page.
 const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.

@@ -1,6 +1,6 @@
 //! The parts of the registry's summary that only a running member knows.
 
-use jurat_trust::internal::WriterPolicy;
+use jurat_trust::{Voucher, internal::WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 use crate::registry_json::Summary;
@@ -21,6 +21,8 @@ pub struct MemberSummary {
     pub writers: WriterPolicy,
     /// Today's allowances; none in an open log.
     pub allowances: Vec<Allowance>,
+    /// The federations that have a seat, and the active ones that the council admitted, by id.
+    pub known_federations: Vec<Voucher>,
 }
 
 /// A proposal that waits for a member's vote.

@@ -4,6 +4,10 @@
 //! A record is an entry of the log, byte for byte, in base64. Answers can be verified against the root of the
 //! size that they name. Only a checkpoint shows that a council stands behind that root.
 
+mod newest;
+
+use std::num::NonZeroU32;
+
 use axum::{
     Json,
     body::Body,
@@ -13,6 +17,7 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_api::internal::{Growth, Stretch, SubmittedRecords, counts};
+use jurat_crypto::Vkey;
 use jurat_http::{
     Answer, Problem,
     internal::{Lane, Reads},
@@ -28,11 +33,26 @@ use super::{PAGE_BYTES, hidden, intake::Intake, read::BRIEF, state::LogView};
 const MAX_RECORDS: u64 = 1024;
 
 /// `?start=&count=`: a range of records.
-#[derive(Debug, Clone, Copy, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Span {
     start: u64,
     count: u64,
+    #[serde(default)]
+    order: Order,
+    attestor: Option<String>,
+    kind: Option<newest::Kind>,
+    /// Seconds between the sizes in a series of the log's growth.
+    interval: Option<NonZeroU32>,
+}
+
+/// The end of the range that comes first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Order {
+    #[default]
+    Oldest,
+    Newest,
 }
 
 /// `?old_size=&size=`: two sizes of the log.
@@ -66,7 +86,7 @@ pub(crate) async fn records(
     span: Result<Query<Span>, QueryRejection>,
 ) -> Response {
     let answer = match span {
-        Ok(Query(span)) => reads.run(Lane::Page, move || read_records(&log, span).map(brief)).await,
+        Ok(Query(span)) => reads.run(Lane::Page, move || read_records(&log, &span).map(brief)).await,
         Err(error) => Err(wrong_query(&error)),
     };
     answer.map_err(for_simple_peers).into_response()
@@ -156,15 +176,30 @@ fn wrong_query(error: &QueryRejection) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "wrong query", error.body_text())
 }
 
-fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, Problem> {
+fn wrong(field: &str, detail: String) -> Problem {
+    Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field(field)
+}
+
+fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
+    let Span { start, count, .. } = *span;
     let reader = &log.reader;
     let log_size = reader.head().size.value();
     if !(1..=MAX_RECORDS).contains(&count) {
         let detail = format!("count is 1 to {MAX_RECORDS}, not {count}");
-        return Err(Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field("count"));
+        return Err(wrong("count", detail));
     }
     if start < log.minimum_index.value() {
         return Err(log.pruned());
+    }
+    if span.order == Order::Newest {
+        // An unescaped plus sign arrives as a space, which a vkey can't contain.
+        let attestor = span.attestor.as_ref().map(|vkey| vkey.replace(' ', "+").parse::<Vkey>());
+        let attestor = attestor.transpose().map_err(|error| wrong("attestor", error.to_string()))?;
+        return newest::read(log, &*log.withheld()?, span, attestor.as_ref())
+            .map_err(|error| Problem::internal(&error));
+    }
+    if span.attestor.is_some() || span.kind.is_some() || span.interval.is_some() {
+        return Err(wrong("order", "attestor, kind and interval need order=newest".into()));
     }
     if start > log_size {
         let detail = format!("the log has {}", counts::entries(log_size));
@@ -184,15 +219,12 @@ fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, P
             Some(_) => break,
         }
     }
-    Ok(Stretch { log_size, start, records })
+    Ok(Stretch { log_size, start, records, newest: None })
 }
 
 fn prove(reader: &LogReader, Sizes { old_size, size }: Sizes) -> Result<Growth, Problem> {
     let head = reader.head().size;
     let log_size = size.unwrap_or(head.value());
-    let wrong = |field: &str, detail: String| {
-        Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field(field)
-    };
     if old_size == 0 {
         return Err(wrong(
             "old_size",

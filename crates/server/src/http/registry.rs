@@ -1,6 +1,9 @@
 //! Queries to the registry.
 
-use std::sync::{Arc, atomic::Ordering::Relaxed};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 use axum::{
     extract::State,
@@ -81,13 +84,17 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
 fn summary(shared: &Shared, registry: &Registry) -> MemberSummary {
     let Upkeep { members_without_vote, votes_of_former_members, waiting_votes, .. } =
         upkeep(shared, registry);
+    let (door, _) = shared.member.entrance.look();
+    let known: BTreeSet<_> =
+        door.payers().federations().map(|(id, _)| id).chain(registry.council()).collect();
     MemberSummary {
         summary: Summary::of(registry),
         members_without_vote,
         votes_of_former_members,
         waiting_votes,
-        writers: shared.member.entrance.look().0.payers().policy,
+        writers: door.payers().policy,
         allowances: super::writers::allowances(&shared.member),
+        known_federations: known.into_iter().filter_map(|id| registry.voucher(id).ok()).collect(),
     }
 }
 
