@@ -129,6 +129,7 @@ function inFull(judged, reservation) {
         tools: judged.offerTools?.(),
       })
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
+  if (search && leadsWithSearch && !note && (!found || found.absent)) search.question = first;
   if (search && !leadsWithSearch) {
     search.offer.prepend(element("h3", {}, say("similar.title")));
     first.lastElementChild?.append(search.offer);

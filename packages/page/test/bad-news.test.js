@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, existsSync, rmSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { expectVerdict, launch, open, picture } from "./browser.js";
+import { countWords, expectVerdict, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 import { crop, draw, paint, paste, png } from "./drawing.js";
 import { startSite } from "./site.js";
@@ -109,6 +109,8 @@ test("a debunk from a node's page is shown with the genuine photo, and the close
   const text = await search(fakeOf(360));
   assert.match(text, /closer to the disputed.*Checker disputes.*On record by.*A flag was added.*signed by Paper/s);
   assert.doesNotMatch(text, /Heckle|signed by Checker/);
+  const words = await countWords(page.locator("#verdict"));
+  assert.ok(words <= 175, `${words} words for two matches`);
   await picture(page, "news-fake");
   assert.match(await search(photoOf(HARBOUR, 360)), /closer to the signed photo.*The harbour.*A flag was added/s);
   await follow({ file: "harbour.png" });

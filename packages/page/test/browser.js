@@ -76,6 +76,9 @@ export async function save(control, path) {
   await download.saveAs(path);
 }
 
+/** Counts the words that are in sight, without folded ones. */
+export const countWords = async (place) => (await place.innerText()).trim().split(/\s+/).length;
+
 export const closePages = (browser) => Promise.all(browser.contexts().map((context) => context.close()));
 
 /** Keeps a picture for people to look at, if a folder for them is named. */

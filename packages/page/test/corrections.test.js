@@ -57,6 +57,7 @@ async function search() {
   await press(reader, "Search for similar photos");
   await reader.locator(".resemblance .summary").waitFor();
   assert.match(await reader.locator(".match").innerText(), /One keeper alone, .+, gives the log's dates/);
+  await reader.getByText("More about this match").click();
   return reader.locator(".match").innerText();
 }
 

@@ -14,7 +14,7 @@ import { readReceipt } from "../../js/src/receipt.js";
 import { subjectOf, topics } from "../../js/src/records.js";
 import { parseAttestation } from "../../js/src/statement.js";
 import { parseVkey } from "../../js/src/vkey.js";
-import { expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
+import { countWords, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 import { Council } from "./council.js";
 import { crop, draw, paint, paste, png, turn } from "./drawing.js";
 
@@ -136,7 +136,13 @@ test("an edited crop is shown beside its photo, from a disk, and the picture nev
 
   const text = await search();
   page.off("request", note);
-  assert.match(text, /Resembles a photo signed by The Paper.*Corrected.*The old harbour.*first on record by/s);
+  assert.match(text, /differs from a photo signed by The Paper.*Corrected.*The old harbour/s);
+  const words = await countWords(page.locator("#verdict"));
+  assert.ok(words <= 150, `${words} words`);
+  await picture(page, "photo-folded");
+  for (const title of ["More about this match", "About this exact file"])
+    await page.getByText(title, { exact: true }).click();
+  assert.match(await results(), /The harbour.*first on record by.*Small edits can escape/s);
   assert.match(text, /differ \(top left\)\..*lacks about 2\d% of the signed photo/s);
   assert.doesNotMatch(text, /unchanged|retouched/i);
   assert.equal(await matches().getAttribute("class"), "verdict similar match");
@@ -165,7 +171,10 @@ test("all trusted signers are listed, with withdrawals and findings", async () =
   assert.doesNotMatch(await search(), /stranger/);
   await openOther();
   const [first, second, ...others] = await matchesByAge();
-  assert.match(first, /The Paper.*was withdrawn.*The earliest.*The date was wrong.*No place is marked/s);
+  assert.match(
+    first,
+    /^Resembles a photo signed by The Paper.*was withdrawn.*The earliest.*The date was wrong.*No place is marked/s,
+  );
   assert.match(second, /The Agency.*Disputed by The Paper\s+Staged/s);
   assert.deepEqual(others, []);
   await picture(page, "photo-two");

@@ -4,6 +4,7 @@ import { wordsIn } from "../../../js/src/account.js";
 import { AccountView, datedWords } from "../account.js";
 import {
   code,
+  details,
   element,
   hint,
   isolated,
@@ -61,14 +62,19 @@ const FILE_TEXTS = /** @type {const} */ ({
 /** @param {Match} match */
 const verdictOf = ({ leading }) => /** @type {Valid} */ (signed(leading.verdict));
 
+/** Whether the comparison has marked an edit. @param {Match} match */
+const isEdited = ({ confirmed }) => Boolean(confirmed?.comparison.marks.length);
+
 /** @param {Match} match @param {Context} context @returns {Parameters<typeof card>[0]} */
 function photoHeadline(match, context) {
   const verdict = verdictOf(match);
   const fate = fateOf(verdict);
   const isItself = match.files.some(({ sha256 }) => sha256 === context.sha256);
+  const known = isEdited(match) ? "match.differs" : "match.title";
+  const unknown = isEdited(match) ? "match.differsByStranger" : "match.byStranger";
   return {
     tone: fate?.tone ?? (verdict.pinned ? "similar" : "unsure"),
-    title: verdict.pinned ? say("match.title", { name: signerOf(verdict).name }) : say("match.byStranger"),
+    title: verdict.pinned ? say(known, { name: signerOf(verdict).name }) : say(unknown),
     advice: say(isItself ? "match.itself" : "match.advice"),
     notes: [
       fate && element("strong", { className: "fate" }, say(fate.warning)),
@@ -82,7 +88,8 @@ function photoHeadline(match, context) {
 function findingHeadline(match) {
   const verdict = verdictOf(match);
   const isDoubtful = fateOf(verdict) !== null;
-  const title = say(isDoubtful ? "match.doubtful" : "match.disputed", { name: nameOf(verdict) });
+  const standing = isEdited(match) ? "match.differsDisputed" : "match.disputed";
+  const title = say(isDoubtful ? "match.doubtful" : standing, { name: nameOf(verdict) });
   if (isDoubtful) return { tone: "unchecked", title, advice: say("doubt.voided.advice") };
   return { tone: verdict.pinned ? "disputed" : "unsure", title, advice: say("match.disputed.advice") };
 }
@@ -103,8 +110,8 @@ function storyOfMatch(match) {
   return { ...alone, ...new AccountView(match.ruling).leading(match.leading) };
 }
 
-/** @param {Match} match @param {Context} context */
-export function showMatch(match, context) {
+/** @param {Match} match @param {Context} context @param {boolean} isLeading Only the leading match unfolds its pictures. */
+export function showMatch(match, context, isLeading = true) {
   const { kind, leading, disputes, confirmed, files, index } = match;
   const verdict = verdictOf(match);
   const signer = signerOf(verdict);
@@ -113,6 +120,12 @@ export function showMatch(match, context) {
   const { notes = [], ...headline } = headlineOf(match, context);
   const limit = say(isClose(match) ? "match.outlineOnly" : "similar.possible.advice");
   const uncompared = !confirmed && reservationNote(paragraph(element("strong", {}, say("match.uncompared")), limit));
+  const comparison = confirmed
+    ? showPair(context.preview, confirmed.preview, confirmed.comparison, kind === "findings")
+    : askForFile(match, context);
+  // Earlier captions, the first date and the sizes are folded. Withdrawals, findings and other authors stay in sight.
+  const history = element("div", {}, story.rest);
+  const earlier = history.querySelectorAll(":is(.replaced, .first, .more):not(.author *)");
   const shown = card(
     { ...headline, notes: [...notes, uncompared] },
     context.earliest !== undefined && files[0].name && hint(isolated(files[0].name)),
@@ -124,12 +137,15 @@ export function showMatch(match, context) {
     outsideTerm(signer),
     story.words,
     ...(isQuotedWhole(disputes) ? [] : disputes).map(showFinding),
-    story.rest,
+    history,
     !verdict.pinned && stranger(verdict, signer),
-    confirmed
-      ? showPair(context.preview, confirmed.preview, confirmed.comparison, kind === "findings")
-      : askForFile(match, context),
-    technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the receipt")),
+    isLeading ? comparison : details(say("compare.title"), comparison),
+    details(
+      say("match.more"),
+      ...earlier,
+      confirmed && hint(say("compare.limit")),
+      technical(facts(verdict), saveLink(String(leading.receipt), receiptName, "Save the receipt")),
+    ),
   );
   shown.classList.add("match");
   Object.assign(shown.dataset, { kind, entry: String(index), compared: String(Boolean(confirmed)) });

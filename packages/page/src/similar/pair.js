@@ -69,7 +69,7 @@ export function showPair(copy, signed, comparison, isDisputed) {
     pair,
     legend(comparison, isDisputed ? "compare.cutOffDisputed" : "compare.cutOff"),
     wholeChanges(comparison),
-    hint(sentences(marks.length === 0 && say(unmarked), say("compare.limit"))),
+    marks.length === 0 && hint(say(unmarked)),
     hasCovers && element("label", { className: "toggle" }, toggle, say("compare.show")),
   );
 }

@@ -57,6 +57,8 @@ export class Panel {
     /** @type {HTMLElement | undefined} */
     this.chooser = undefined;
 
+    /** A card that only asks where the picture is from. The search's result replaces it. @type {HTMLElement | undefined} */
+    this.question = undefined;
     /** The part inside the verdict's card. */
     this.offer = element(
       "div",
@@ -78,6 +80,9 @@ export class Panel {
     this.found = undefined;
     this.results.replaceChildren();
     this.section.hidden = false;
+    this.offer.hidden = true;
+    if (this.question) this.section.before(details(say("similar.exact"), this.question));
+    this.question = undefined;
     if (this.chooser) this.chooser.hidden = true;
 
     this.task.run(
@@ -89,16 +94,22 @@ export class Panel {
         }
       },
       () => this.finish(this.found ? this.describe(this.found, true) : []),
-      (error) => this.finish([summary("similar.failed", explanationOf(error))]),
+      (error) => this.finish([summary("similar.failed", explanationOf(error), this.retryButton())]),
     );
     this.stopButton.focus({ preventScroll: true });
     this.section.scrollIntoView();
   }
 
+  retryButton() {
+    return action("button.searchAgain", () => this.search(this.frame));
+  }
+
   stop() {
     this.task.cancel();
-    const again = action("button.searchAgain", () => this.search(this.frame));
-    this.finish([summary("similar.stopped", again), ...(this.found ? this.describe(this.found, false) : [])]);
+    this.finish([
+      summary("similar.stopped", this.retryButton()),
+      ...(this.found ? this.describe(this.found, false) : []),
+    ]);
   }
 
   /** @param {Child[]} parts */
@@ -143,7 +154,7 @@ export class Panel {
     const best = matches.filter((match) => match === photo || match === finding);
     const others = matches.filter((match) => !best.includes(match));
     const cards = [
-      ...best.map((match) => showMatch(match, context)),
+      ...best.map((match, at) => showMatch(match, context, at === 0)),
       group("others", others, context, element("h3", {}, say("similar.others"))),
       group(
         "possible",
@@ -180,7 +191,12 @@ export class Panel {
           hint(say("similar.guesses.advice")),
           ...guesses.map((guess) => askForFile(guess, context)),
         ),
-      hint(sentences(...found.lists.flatMap(describeScope), refuted > 0 && say("similar.refuted", { count: refuted }))),
+      details(
+        say("similar.scope"),
+        hint(
+          sentences(...found.lists.flatMap(describeScope), refuted > 0 && say("similar.refuted", { count: refuted })),
+        ),
+      ),
     ];
   }
 
@@ -209,7 +225,7 @@ export class Panel {
       lacksFindings && notice(say("similar.noFindings")),
       unproven > 0 && notice(say("similar.unproven", { count: unproven })),
       surplus > 0 && notice(say("similar.leftOut", { count: surplus })),
-      failed.length + behind.length + unproven > 0 && action("button.searchAgain", () => this.search(this.frame)),
+      failed.length + behind.length + unproven > 0 && this.retryButton(),
     ];
   }
 }

@@ -94,6 +94,7 @@ for (const [name, engine] of Object.entries(ENGINES)) {
     test("a crop of a fake leads to its debunk and to the photo", async () => {
       await attest("checker", "fake.png", "A flag was added", "#is-finding");
       await search("viral.png");
+      await browser.click(".summary + .match + .match > div > details > summary");
       await browser.expect(".resemblance", /closer to the disputed.*A flag was added.*On Saturday.*differ \(top left/s);
     });
 
