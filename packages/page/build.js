@@ -14,7 +14,7 @@ const TABLES = new Set(["en.json", ...readdirSync(new URL("texts/", SOURCE)).sor
 
 /** The styles and the tables of each page. */
 const PAGES = {
-  node: { styles: ["page.css", "verdict.css", "similar.css", "node.css"], tables: ["en.json"] },
+  node: { styles: ["page.css", "verdict.css", "similar.css", "node.css", "explorer.css"], tables: ["en.json"] },
   verify: { styles: ["page.css", "verdict.css", "similar.css"], tables: [...TABLES] },
 };
 

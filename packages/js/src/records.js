@@ -208,7 +208,7 @@ function readLast(answer, topic, chain) {
 }
 
 /** @param {string} id @param {Uint8Array} body */
-function readFederation(id, body) {
+export function readFederation(id, body) {
   const reader = new Reader(body, "registry");
   const name = reader.text();
   const [status, seat, admission] = reader.bytes(3);
@@ -216,7 +216,7 @@ function readFederation(id, body) {
 }
 
 /** @param {Uint8Array} body */
-function readKey(body) {
+export function readKey(body) {
   const reader = new Reader(body, "registry");
   /** @template T @param {() => T} read */
   const optional = (read) => (reader.number(1) ? read() : null);

@@ -67,8 +67,8 @@ test("the page says who runs the log, and who attested a file", async () => {
   await page.getByRole("heading", { name: "log.example/lab" }).waitFor();
   await page.getByText("This is a public record of who signed which file, run by lab.").waitFor();
   assert.equal(await page.locator(".view:visible").count(), 1);
-  await goTo(page, "Browse");
-  await page.locator("#latest").getByText("press.example", { exact: true }).waitFor();
+  await goTo(page, "Explore");
+  await page.locator(".log").getByText("press.example", { exact: true }).waitFor();
   await page.goBack();
   await page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
   await expectVerdict(page, "unsure", /calls itself “press.example”/, /another name: known.txt/, /Not withdrawn as of/);
@@ -192,19 +192,6 @@ test("only the file that was chosen last can be attested, once it is read", asyn
   await field.setInputFiles(file("small.txt", "small"));
   await preview.waitFor();
   assert.ok(await page.locator("#attested-busy").isHidden());
-  assert.deepEqual(surprises, []);
-});
-
-test("an entry stays open while somebody reads it and the log grows", async () => {
-  const { page, surprises } = await open(browser, `${url}/#entries`);
-  const entries = page.locator("#latest > li");
-  await entries.last().locator("summary").click();
-  const shown = await entries.count();
-  writeFileSync(join(folder, "newer.txt"), "newer");
-  jurat("attest", "newer.txt", "--key", "press.key", "--node", url);
-  await entries.nth(shown).waitFor();
-  await entries.first().getByText("newer.txt").first().waitFor();
-  assert.equal(await entries.last().locator("details[open]").count(), 1);
   assert.deepEqual(surprises, []);
 });
 

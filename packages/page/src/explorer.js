@@ -1,0 +1,143 @@
+// The explorer of a node's page. A view is a function from cached data to elements, and runs again when data arrives.
+
+import { byId, element, field, fill, problem } from "./dom.js";
+import { banners } from "./explorer/banners.js";
+import { Pending } from "./explorer/cache.js";
+import { responses } from "./explorer/data.js";
+import { entriesView } from "./explorer/entries.js";
+import { entryView } from "./explorer/entry.js";
+import { federationView } from "./explorer/federation.js";
+import { chosenNames, fileView } from "./explorer/file.js";
+import { keyView } from "./explorer/key.js";
+import { address } from "./explorer/links.js";
+import { overviewView } from "./explorer/overview.js";
+import { attempt, capitalised, heading } from "./explorer/parts.js";
+import { patch } from "./explorer/patch.js";
+import { proposalsView, proposalView } from "./explorer/proposals.js";
+import { askMembers, registryView } from "./explorer/registry.js";
+import { searchView } from "./explorer/search.js";
+import { checks } from "./explorer/verification.js";
+import { onChoice, Task } from "./files.js";
+import { ask } from "./node/api.js";
+import { currentRoute } from "./node/views.js";
+import { conflict } from "./report.js";
+import { printable } from "./text.js";
+
+/** @import { Child } from "./dom.js" */
+/** @import { Context, Problem, Status } from "./explorer/types.js" */
+/** @import { Picked } from "./files.js" */
+/** @typedef {(context: Context) => Child[]} View */
+
+/** @param {View} view @returns {View} */
+const atMembers = (view) => (context) => (context.status.following ? askMembers(context.status) : view(context));
+
+/** @type {Record<string, View | undefined>} */
+const VIEWS = {
+  overview: overviewView,
+  entries: entriesView,
+  entry: entryView,
+  file: fileView,
+  key: keyView,
+  search: searchView,
+  federation: federationView,
+  registry: atMembers(registryView),
+  proposals: atMembers(proposalsView),
+  proposal: atMembers(proposalView),
+};
+const CACHES = [responses, checks];
+
+export class Explorer {
+  constructor() {
+    this.place = byId("explorer");
+    this.task = new Task(byId("search-busy"));
+    /** @type {Status | undefined} */
+    this.status = undefined;
+    this.route = currentRoute();
+
+    addEventListener("hashchange", () => this.navigate());
+    onChoice(field("search-file"), async (files) => this.searchFile((await files)[0]));
+    byId("search").addEventListener("submit", (event) => {
+      event.preventDefault();
+      const term = field("search-term").value.trim();
+      if (term) location.hash = address("search", term);
+    });
+    this.draw();
+  }
+
+  /** Reads the status. It never waits for a view's requests, which hang when the node's disk does. */
+  async refresh() {
+    const status = await ask("status").catch(() => undefined);
+    byId("lost").hidden = Boolean(status);
+    this.place.classList.toggle("outdated", !status);
+    this.status = status ?? this.status;
+    this.draw();
+  }
+
+  /** Opens the page of a file's digest. @param {Picked} picked */
+  searchFile(picked) {
+    // Browsers refill the field after a reload, which would repeat the search.
+    field("search-file").value = "";
+    this.task.run(
+      async (signal) => {
+        const [{ sha256 }] = await this.task.hash([picked], signal);
+        if (!sha256) throw new Error(`${picked.path} can't be read.`);
+        return sha256;
+      },
+      (sha256) => {
+        chosenNames.set(sha256, picked.path);
+        location.hash = address("file", sha256);
+      },
+      (error) => byId("search-failure").replaceChildren(problem(error)),
+    );
+  }
+
+  navigate() {
+    const previous = this.route;
+    this.route = currentRoute();
+    // Choosing the plot's period is the only move within a page.
+    if (previous.view !== "overview" || this.route.view !== "overview") {
+      for (const cache of CACHES) cache.clear();
+      this.task.cancel();
+      byId("search-failure").replaceChildren();
+      this.place.replaceChildren();
+      if (!document.activeElement?.closest("nav")) this.place.focus({ preventScroll: true });
+      scrollTo(0, 0);
+    }
+    this.draw();
+  }
+
+  draw() {
+    const { status, place } = this;
+    const { view, id, query } = this.route;
+    const show = VIEWS[view];
+    const parts = attempt(() => {
+      if (!status) throw new Pending();
+      return show?.({ id, query, status }) ?? [];
+    });
+    const drawn = element("div", {}, show && conflict(), ...parts);
+    if (show && !drawn.querySelector("h1")) drawn.prepend(heading("", capitalised(view)));
+    patch(place, [...drawn.childNodes]);
+    if (!status) return;
+
+    const title = (view !== "overview" && place.querySelector("h1")?.textContent) || status.name;
+    document.title = printable(`${title} \u2013 ${status.origin}`);
+    this.showBanners(status);
+    for (const cache of CACHES)
+      cache.refresh(`${status.log_size} ${status.certified_size}`, () => document.hidden || this.draw());
+    place.setAttribute("aria-busy", String(CACHES.some(({ isWaiting }) => isWaiting)));
+  }
+
+  /** Readers of files see only alarms, the explorer adds failures, and its overview has everything. @param {Status} status */
+  showBanners(status) {
+    const { view } = this.route;
+    /** @type {Problem["level"][]} */
+    const levels = VIEWS[view] ? ["wrong"] : [];
+    if (view === "overview") levels.push("warning", "note");
+    const shown = banners(status, levels);
+    fill(
+      byId("alarms"),
+      shown.map(({ textContent }) => textContent),
+      () => shown,
+    );
+  }
+}

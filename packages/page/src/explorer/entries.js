@@ -1,0 +1,90 @@
+// Lists of entries, the newest first.
+
+import { element, hint, localTime, paragraph, prose } from "../dom.js";
+import { brief } from "../statement.js";
+import { optional } from "./cache.js";
+import { entries, PAGE_ROWS } from "./data.js";
+import { address, choice, indexIn, keyLink, link, pager } from "./links.js";
+import { marksOfEntry, ownerOf } from "./marks.js";
+import { attempt, box, dotted, entryCount, heading, panel, reported } from "./parts.js";
+import { describeEntry, isWithdrawal } from "./sentences.js";
+import { rulingOnEntry } from "./verification.js";
+
+/** @import { Entry } from "./data.js" */
+/** @import { Hints } from "./sentences.js" */
+/** @import { Context, Status } from "./types.js" */
+
+const QUOTED_CHARACTERS = 160;
+/** @type {[string, string | undefined][]} */
+const KINDS = [
+  ["All", undefined],
+  ["Statements", "statements"],
+  ["Governance", "governance"],
+];
+
+/** @param {string | null | undefined} text */
+export const quotation = (text) => text && element("p", { className: "quote" }, prose(brief(text, QUOTED_CHARACTERS)));
+
+/** @param {Entry} entry @param {Hints} hints */
+function row(entry, hints) {
+  const { index, time, attestation } = entry;
+  const { kind, sentence, quote, isMinor } = describeEntry(entry, hints);
+  const isChecked = attestation && !isWithdrawal(attestation);
+  const owner = isChecked && optional(() => ownerOf(rulingOnEntry(entry).statement));
+  return element(
+    "li",
+    { id: `entry-${index}`, className: isMinor ? "minor" : "" },
+    element("a", { href: address("entry", index), className: "index", ariaLabel: `Entry ${index}` }, String(index)),
+    box("kind", kind),
+    box(
+      "said",
+      paragraph(sentence),
+      quotation(quote),
+      !isMinor && hint(dotted(localTime(time), attestation && keyLink(attestation.attestor.key), owner)),
+    ),
+    isChecked && box("marks", ...marksOfEntry(entry)),
+  );
+}
+
+/** @param {Entry[]} rows @param {Status} status */
+export function entryList(rows, status, empty = "No entries yet.", id = "") {
+  const hints = { neighbours: rows, hasRegistry: !status.following };
+  if (rows.length === 0) return hint(empty);
+  return box(
+    "",
+    element("ol", { id, className: "log" }, ...rows.map((entry) => row(entry, hints))),
+    hint("Coloured marks are your browser's own checks. Open an entry for its proof. Each key chooses its own name."),
+  );
+}
+
+/** @param {Context} context */
+export function entriesView({ query, status }) {
+  const start = indexIn(query.get("from"));
+  const kind = query.get("kind") ?? undefined;
+  /** @param {number} [from] */
+  const pageAt = (from) => address("entries", "", { kind, from });
+
+  const list = attempt(() => {
+    const { rows, next, size } = entries({ start, kind, count: PAGE_ROWS });
+    const isLive = start === undefined;
+    const newer = !isLive && !kind && start + PAGE_ROWS < size - 1 && pageAt(start + PAGE_ROWS);
+    const oldest = rows[rows.length - 1]?.index;
+    return [
+      entryList(rows, status, kind && "No such entries in this part of the log.", "latest"),
+      !kind && next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`),
+      pager(
+        ["Newest", !isLive && pageAt()],
+        ["Newer", newer],
+        ["Older", next !== null && pageAt(next)],
+        ["Oldest", next !== null && !kind && pageAt(PAGE_ROWS - 1)],
+      ),
+    ];
+  });
+  const pause = status.log_size > 0 && link(pageAt(status.log_size - 1), "Pause");
+  const updates = start === undefined ? dotted("Updating live", pause) : link(pageAt(), "Show the newest");
+  return [
+    heading("", "Entries", hint(dotted(entryCount(status.log_size), updates))),
+    choice(KINDS.map(([text, value]) => [text, address("entries", "", { kind: value }), value === kind])),
+    panel(start === undefined ? "Newest first" : `From entry ${start} back`, reported(), ...list),
+  ];
+}

@@ -1,0 +1,147 @@
+// A federation's page: its standing, keys, trust and proposals.
+
+import { definitions, hint, isolated, localTime, paragraph } from "../dom.js";
+import { notice } from "../explain.js";
+import { optional } from "./cache.js";
+import { attestors, get, PAGE_ROWS, rings } from "./data.js";
+import { keyState, vkeysOf } from "./key.js";
+import { address, federationLink, indexIn, keyLink, memberWith, pager, signerLink } from "./links.js";
+import {
+  attempt,
+  box,
+  capitalised,
+  columns,
+  few,
+  heading,
+  percent,
+  reportedPanel,
+  table,
+  tag,
+  verifiedPanel,
+  words,
+} from "./parts.js";
+import { proposalList } from "./proposals.js";
+import { askMembers, standingTags } from "./registry.js";
+import { standingOfFederation } from "./verification.js";
+
+/** @import { Context, Federation, ProposalPage, Trust, Voucher } from "./types.js" */
+
+/** @param {Voucher} federation */
+const standing = (federation) => [
+  box("tags", ...standingTags(federation)),
+  paragraph(words`It calls itself \u201c${isolated(federation.name)}\u201d, and is ${federation.status}.`),
+  !federation.admitted &&
+    hint("Anyone can register a federation under any name. The council has not admitted this one."),
+];
+
+/** @param {string} id */
+function provenStanding(id) {
+  const proven = standingOfFederation(id);
+  if (!proven) throw new Error("the node proves no record of this federation");
+  return standing(proven);
+}
+
+/** @param {string} id @param {number} skip */
+function attestorTable(id, skip) {
+  const { attestors: keys, next } = attestors(id, skip);
+  const rows = keys.map((key) => {
+    const [vkey] = optional(() => vkeysOf(key.key, key.name)) ?? [];
+    return [box("", vkey && signerLink(vkey), " ", keyLink(key.key)), keyState(key)];
+  });
+  return [
+    table("Attestors", ["Key", "State"], rows, "No key signs files for it."),
+    pager(
+      ["First", skip > 0 && address("federation", id)],
+      ["More", next !== null && address("federation", id, { skip: next })],
+    ),
+  ];
+}
+
+/** @param {Federation} federation */
+function groupTable({ admin_keys: admins, threshold, teams, retired_keys: retired }) {
+  /** @param {string} key */
+  const show = (key) => box("", keyLink(key), memberWith(key) && ` (the node ${memberWith(key)})`);
+  /** @param {string} name @param {string[]} keys @param {number} needed */
+  const group = (name, keys, needed) => [name, box("", ...keys.map(show)), `${needed} of ${keys.length}`];
+  return table(
+    "Admins and teams",
+    ["Group", "Keys", "Must sign"],
+    [
+      group("Admins", admins, threshold),
+      ...teams.map((team) => group(`Team ${team.id}${team.active ? "" : " (inactive)"}`, team.keys, team.threshold)),
+      ...retired.map(({ key, team }) => [team ? `Team ${team}` : "Admins", show(key), tag("Revoked or replaced")]),
+    ],
+  );
+}
+
+/** @param {string} id @param {"source" | "target"} side The federation's own side of the relations. */
+function trustTable(id, side) {
+  /** @type {{ trust: Trust[], next: number | null }} */
+  const { trust, next } = get(`trust?${side}=${encodeURIComponent(id)}`);
+  const title = side === "source" ? "Trusts" : "Trusted by";
+  const rows = trust
+    .filter(({ relationship }) => relationship !== "none")
+    .map((one) => [
+      federationLink(side === "source" ? one.target : one.source),
+      capitalised(one.relationship),
+      percent(one.score),
+    ]);
+  return [
+    table(title, [title, "Relationship", "Score"], rows, `${title} nobody.`),
+    next !== null && hint("The command jurat trust show lists the rest."),
+  ];
+}
+
+/** @param {string} id */
+const partnersOf = (id) =>
+  rings()
+    .filter((pair) => pair.includes(id))
+    .map(([one, other]) => (one === id ? other : one));
+
+/** @param {string} id */
+function proposals(id) {
+  /** @type {ProposalPage} */
+  const page = get(`proposals?by=${encodeURIComponent(id)}&limit=${PAGE_ROWS}`);
+  return [proposalList(page.proposals), page.next !== null && hint("Only the newest are shown.")];
+}
+
+/** @param {Context} context */
+export function federationView({ id, query, status }) {
+  const title = heading("Federation", isolated(id));
+  const proven = verifiedPanel("Standing", () => provenStanding(id));
+  if (status.following) return [title, proven, ...askMembers(status)];
+
+  const body = attempt(() => {
+    /** @type {Federation} */
+    const federation = get(`federations/${encodeURIComponent(id)}`);
+    const skip = indexIn(query.get("skip")) ?? 0;
+    const partners = optional(() => partnersOf(id));
+    const facts = definitions([
+      ["Registered", Date.parse(federation.created_at) > 0 ? localTime(federation.created_at) : "With the log"],
+      ["Reputation", percent(federation.reputation)],
+      ["Collusion", partners ? (partners.length > 0 ? "Flagged" : "Not flagged") : "Unknown"],
+      ["Key recovery", federation.recoverable ? "By a vote of the council" : "None"],
+    ]);
+    return [
+      partners?.[0] &&
+        notice(
+          words`This node flags it for collusion with ${few(partners, federationLink)}: they mostly approve each other's deals.`,
+        ),
+      columns(
+        [
+          optional(() => standingOfFederation(id))
+            ? proven
+            : reportedPanel("Standing", () => standing(attestors(id, skip).federation)),
+          reportedPanel("Keys that sign files", () => attestorTable(id, skip)),
+          reportedPanel("Admins and teams", () => [groupTable(federation)]),
+          reportedPanel("Its proposals", () => proposals(id)),
+        ],
+        [
+          reportedPanel("Details", () => [facts]),
+          reportedPanel("Trust", () => [...trustTable(id, "source"), ...trustTable(id, "target")]),
+        ],
+      ),
+    ];
+  });
+  return [title, ...body];
+}

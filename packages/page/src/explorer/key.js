@@ -1,0 +1,118 @@
+// A key's page: its standing, and what it has signed.
+
+import { hex, parseHexHash } from "../../../js/src/bytes.js";
+import { fingerprintOf, mayBeStolen } from "../../../js/src/identity.js";
+import { LOG, parseVkey, writeVkey } from "../../../js/src/vkey.js";
+import { code, definitions, hint, isolated } from "../dom.js";
+import { notice } from "../explain.js";
+import { describeRevocation, nameIn } from "../signer.js";
+import { optional } from "./cache.js";
+import { entries, get, PAGE_ROWS, recentStatements } from "./data.js";
+import { entryList } from "./entries.js";
+import { address, entryLink, federationLink, indexIn, keyLink, memberWith, pager, signerLink } from "./links.js";
+import { box, capitalised, columns, few, heading, panel, reportedPanel, tag, verifiedPanel, words } from "./parts.js";
+import { standingTags } from "./registry.js";
+import { standingOfKey } from "./verification.js";
+
+/** @import { Standing } from "jurat" */
+/** @import { Context, Key } from "./types.js" */
+
+/** @param {Standing} standing */
+export function keyState(standing) {
+  if (mayBeStolen(standing, null)) return tag("Reported stolen", "grave");
+  if (standing.revoked_at) return tag(standing.revoked_by ? "Retired" : "Replaced");
+  return standing.federation ? tag("In use", "lively") : tag("Not enrolled");
+}
+
+/**
+ * The log finds statements by a key together with its name. Without an enrolled name, recent statements supply one.
+ * @param {string} key In hex.
+ * @param {string | null} [enrolledName]
+ */
+export function vkeysOf(key, enrolledName) {
+  const bytes = parseHexHash(key);
+  if (enrolledName && bytes) return [writeVkey(enrolledName, LOG, bytes)];
+  const own = recentStatements().rows.flatMap(({ attestation: one }) =>
+    one && hex(one.attestor.key) === key ? one : [],
+  );
+  // Anyone can log a copy under another name, unless the signature covers the name.
+  own.sort((one, other) => Number(other.statement.isNamed) - Number(one.statement.isNamed));
+  return [...new Set(own.map(({ attestor }) => attestor.text))];
+}
+
+/** @param {Standing} standing */
+function showStanding(standing) {
+  const { federation, role, enrolled_index: enrolled, ended_index: ended, successor } = standing;
+  return [
+    standing.revoked_at && notice(describeRevocation(standing)),
+    definitions([
+      ["State", keyState(standing)],
+      [
+        "Federation",
+        federation
+          ? box("tags", federationLink(federation.id), ...standingTags(federation))
+          : "None vouches for this key",
+      ],
+      ["Role", role && capitalised(role)],
+      ["Enrolled in", enrolled ? entryLink(enrolled) : null],
+      ["Ended in", ended ? entryLink(ended) : null],
+      ["Replaced by", successor && keyLink(successor)],
+    ]),
+  ];
+}
+
+/** @param {string[]} vkeys @param {Context} context */
+function statements([attestor, ...aliases], { query, status }) {
+  if (!attestor)
+    return [
+      hint(
+        "It signed none of the recent statements. To find older ones, search for the key with its name: NAME+ID+KEY.",
+      ),
+    ];
+  const start = indexIn(query.get("from"));
+  const { rows, next } = entries({ start, attestor, count: PAGE_ROWS });
+  return [
+    entryList(rows, status, "It has signed nothing under this name."),
+    pager(
+      ["Newest", start !== undefined && address("key", attestor)],
+      ["Older", next !== null && address("key", attestor, { from: next })],
+    ),
+    aliases.length > 0 && hint(words`The key also appears as ${few(aliases, signerLink, 10)}.`),
+  ];
+}
+
+/** @param {Context} context */
+export function keyView(context) {
+  const { id, status } = context;
+  const given = parseVkey(id);
+  const key = given?.type === LOG ? given.key : parseHexHash(id);
+  if (!key) return [heading("Key", "Not a public key"), hint("A key is NAME+ID+KEY, or 64 hex digits.")];
+
+  /** @returns {Key | undefined} */
+  const registered = () => (status.following ? undefined : get(`registry/keys/${hex(key)}`));
+  const vkeys = () => (given ? [id] : vkeysOf(hex(key), registered()?.name));
+  const [vkey] = optional(vkeys) ?? [];
+  const said = !optional(() => standingOfKey(key)) && optional(registered);
+  const standing = said
+    ? reportedPanel("Standing", () => showStanding(said))
+    : verifiedPanel("Standing", () => {
+        const proven = standingOfKey(key);
+        if (!proven) throw new Error("the node proves no standing of this key");
+        return showStanding(proven);
+      });
+  const identity = definitions([
+    ["Fingerprint", code(fingerprintOf(key))],
+    ["With its name", vkey && code(vkey)],
+    ["In hex", code(hex(key))],
+    ["Node", memberWith(hex(key))],
+  ]);
+  return [
+    heading(
+      "Key",
+      vkey ? words`\u201c${isolated(nameIn(vkey))}\u201d` : code(fingerprintOf(key)),
+      hint("Each key chooses its own name, so compare the whole fingerprint"),
+    ),
+    columns([standing], [panel("Public key", null, identity)]),
+    reportedPanel("Statements", () => statements(vkeys(), context)),
+  ];
+}

@@ -1,0 +1,220 @@
+// Each kind of entry as a sentence. The words come from the entry's own bytes, so its inclusion proof covers them.
+
+import { concat, fromUtf8, hex } from "../../../js/src/bytes.js";
+import { fieldsOf, parseJson, textOf } from "../../../js/src/json.js";
+import { MANIFEST_TYPE } from "../../../js/src/manifest.js";
+import { natureOf } from "../../../js/src/nature.js";
+import { digestsOfPhoto } from "../../../js/src/photo.js";
+import { Reader } from "../../../js/src/reader.js";
+import { readFederation, readKey } from "../../../js/src/records.js";
+import { readStandIn } from "../../../js/src/redaction.js";
+import { withdrawalSubject } from "../../../js/src/statement.js";
+import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
+import { element, isolated } from "../dom.js";
+import { count } from "../text.js";
+import { effectOf } from "./actions.js";
+import { optional } from "./cache.js";
+import { attestationIn, proposal, SLOW_MS } from "./data.js";
+import {
+  address,
+  allMembers,
+  entryLink,
+  federationLink,
+  fileLink,
+  keyLink,
+  link,
+  proposalLink,
+  signerLink,
+} from "./links.js";
+import { describeOperation, timeAt } from "./operations.js";
+import { few, joined, words } from "./parts.js";
+
+/** @import { Attestation } from "../../../js/src/statement.js" */
+/** @import { Child } from "../dom.js" */
+/** @import { Entry } from "./data.js" */
+/**
+ * @typedef {object} Description
+ * @property {string} kind
+ * @property {Child} sentence
+ * @property {string} [quote] The author's own words.
+ * @property {[Child, Child][]} [facts] Details for the entry's own page.
+ * @property {boolean} [isMinor] Whether it is the log's own bookkeeping.
+ */
+/**
+ * @typedef {object} Hints What a list may add from other entries and from the registry.
+ * @property {Entry[]} [neighbours]
+ * @property {boolean} [hasRegistry]
+ */
+
+/** @param {Attestation} attestation */
+export const isWithdrawal = ({ statement }) => statement.predicateType === WITHDRAWAL_TYPE;
+
+/** Returns the entries that a withdrawal names. @param {Attestation} withdrawal @param {Entry[]} candidates */
+export function targetsOf(withdrawal, candidates) {
+  const ids = new Set(withdrawal.statement.subjects.map(({ sha256 }) => sha256));
+  return candidates.filter(({ attestation }) => attestation && ids.has(withdrawalSubject(attestation)));
+}
+
+/** @param {Attestation} attestation */
+function filesOf(attestation) {
+  const { subjects } = attestation.statement;
+  if (digestsOfPhoto(attestation).length === 0) return few(subjects, fileLink, 2);
+  return words`the photo ${fileLink(subjects[0])}${subjects.length > 1 && ` in ${subjects.length} sizes`}`;
+}
+
+/** @param {Attestation} attestation @param {Entry[]} neighbours @returns {Description} */
+export function describeAttestation(attestation, neighbours = []) {
+  const { subjects, predicateType, predicate, isNamed } = attestation.statement;
+  const said = fieldsOf(parseJson(predicate ?? "{}"));
+  // Anyone can log a copy of a statement under another name, unless the signature covers the name.
+  const signer = words`${signerLink(attestation.attestor.text)}${!isNamed && " (an unsigned name)"}`;
+  if (isWithdrawal(attestation)) {
+    // Anyone can log a withdrawal. Whether it counts shows on the statement that it names.
+    const targets = targetsOf(attestation, neighbours);
+    const named = few(
+      targets,
+      ({ index, attestation }) => words`${entryLink(index)}, about ${attestation && filesOf(attestation)}`,
+    );
+    const what = targets.length === subjects.length ? named : count(subjects.length, "statement");
+    return {
+      kind: "Withdrawal",
+      sentence: words`${signer} signed a withdrawal of ${what}`,
+      quote: textOf(said.reason),
+    };
+  }
+
+  const files = filesOf(attestation);
+  const { plain, finding } = natureOf(predicateType, predicate);
+  if (finding) {
+    const quote = textOf(said.finding) || JSON.stringify(said.finding);
+    return { kind: "Finding", sentence: words`${signer} signed a finding against ${files}`, quote };
+  }
+  if (plain) return { kind: "Attestation", sentence: words`${signer} attested ${files}`, quote: textOf(said.caption) };
+  if (predicateType === MANIFEST_TYPE)
+    return { kind: "Manifest", sentence: words`${signer} attested the files listed in ${files}` };
+  const { attestor: _, ...fields } = said;
+  const quote = Object.keys(fields).length > 0 ? JSON.stringify(fields) : predicateType;
+  return { kind: "Statement", sentence: words`${signer} made a statement about ${files}`, quote };
+}
+
+/** A change takes effect only if it is the first allowed one of its epoch, so it reads as a request. @param {Reader} reader */
+function describeChange(reader) {
+  const epoch = reader.u64();
+  function member() {
+    const id = reader.number(2);
+    return isolated(allMembers().find((one) => one.id === id)?.name ?? `member ${id}`);
+  }
+  function newcomer() {
+    const name = reader.text();
+    // Four keys, two addresses and four signatures follow the name.
+    reader.bytes(4 * 32);
+    reader.text();
+    reader.text();
+    reader.bytes(4 * 64);
+    return isolated(name);
+  }
+  /** @type {Record<number, () => Child>} */
+  const requests = {
+    1: () => words`add ${newcomer()}`,
+    2: () => words`remove ${member()}`,
+    3: () => words`replace ${member()} with ${newcomer()}`,
+    4: () => words`let ${member()} rejoin after a loss of data`,
+    5: () => {
+      reader.u64();
+      return words`add ${joined([newcomer(), newcomer(), newcomer()])}`;
+    },
+  };
+  return words`The council of epoch ${String(epoch)} was asked to ${requests[reader.number(1)]()}`;
+}
+
+/** @param {import("./types.js").Voucher} federation */
+export function roleOf({ on_council: isSeated, admitted }) {
+  if (isSeated) return "on the council";
+  return admitted ? "admitted" : "not admitted";
+}
+
+/** @param {Reader} reader */
+function describeStanding(reader) {
+  reader.bytes(32 + 8);
+  const topic = reader.number(1);
+  if (topic === 0) return "The log began to record the standing of keys and federations";
+  if (topic === 1) {
+    const federation = readFederation(reader.text(), reader.rest);
+    return words`${federationLink(federation.id)} was recorded as ${federation.status} and ${roleOf(federation)}`;
+  }
+  const key = keyLink(reader.bytes(32));
+  const { holder, revocation, replacedBy, own, theirs } = readKey(reader.rest);
+  const end = replacedBy ? "replaced" : "revoked";
+  const state = own || theirs ? "stolen" : revocation && end;
+  return words`The ${holder?.role} key ${key}${holder && words` of ${federationLink(holder.id)}`} was recorded as ${state ?? "in use"}`;
+}
+
+/** @param {Uint8Array} bytes @returns {Description} */
+function describeGap(bytes) {
+  const { isWithheld, cause = new Uint8Array() } = readStandIn(bytes) ?? {};
+  if (isWithheld)
+    return { kind: "Withheld", sentence: "This node's operator withholds the entry", quote: fromUtf8(cause) ?? "" };
+  const reader = new Reader(cause, "registry");
+  const decision = reader.u64();
+  return {
+    kind: "Erased",
+    sentence: words`The entry was erased by ${entryLink(decision, `decision ${decision}`)} of the council, on ${proposalLink(hex(reader.bytes(32)))}`,
+  };
+}
+
+/** @param {Child} sentence @returns {Description} */
+const refused = (sentence) => ({
+  kind: "Refused",
+  sentence: words`The log refused this, so it has no effect: ${element("s", {}, sentence)}`,
+});
+
+/** @param {string} id */
+function proposalWithEffect(id) {
+  const known = optional(() => proposal(id, SLOW_MS));
+  return known ? words`${link(address("proposal", id), "the proposal")} to ${effectOf(known)}` : proposalLink(id);
+}
+
+/** @param {Uint8Array} bytes @param {Hints} hints @returns {Description | undefined} */
+function describeOther(bytes, { hasRegistry }) {
+  const reader = new Reader(bytes, "registry");
+  if (reader.number(1) !== 1) return undefined;
+  switch (reader.number(1)) {
+    case 2:
+      return describeOperation(reader, hasRegistry ? proposalWithEffect : proposalLink);
+    case 3:
+      return { kind: "Private", sentence: "A private commitment", isMinor: true };
+    case 4:
+      return { kind: "Council", sentence: describeChange(reader) };
+    case 5:
+      return {
+        kind: "Time",
+        sentence: words`Batch ${String(reader.u64())} was dated ${timeAt(reader.u64())}`,
+        isMinor: true,
+      };
+    case 6: {
+      const cause = proposalLink(hex(reader.bytes(32)));
+      return { kind: "Decision", sentence: words`The council erased ${entryLink(reader.u64())}, on ${cause}` };
+    }
+    case 7:
+      return { kind: "Standing", sentence: describeStanding(reader), isMinor: true };
+    case 0x81: {
+      const attestation = attestationIn(concat([1, 1], reader.rest));
+      return attestation && refused(describeAttestation(attestation).sentence);
+    }
+    case 0x82:
+      return refused(describeOperation(reader, proposalLink).sentence);
+    case 0x86:
+    case 0x87:
+      return describeGap(bytes);
+    default:
+      return undefined;
+  }
+}
+
+/** A follower may copy another program's log, so any bytes get a description. @param {Entry} entry @param {Hints} hints @returns {Description} */
+export function describeEntry({ bytes, attestation }, hints = {}) {
+  const known = optional(() =>
+    attestation ? describeAttestation(attestation, hints.neighbours) : describeOther(bytes, hints),
+  );
+  return known ?? { kind: "Other", sentence: `An entry of ${count(bytes.length, "byte")} in an unknown format` };
+}

@@ -1,0 +1,251 @@
+// The explorer of a council's log, on a phone.
+
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { digest, fingerprint } from "jurat";
+import { hex } from "../../js/src/bytes.js";
+import { parseVkey } from "../../js/src/vkey.js";
+import { drop, launch, open, picture, save } from "./browser.js";
+import { Council } from "./council.js";
+import { expectAccessible, fillLog, get, MARKUP, runNode, settled, visit } from "./explored.js";
+
+const PHONE = { width: 390, height: 800 };
+const council = new Council();
+let browser, page, surprises, at, proposals;
+
+before(async () => {
+  await council.start();
+  ({ at, proposals } = fillLog(council));
+  browser = await launch();
+  ({ page, surprises } = await open(browser, `${council.url}/#overview`, { viewport: PHONE }));
+});
+afterEach(async () => {
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  // Browsers log each 404 and 451, which searches and withheld entries cause.
+  assert.deepEqual(
+    surprises.splice(0).filter((one) => !one.startsWith("Failed to load resource")),
+    [],
+  );
+});
+after(async () => {
+  await browser?.close();
+  await council.remove();
+});
+
+const vkeyOf = (name) => String(council.read(`${name}.pub`));
+const marksOf = (index, where = page) => where.locator(`#entry-${index} .mark`).allInnerTexts();
+const panel = (name) => page.locator(".panel", { has: page.getByRole("heading", { name, exact: true }) });
+const linkTo = (name) => page.getByRole("link", { name, exact: true }).first();
+
+/** Lets the node lie about the entries in its lists. */
+const alterRecords = (alter) =>
+  page.route(/\/records\?/, async (route) => {
+    const json = await (await get(route.request().url())).json();
+    json.records = json.records.map((record) => alter(Buffer.from(record, "base64")).toString("base64"));
+    await route.fulfill({ json });
+  });
+
+test("the overview has the council, a verified checkpoint, the writers, a plot and the pin", async () => {
+  await settled(page);
+  const [status] = council.submit("status");
+  assert.match(await page.locator("#status").innerText(), /4 of 4.*A quorum is 3.*Open proposals\s+2/s);
+  await page
+    .locator("tr", { hasText: `${status.primary} primary` })
+    .getByText(status.version)
+    .waitFor();
+  assert.match(await panel("Checkpoint").innerText(), RegExp(`Verified in.*${status.root}.*3 of 4 needed`, "s"));
+  assert.match(await panel("Who may write").innerText(), /Reported by this node.*Anyone/s);
+  assert.equal(await page.locator(".command code").innerText(), `jurat use ${council.url} --network ${status.network}`);
+  assert.match(await visit(page, "overview?period=day"), RegExp(`${status.log_size} entries in the last 24 hours`));
+  await picture(page, "explorer-overview");
+});
+
+test("paging reaches entry 0, and each entry is a sentence with the verifier's marks", async () => {
+  const rows = new Map();
+  for (let address = "#entries"; address; ) {
+    await visit(page, address.slice(1));
+    const shown = await page.locator("#latest > li").allInnerTexts();
+    for (const text of shown) rows.set(Number.parseInt(text, 10), text.replace(/\s+/g, " "));
+    address = (await linkTo("Older").count()) && (await linkTo("Older").getAttribute("href"));
+  }
+  assert.deepEqual([...rows.keys()], [...Array(at.current + 1).keys()].reverse());
+
+  for (const [index, pattern] of [
+    [at.current, /attested the photo harbour.png in 2 sizes.*Tuesday.*A key of fed:paper Verified$/],
+    [at.corrected, /Monday.*Corrected later$/],
+    [at.finding, /a finding against flood.jpg.*another city.*Finding stands$/],
+    [at.disputed, /Disputed$/],
+    [at.withdrawn, /Withdrawn$/],
+    [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts/],
+    [at.stolen, /Stolen key$/],
+    [at.markup, /Unknown signer$/],
+    [at.withheld, /withholds the entry Court order 17/],
+    [at.erased, /erased by decision/],
+  ]) {
+    assert.match(rows.get(index), pattern);
+  }
+  const all = [...rows.values()].join("\n");
+  for (const sentence of [
+    MARKUP,
+    "fed:paper proposed to suspend fed:acme",
+    "fed:lab approved the proposal to admit fed:wire",
+    "fed:paper enrolled “paper.example/desk”",
+    "fed:wire registered as “The Wire”",
+    "fed:paper now trusts fed:lab",
+    `The council erased entry ${at.erased}`,
+    "of fed:paper was recorded as stolen",
+  ]) {
+    assert.ok(all.includes(sentence), sentence);
+  }
+  assert.match(all, /^\d+ Private A private commitment$/m);
+  assert.doesNotMatch(all, /unknown format|private address|sealed file/);
+});
+
+test("an entry's page proves its inclusion, and tells the file's history", async () => {
+  for (const [index, pattern] of [
+    [0, /Batch 1 was dated/],
+    [at.stolen, /Stolen key.*A thief may have signed this/s],
+    [at.withdrawn, /Withdrawn: a statement by paper.*withdrew entry.*Two districts/s],
+    [at.withdrawal, /Statements that it names.*poll.csv.*Withdrawn/s],
+    [at.disputed, /Disputed by lab.*another city/s],
+    [at.corrected, /Signed by paper.*Tuesday.*Corrected later.*Monday.*This entry/s],
+  ]) {
+    assert.match(await visit(page, `entry/${index}`), pattern);
+    assert.match(await panel("Inclusion proof").innerText(), /Verified in your browser.*cosigned by/s);
+  }
+  await save(page.getByRole("button", { name: "Save the receipt" }), council.path("saved.jurat"));
+  assert.equal(council.run("verify harbour.png --receipt saved.jurat --council council.json")[0].index, at.corrected);
+
+  assert.match(await visit(page, `entry/${at.erased}`), /Proof of the erasure\s+Verified/);
+  assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*No proof/s);
+  assert.equal(await page.locator(".proven").count(), 0);
+});
+
+test("invented words get no verdict, even with a genuine receipt", async () => {
+  const receipt = String(council.read("saved.jurat"));
+  await alterRecords((entry) => Buffer.from(entry.toString("latin1").replace("Monday", "Sunday"), "latin1"));
+  await page.route(/v1\/receipts/, (route) => route.fulfill({ json: { receipt } }));
+  assert.match(await visit(page, `entry/${at.corrected}`), /Not checked.*Sunday.*another entry's.*tiles don't match/s);
+  assert.equal(await page.locator("#explorer :is(.proven, .good)").count(), 0);
+});
+
+test("a node that proves no history gets no green mark", async () => {
+  await page.route(/v1\/subjects/, (route) => route.abort());
+  await visit(page, "entries");
+  for (const index of [at.current, at.withdrawn, at.stolen]) assert.deepEqual(await marksOf(index), ["Not confirmed"]);
+});
+
+test("refused and damaged entries keep their rows", async () => {
+  await alterRecords((entry) => (entry[1] <= 2 ? entry.fill(entry[1] | 0x80, 1, 2) : entry));
+  assert.match(await visit(page, `entries?from=${at.current}`), /no effect: .*attested.*no effect: fed:lab approved/s);
+  assert.equal(await page.locator(".mark").count(), 0);
+
+  let seed = 1;
+  function below(bound) {
+    seed = (seed * 48_271) % 2_147_483_647;
+    return seed % bound;
+  }
+  await alterRecords((entry) => {
+    entry[below(Math.min(entry.length, 40))] = below(22);
+    return below(2) ? entry : entry.subarray(0, below(entry.length));
+  });
+  for (let from = 19; from < at.current; from += 8) {
+    await visit(page, `entries?from=${from}`);
+    assert.equal(await page.locator("#latest > li").count(), 20);
+  }
+});
+
+test("one box finds entries, files, keys, federations, proposals and words", async () => {
+  for (const [term, view, pattern] of [
+    ["1", "entry", /Entry 1\n/],
+    [(await digest("poll.csv")).toUpperCase(), "file", /Withdrawn/],
+    [vkeyOf("laptop"), "key", /Verified in your browser.*Reported stolen.*fed:paper.*notice.txt/s],
+    ["fed:wire", "federation", /The Wire/],
+    [hex(parseVkey(vkeyOf("stranger")).key), "key", /blog.example.*Not enrolled.*withholds.*post.txt/s],
+    [proposals.admission, "proposal", /To admit fed:wire/],
+    [fingerprint(vkeyOf("facts")), "search", /lab.example\/facts/],
+    ["9999", "entry", /No such entry/],
+    ["exit poll", "search", /poll.csv/],
+    ["0".repeat(64), "file", /nothing about this file/],
+    ["%/?#<b>", "search", /Nothing found/],
+  ]) {
+    const before = await page.locator("#explorer h1").elementHandle();
+    await page.getByRole("searchbox").fill(term);
+    await page.keyboard.press("Enter");
+    await before.waitForElementState("hidden");
+    assert.match(await settled(page), pattern);
+    assert.ok(page.url().includes(`#${view}/`), page.url());
+  }
+  await drop(page, [["mine.jpg", "flood.jpg"]]);
+  await page.getByRole("heading", { name: "Disputed by lab" }).waitFor();
+});
+
+test("links work by keyboard, and survive a reload and the back button", async () => {
+  await visit(page, `entry/${at.stolen}`);
+  const titles = [`Entry ${at.stolen}`, "paper.example/laptop", "fed:paper", "Suspend fed:acme"];
+  const expectTitle = (name) => page.getByRole("heading", { name, level: 1 }).waitFor();
+  for (const title of titles.slice(1)) {
+    await linkTo(title).press("Enter");
+    await expectTitle(title);
+    assert.equal(await page.evaluate(() => document.activeElement.id), "explorer");
+    await page.reload();
+    await expectTitle(title);
+  }
+  for (const title of titles.slice(0, -1).reverse()) {
+    await page.goBack();
+    await expectTitle(title);
+  }
+});
+
+test("the registry lists known federations first, with their keys, trust and flags", async () => {
+  assert.match(await visit(page, "registry"), /fed:university.*fed:wire.*Admitted.*Other fed.*fed:acme.*Not admitted/s);
+  assert.match(await visit(page, "federation/fed:wire"), /collusion with fed:acme.*Team board.*Trusted by.*fed:paper/s);
+  assert.match(await visit(page, "federation/fed:paper"), /desk.*In use.*laptop.*Reported stolen.*Not flagged/s);
+  assert.match(await visit(page, "proposals"), /Suspend fed:acme.*Waiting for.*Decided.*Erase entry.*Admit fed:wire/s);
+});
+
+test("each view passes axe-core and fits a phone", async () => {
+  const views = [`entry/${at.stolen}`, "overview", "entries", "registry", "federation/fed:wire", "search/wire"];
+  views.push(`proposal/${proposals.suspension}`, `key/${encodeURIComponent(vkeyOf("laptop"))}`);
+  for (const [place, view] of views.entries()) {
+    await page.emulateMedia({ colorScheme: place % 2 ? "light" : "dark" });
+    await visit(page, view);
+    await expectAccessible(page);
+  }
+});
+
+test("a proposal names the missing voters, and its command decides it", async () => {
+  const shownCommand = async () => (await page.locator(".command code").first().innerText()).replace("jurat ", "");
+  const text = await visit(page, `proposal/${proposals.suspension}`);
+  assert.match(text, /To suspend fed:acme.*2 of 3.*by fed:lab, fed:paper.*Waiting for fed:archive, fed:university/s);
+  council.run((await shownCommand()).replace("NODE_DIR", "council/archive"));
+  await page.getByText("Executed").waitFor();
+  await page.getByText("did not vote: university").waitFor();
+  assert.match(await visit(page, `proposal/${proposals.deal}`), /Waiting for fed:acme.*--as=fed:acme.*--team/s);
+});
+
+test("a follower verifies entries and keys, and links to the members' registry", async (t) => {
+  const [{ http }] = council.run(`init copy --name copy --follow ${council.urls[1]} --council council.json`);
+  await runNode(t, council.path("copy"), `${http}/readyz`);
+  const { page } = await open(browser, `${http}/#overview`, { viewport: PHONE });
+  t.after(() => page.close());
+  assert.match(await settled(page), /follower.*Sources.*Checkpoint\s+Verified/s);
+  assert.doesNotMatch(await page.locator("main").innerText(), /No quorum|can't be shown/);
+  await picture(page, "explorer-follower");
+  assert.match(await visit(page, `key/${encodeURIComponent(vkeyOf("laptop"))}`), /Verified.*Reported stolen/s);
+  assert.deepEqual(await marksOf(at.stolen, page), ["Stolen key"]);
+  assert.match(await visit(page, `entry/${at.current}`), /Signed by paper.*Inclusion proof\s+Verified/s);
+  assert.match(await visit(page, "federation/fed:wire"), /Verified.*Admitted/s);
+  await visit(page, "registry");
+  assert.equal(await page.locator("#explorer a").getAttribute("href"), `${council.urls[1]}/#registry`);
+});
+
+test("the overview reports a lost quorum and each problem without a reload", async () => {
+  await visit(page, "node");
+  for (const node of council.nodes.slice(2)) node.kill("SIGKILL");
+  const alerts = page.getByRole("alert");
+  await alerts.getByText("No quorum").waitFor();
+  await alerts.getByText("2 of 4 members connected, 3 needed").waitFor();
+  assert.equal(await panel("Council").getByText("Unreachable").count(), 2);
+  await picture(page, "explorer-no-quorum");
+});
