@@ -234,6 +234,11 @@ fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
     let found = reader(&["find", "--similar", "jurat-demo-crop.jpg", "--files-from", link]);
     assert!(found.contains("Cape Canaveral") && found.contains("DIFFERS"), "{found}");
 
+    // The explorer trusts the attestors of seated federations.
+    assert!(said.contains(&format!("{}/#overview", after("node-1 "))), "{said}");
+    let federation = reader(&["federation", "show", "fed:node-1"]);
+    assert!(federation.contains("paper.example/desk"), "{federation}");
+
     demo.signal(Signal::INT);
     assert_eq!(demo.wait().code(), Some(0));
     stage.assert_nothing_is_left();

@@ -162,6 +162,7 @@ async fn play(
             "\nopen the reader's page, drop {} on it, and search for similar photos:\n  {link}\n",
             names::shown(&crop)
         ));
+        output.say(&format!("explore the log and its council:\n  {}/#overview\n", council.members[0].http));
         return keep(&council, dir, nodes, output).await;
     }
     output.say(&receipts.summary(&same_head(nodes, &clients).await?, &files));

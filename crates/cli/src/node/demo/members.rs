@@ -61,7 +61,7 @@ pub(super) async fn mirror(user: &User, council: &Founded, size: u64) -> Result<
 }
 
 /// Returns a member's directory, relative to the user's.
-fn directory(council: &Founded, member: usize) -> String {
+pub(super) fn directory(council: &Founded, member: usize) -> String {
     format!("{COUNCIL}/{}", council.members[member].name)
 }
 

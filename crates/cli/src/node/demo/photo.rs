@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use axum::{Router, body::Bytes, http::header::CONTENT_TYPE, routing::get};
 use tokio::net::TcpListener;
 
-use super::user::User;
+use super::{members::directory, user::User};
 use crate::{Failure, node::council::Founded, shared::files};
 
 const PHOTO: &str = "launch.jpg";
@@ -28,7 +28,7 @@ pub(super) struct Desk<'a> {
 }
 
 impl<'a> Desk<'a> {
-    /// Makes a key, and pins the council with all its nodes.
+    /// Makes a key, pins the council with all its nodes, and enrols the key with the first member's federation.
     pub(super) async fn open(user: &'a User, council: &Founded) -> Result<Self, Failure> {
         files::write_whole(&user.path(PHOTO), include_bytes!("launch.jpg"))?;
         files::write_whole(&user.path(CROP), CROP_BYTES)?;
@@ -36,6 +36,28 @@ impl<'a> Desk<'a> {
         let mut words = vec!["use", "--key", "desk.key"];
         words.extend(council.members.iter().map(|member| member.http.as_str()));
         user.run(&words).await?;
+
+        // A node's page trusts the attestors of seated federations, so it then knows the photo's signer.
+        let federation = format!("fed:{}", council.members[0].name);
+        let admin = directory(council, 0);
+        user.run(&["federation", "configure", "--name", "The Paper", "--key", &admin]).await?;
+        user.run(&["federation", "enrol", &federation, "--key", "desk.key"]).await?;
+        user.run(&["federation", "add-attestors", "desk.enrol", "--key", &admin]).await?;
+        // A node warns of a federation that has attestors, but no spare admin key.
+        let spare = user.run(&["keygen", "--name", "paper.example/spare", "-o", "spare.key"]).await?;
+        let spare = spare["vkey"].as_str().unwrap_or_default();
+        user.run(&[
+            "federation",
+            "add-keys",
+            spare,
+            "--threshold",
+            "1",
+            "--key",
+            &admin,
+            "--key",
+            "spare.key",
+        ])
+        .await?;
 
         let listener = TcpListener::bind("127.0.0.1:0").await.map_err(Failure::unreachable)?;
         let site = format!("http://{}", listener.local_addr().map_err(Failure::unreachable)?);
