@@ -75,7 +75,12 @@ pub mod internal {
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
     pub use crate::config::{later::LaterSettings, read_settings};
-    pub use crate::directory::{admin_keys::KnownAdmins, last_backup::LastBackup, last_run::LastRun, layout};
+    pub use crate::directory::{
+        admin_keys::KnownAdmins,
+        last_backup::{BackupSizes, LastBackup},
+        last_run::LastRun,
+        layout,
+    };
 
     pub use jurat_api::internal::{
         HostJson, ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,

@@ -148,7 +148,7 @@ pub async fn run_with(
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
         invitations: Invitations::new(call_off),
-        problems: MemberProblems::new(&config, &dir),
+        problems: MemberProblems::new(&config, &dir, later.needs_backup),
         http_stats: stats,
         requests,
     });

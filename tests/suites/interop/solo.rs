@@ -92,6 +92,9 @@ fn the_page_leads_to_a_verdict_over_https() {
     let stranger =
         guide.shell("unset JURAT_PASSPHRASE; jurat keygen --name eve; jurat attest report.pdf --key eve.key");
     assert!(stranger.code != Some(0) && stranger.stderr.contains("known"), "{stranger:?}");
+    // The page's second disk is only a folder here, so its backup doesn't satisfy `doctor`.
+    let disk = tempfile::tempdir_in("/dev/shm").unwrap();
+    guide.shell(&format!("jurat backup {NODE} {}/backup", path(disk.path()))).success();
     assert_eq!(lacks(&guide, &format!("--strict {NODE}")), ["its continuous copy is on the node's own disk"]);
 
     // Only the timer's backup has this entry.

@@ -9,6 +9,7 @@ mod interruption;
 mod key_text;
 pub(crate) mod losses;
 mod solo_log;
+pub(crate) mod timer;
 
 use std::{
     fs,
@@ -22,7 +23,7 @@ use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
     internal::{
-        LastBackup, Restored,
+        BackupSizes, LastBackup, Restored,
         layout::{BACKUP_LOG, FROM_BACKUP, VARIABLES},
     },
 };
@@ -153,7 +154,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     files::sync_directory_of(out)?;
     if let Some(log) = examined.log
         && !stays_on_disk(out, config)
-        && let Err(failure) = record_backup(config, log.size)
+        && let Err(failure) = record_new(config, out, log.size)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
     }
@@ -180,15 +181,31 @@ fn stays_on_disk(backup: &Path, config: &Config) -> bool {
         && files::is_same_disk(backup, &config.data)
 }
 
-/// Tells a solo node how many of its entries a backup has.
+/// Tells a solo node of a new backup with this number of entries.
+fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> {
+    let off_disk = if files::is_same_disk(backup, &config.data) {
+        LastBackup::of(config).read().and_then(|earlier| earlier.off_disk)
+    } else {
+        Some(size)
+    };
+    write_record(config, BackupSizes { last: size, off_disk })
+}
+
+/// Tells a restored solo node how many of its entries a backup has.
 pub(crate) fn record_backup(config: &Config, size: u64) -> Result<(), Failure> {
+    // A restored backup doesn't show which disk it came from.
+    let off_disk = LastBackup::of(config).read().and_then(|earlier| earlier.off_disk).min(Some(size));
+    write_record(config, BackupSizes { last: size, off_disk })
+}
+
+fn write_record(config: &Config, sizes: BackupSizes) -> Result<(), Failure> {
     let LastBackup(path) = LastBackup::of(config);
     // Root may run this in the node's directory. So it follows no link there, and lets the node's user read the file.
     let write = || {
         let mut file = tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&path))?;
         #[cfg(unix)]
         file.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
-        writeln!(file, "{size}")?;
+        write!(file, "{sizes}")?;
         file.persist(&path)?.sync_all()
     };
     write().map_err(|error| files::unwritable(&path, &error))

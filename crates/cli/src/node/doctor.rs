@@ -56,7 +56,9 @@ struct Finding {
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
     /// for each mirrored log, `recovery`, `evidence`, `federation`, `succession`, `mail` if a member or a guest is
-    /// running, `solo log` for each safeguard that one lacks. A backup has only `backup`, `key` and `log`.
+    /// running, `unread mail` if it has any, `guests` if a solo log holds mail for them,
+    /// `solo log` for each safeguard that one lacks, `backup` if it lacks one. A
+    /// backup has only `backup`, `key` and `log`.
     check: String,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
@@ -153,6 +155,7 @@ fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let mut findings = checks::all(&config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
+    findings.extend(backup::of_node(&node, &findings));
     findings.extend(solo::notes(&node));
 
     if let Err(error) = later.check_data(&arguments.dir, &config) {

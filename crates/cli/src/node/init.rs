@@ -2,14 +2,16 @@
 
 mod enrolment;
 mod follower;
+mod mail;
 mod public;
 mod site;
-mod steps;
+pub(super) mod steps;
 mod undo;
 
 use std::path::PathBuf;
 
 use clap::Args;
+use jurat_bulletin::WorkRules;
 use serde::Serialize;
 
 use self::public::{PublicArguments, PublicLog};
@@ -121,6 +123,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
     let writers = arguments.writers.clone();
     let made = Made::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
+    mail::set_price(dir, &WorkRules::default())?;
     output.result(&made, || {
         format!(
             "{} keeps the log {} alone\n  HTTP    {}\n  policy  {}\nstart it with: jurat run {}",

@@ -40,6 +40,8 @@ pub struct LaterSettings {
     pub timeout: Option<u64>,
     /// Average time between two requests to an outside witness, in seconds.
     pub witness_interval: Option<u64>,
+    /// True if a solo log without a backup on another disk needs a person.
+    pub needs_backup: bool,
     /// True if the data directory was created with the node, so that an empty one is never a first start.
     pub needs_data: bool,
 }
@@ -103,6 +105,7 @@ fn parse(text: &str) -> Result<(Config, LaterSettings), toml::de::Error> {
     let mut file = DeTable::parse(text)?;
     let mut later = DeTable::parse("")?;
     later.get_mut().extend(file.get_mut().remove_entry("needs_data"));
+    later.get_mut().extend(file.get_mut().remove_entry("needs_backup"));
     for (section, key) in KEYS {
         if let Some(DeValue::Table(section)) = file.get_mut().get_mut(*section).map(toml::Spanned::get_mut) {
             later.get_mut().extend(section.remove_entry(*key));

@@ -30,6 +30,7 @@ pub(crate) struct MemberProblems {
     admins: KnownAdmins,
     succession: Succession,
     last_backup: LastBackup,
+    needs_backup: bool,
     /// The problems that the registry showed when it was last read.
     of_registry: Mutex<Vec<Trouble>>,
     /// Lets only one thread wait for the registry.
@@ -37,12 +38,13 @@ pub(crate) struct MemberProblems {
 }
 
 impl MemberProblems {
-    pub(crate) fn new(config: &Config, dir: &DataDir) -> Self {
+    pub(crate) fn new(config: &Config, dir: &DataDir, needs_backup: bool) -> Self {
         Self {
             disk: DiskWatch::new(dir),
             admins: KnownAdmins::of(config),
             succession: Succession::of(config),
             last_backup: LastBackup::of(config),
+            needs_backup,
             of_registry: Mutex::default(),
             turn: Arc::default(),
         }
@@ -89,12 +91,13 @@ impl Shared {
         *self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner) = found;
     }
 
-    /// Asks for a backup of the last withheld entry. An erased one needs none, since the log proves its stand-in.
+    /// Checks the backups, and leaves mere notes to `doctor`. An erased entry needs none, since the log proves its stand-in.
     fn problem_of_backup(&self) -> Option<Trouble> {
         let log = &self.member.reader;
         let redacted = self.log.withheld.redacted(log).ok()?;
-        let (last, _) = redacted.range(..log.head().size.value()).rfind(|(_, row)| row.decision.is_none())?;
-        self.problems.last_backup.problem_of(LeafIndex::new(*last).ok()?)
+        let last = redacted.range(..log.head().size.value()).rfind(|(_, row)| row.decision.is_none());
+        let last = last.and_then(|(index, _)| LeafIndex::new(*index).ok());
+        self.problems.last_backup.check(last, self.problems.needs_backup).filter(Trouble::needs_person)
     }
 
     /// Returns the status, with the last known problems of the registry.

@@ -89,7 +89,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         config.follow.is_none() && kept_history(&config).is_ok_and(|history| history.council().size() == 1);
     if is_solo
         && !undo
-        && let Some(problem) = LastBackup::of(&config).problem_of(*index)
+        && let Some(problem) = LastBackup::of(&config).check(Some(*index), false)
+        && problem.needs_person()
     {
         output.complain(&format!("warning: {}: {}", problem.found, problem.advice));
     }

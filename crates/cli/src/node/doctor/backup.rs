@@ -1,13 +1,37 @@
-//! The findings about a backup.
+//! The findings about backups.
 
 use std::path::Path;
 
 use jurat_api::internal::{Urgency, counts};
-use jurat_server::internal::Restored;
+use jurat_server::internal::{LastBackup, Restored, Withheld};
 use zeroize::Zeroizing;
 
 use super::Finding;
-use crate::node::backup::{self, Examined, KeyState};
+use crate::{
+    node::backup::{self, Examined, KeyState},
+    shared::node_dir::NodeDir,
+};
+
+/// Checks the backups of a solo log, unless the node has reported on them among the `earlier` findings.
+pub(super) fn of_node(node: &NodeDir, earlier: &[Finding]) -> Option<Finding> {
+    let config = &node.config;
+    let history = node.history()?;
+    let has_seat = history.seat_with_link(&node.owner_of_data()?)?.left.is_none();
+    let is_solo = config.follow.is_none() && has_seat && history.council().size() == 1;
+    if !is_solo || earlier.iter().any(|finding| finding.check == "backup") {
+        return None;
+    }
+
+    let record = LastBackup::of(config);
+    let lacks_key = record.check(None, node.later.needs_backup);
+    // A withheld entry may have been erased since, and then needs no backup. Only the running node can tell.
+    let lacks_entry = || {
+        let withheld = Withheld::read(&Withheld::path(config)).ok()?;
+        let problem = record.check(withheld.0.into_keys().next_back(), false)?;
+        Some(Urgency::Note.of("backup", problem.found, problem.advice))
+    };
+    lacks_key.or_else(lacks_entry).map(Finding::from)
+}
 
 /// Checks that a backup can restore its node, without asking any node.
 pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec<u8>>>) -> Vec<Finding> {

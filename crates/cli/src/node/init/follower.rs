@@ -5,13 +5,13 @@ use std::{net::SocketAddr, path::PathBuf};
 use jurat_client::internal::{Line, Proxy, is_private_url, keep_private, without_passwords};
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, KeyUse, SecretKey, Seed};
-use jurat_member::MemberName;
+use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::follower_witness;
 use jurat_store::MirroredLog;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use super::Arguments;
+use super::{Arguments, mail};
 use crate::{
     Failure,
     logs::mirror::{chosen_log, mirror_dir},
@@ -85,10 +85,13 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
             faulty + 1
         ));
     }
-    let history = council.map(|council| council.to_json()).unwrap_or_default();
+    let history = council.as_ref().map(CouncilHistory::to_json).unwrap_or_default();
     mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
     let sections = outgoing_section(is_private) + &mail_section(arguments);
     files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http, &sections).as_bytes())?;
+    if *guest && let Some(council) = &council {
+        mail::set_price(dir, &council.genesis().rules().work)?;
+    }
     let made = Made {
         origin: log.origin().to_string(),
         policy,
@@ -106,7 +109,10 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
 
 fn describe(made: &Made) -> String {
     let network = made.network.iter().map(|network| format!("\n  network {network}")).collect::<String>();
-    let address = made.address.iter().map(|address| format!("\n  address {address}\na federation has to vouch for the address: see 'jurat federation add-attestors'")).collect::<String>();
+    let node = made.sources.first().map_or("URL", String::as_str);
+    let address = made.address.as_ref().map_or_else(String::new, |address| {
+        format!("\n  address {address}\n{}", mail::steps_for_guest(address, &made.dir, node))
+    });
     let sources: String = made.sources.iter().map(|source| format!("\n  source  {source}")).collect();
     format!(
         "{} follows the log {}{network}{sources}\n  HTTP    {}\n  vkey    {}{address}\nstart it with: jurat run {}",

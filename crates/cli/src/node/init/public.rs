@@ -14,7 +14,7 @@ use jurat_server::internal::layout;
 use jurat_trust::FederationId;
 use serde::Serialize;
 
-use super::{Arguments, Made, enrolment, site::Site, steps, undo::Undo};
+use super::{Arguments, Made, enrolment, mail, site::Site, steps, undo::Undo};
 use crate::{
     Failure,
     files::keygen,
@@ -127,6 +127,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
     let policy = node.genesis.policy(&[site.to_string()]).map_err(Failure::unreachable)?;
     files::write_whole(&made.policy, policy.to_string().as_bytes())?;
+    mail::set_price(dir, &node.genesis.rules().work)?;
     let terms = crate::shared::writers::describe(node.genesis.writers());
     let mut log = PublicLog {
         url: site.to_string(),
@@ -197,6 +198,9 @@ fn open_key(path: &Path, arguments: &Arguments) -> Result<Signer, Failure> {
 
 fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result<(), Failure> {
     let mut settings = Settings::read(dir)?;
+    settings.set("needs_backup", true)?;
+    settings
+        .explain("needs_backup", "Report a problem while no backup on another disk could restore the log.");
     settings.set("publish.to", copy)?;
     // A lost disk forks the log if it had entries that the copy lacks.
     settings.set("publish.interval", 1)?;
@@ -227,6 +231,7 @@ fn describe(made: &Made, log: &PublicLog, terms: &str, key: &str) -> String {
         ("address", format!("{}, through nginx to {}", log.url, made.node.http)),
         ("writers", terms.into()),
         ("enrolled", format!("{key}: {}", log.writer)),
+        ("tips", mail::TIPS.into()),
         ("new keys", sealing.into()),
         ("copy", log.copy.clone()),
     ];

@@ -14,7 +14,7 @@ const SERVICE_NODES: &str = "/var/lib/jurat";
 const SERVICE_COPIES: &str = "/mnt/jurat";
 
 /// Returns the folder on the second disk that the packaged timer prefers, if the service runs this node and has that disk.
-pub(super) fn place_of_backups(dir: &Path) -> Option<PathBuf> {
+pub(crate) fn place_of_backups(dir: &Path) -> Option<PathBuf> {
     let dir = std::path::absolute(dir).ok()?;
     // The machine's files may be below another root, as in an image that is being prepared.
     let root = dir.parent()?.to_str()?.strip_suffix(SERVICE_NODES)?;

@@ -15,7 +15,7 @@ use jurat_store::{StdFs, WitnessDir};
 use super::Successor;
 use crate::{
     Failure, names,
-    node::backup::{add_withheld, carry_over, losses, sync_folders},
+    node::backup::{add_withheld, carry_over, losses, sync_folders, timer},
     shared::{
         files,
         node_dir::{NodeDir, Settings, variables},
@@ -50,6 +50,7 @@ impl Successor<'_> {
         let has_run = NodeDir::at(self.dir).is_some_and(|own| own.config.data.exists());
         let node = self.inherit_settings(from, &former.config, has_run)?;
         let withheld = carry_over(&former, &node, |file| file.successor)?;
+        timer::keep_disk(from, &node, self.output);
         let config = node.config;
         let witnessed = self.adopt_witness_records(&config)?;
         sync_folders(&config.witness)?;
