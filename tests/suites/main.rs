@@ -20,6 +20,7 @@ mod https;
 mod interop;
 mod links;
 mod log_tools;
+mod mail;
 mod manual;
 mod membership;
 mod mirror;

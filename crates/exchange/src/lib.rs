@@ -43,7 +43,7 @@ pub mod internal {
             Sweep, Tally,
         },
         gates::{TipReport, answer_number, expired_answers, open_reports},
-        mail::{Loss, LossReason, RecordChange, RecordName, end_of_use},
+        mail::{Gap, GapCause, Loss, LossReason, RecordChange, RecordName, end_of_use},
         secrets::{SEALED_SECRET_BYTES, SecretSeal},
     };
 

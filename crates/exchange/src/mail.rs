@@ -6,10 +6,12 @@
 //! from whomever it comes, and keeps it until it is erased ([`inbox`]). The sender remembers the state of each
 //! letter ([`sent`]). Messages from non-members wait in the same inbox ([`messages`]).
 //! A letter that the reader will never get is not confirmed, and both ends are told ([`losses`]).
+//! If the node can't know what it has missed, it names the period ([`gaps`]).
 
 mod attachments;
 mod contact;
 mod filings;
+mod gaps;
 mod guests;
 mod inbox;
 mod losses;
@@ -49,12 +51,14 @@ use self::{
     unsealed::Unsealed,
 };
 pub(crate) use self::{
+    gaps::GapStart,
     guests::TipOutcome,
     parts::Cargo,
     sent::read_mark,
     understanding::{understands_files, understands_parts},
 };
 pub use self::{
+    gaps::{Gap, GapCause},
     inbox::{LetterHead, MAX_READ_BYTES, READ_LIFE, Writer},
     losses::{Loss, LossReason},
     messages::{MAX_UNREAD_MESSAGES, NoWriter, NotReceived},
@@ -383,6 +387,7 @@ impl MailExchange {
 
         let now = self.agreed_time(now);
         self.expire_losses(now);
+        self.expire_gaps(now);
         self.records.unsent.expire(|written| written.saturating_add(INBOX_LIFE) < now.0);
         self.expire_sent(now);
         self.turned_away.retain(|_, (until, _)| *until >= now);

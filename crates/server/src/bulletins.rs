@@ -6,6 +6,7 @@ mod council_price;
 mod drafts;
 mod exchange_thread;
 pub(crate) mod files;
+pub(crate) mod gaps;
 mod gate_requests;
 pub(crate) mod health;
 mod letters;

@@ -20,7 +20,7 @@ use tokio::{
 
 use crate::{
     Config, RunError,
-    bulletins::{Bulletins, OwnerAccess, Standing},
+    bulletins::{Bulletins, OwnerAccess, Standing, gaps::GapMark},
     config::{duration, later::LaterSettings},
     follower::Following,
 };
@@ -71,6 +71,7 @@ impl Guest {
         });
 
         BulletinStore::check_file(dir.path())?;
+        GapMark::of(dir).adopt(config)?;
         let access = OwnerAccess::bind(config)?;
         let owner = (config.name.to_string(), guest.key.clone());
         let (bulletins, thread) = Bulletins::start(dir, board, owner, Standing::Guest(guest.clone()))?;

@@ -9,6 +9,7 @@ mod long_journal;
 mod members;
 mod moved_files;
 pub(crate) mod published;
+mod second_disk;
 mod solo;
 
 use std::{fs, path::Path};

@@ -8,7 +8,7 @@ use jurat_pbft::Now;
 use super::{BulletinExchange, unix_seconds};
 use crate::{
     files::FileId,
-    mail::{RecordChange, RecordName},
+    mail::{GapCause, RecordChange, RecordName},
 };
 
 #[doc(hidden)]
@@ -23,9 +23,44 @@ impl BulletinExchange {
         self.mail.records.take_changes()
     }
 
-    /// Records that the reader has seen a loss.
+    /// Records that the reader has seen a loss or a gap in the inbox.
     pub fn has_seen_loss(&mut self, id: &Digest, now: Now) {
         self.mail.has_seen_loss(id, unix_seconds(now));
+        self.mail.update_gap(id, |gap| _ = gap.seen_in_inbox.get_or_insert(unix_seconds(now).0));
+    }
+
+    /// Records that the reader has seen a gap in the gates.
+    pub fn has_seen_gap_in_gates(&mut self, id: &Digest, now: Now) {
+        self.mail.update_gap(id, |gap| {
+            let seen = *gap.seen_in_gates.get_or_insert(unix_seconds(now).0);
+            // Any other gap also concerns messages, and stays until the inbox has shown it.
+            if gap.cause == GapCause::PostsExpired {
+                gap.seen_in_inbox.get_or_insert(seen);
+            }
+        });
+    }
+
+    /// Records that this run began with an earlier state of its store.
+    pub fn note_restored(&mut self, now: Now) {
+        self.mail.note_own_gap(self.mail.reached_before_start(), GapCause::Restored, unix_seconds(now));
+    }
+
+    /// Records that this run began with a store that may lack mail of any age. Its last contact proves nothing, since
+    /// an old snapshot may have run for a moment before its operator restored the node.
+    pub fn note_lost_store(&mut self, now: Now) {
+        self.mail.note_own_gap(None, GapCause::Restored, unix_seconds(now));
+    }
+
+    /// Records that this node has replaced a log's only member, unless it had its seat in an earlier run.
+    pub fn note_sole_successor(&mut self, now: Now) {
+        if self.mail.reached_before_start().is_none() {
+            self.mail.note_own_gap(None, GapCause::Replaced, unix_seconds(now));
+        }
+    }
+
+    /// Sets whether this node has left the council. It then accepts no messages from sources.
+    pub const fn set_left(&mut self, has_left: bool) {
+        self.mail.contact.has_left = has_left;
     }
 
     /// Returns the number of this node's letters that no other member has yet.

@@ -8,6 +8,7 @@ mod admission;
 mod backlog;
 mod contact;
 mod feed;
+mod gaps;
 mod intake;
 mod notice;
 mod notices;
@@ -24,7 +25,7 @@ use jurat_gossip::Budget;
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{BulletinExchange, unix_seconds};
-use crate::{EntryBytes, INBOX_LIFE};
+use crate::{EntryBytes, INBOX_LIFE, mail::GapStart};
 pub use admission::GuestStanding;
 use feed::Feed;
 use notice::{Card, Content, Kind, Notice, Slot};
@@ -81,6 +82,8 @@ pub(super) struct Guests {
     emptied: BTreeMap<Key, u64>,
     /// The time of the latest notice of this node that was on its disk at the start, in milliseconds.
     restored_through: u64,
+    /// The earliest time in a notice that this run has signed, in milliseconds.
+    signing_since: u64,
     refused: BTreeMap<&'static str, u64>,
 }
 
@@ -104,6 +107,7 @@ impl Guests {
             former_members: BTreeSet::new(),
             emptied: BTreeMap::new(),
             restored_through: 0,
+            signing_since: u64::MAX,
             refused: BTreeMap::new(),
         }
     }
@@ -145,6 +149,7 @@ impl Guests {
         // The notice has to replace the earlier one even if the clock was set back.
         let earlier = self.notices.get(&content.slot(self.own));
         let time = now.wall.0.max(earlier.map_or(0, |notice| notice.time + 1));
+        self.signing_since = self.signing_since.min(time);
         self.notices.keep(Notice::sign(content, time, &self.key, self.rules.network));
     }
 
@@ -178,6 +183,7 @@ impl BulletinExchange {
         now: Now,
     ) {
         self.guests.part = Part::Guest { name: name.into(), has_log };
+        self.mail.contact.lacks_gates = !has_log;
         self.set_council(Some(NO_SEAT), members, now);
         self.spreader = None;
         self.count_lists();
@@ -222,6 +228,9 @@ impl BulletinExchange {
             self.collect_orders(now);
         } else {
             self.renew_list(now);
+            for start in GapStart::ALL {
+                self.announce_gap(start, now);
+            }
         }
         self.refresh_feed(now);
         self.visit_members(now);

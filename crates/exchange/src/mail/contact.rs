@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
 
-use super::{Loss, LossReason, MailExchange};
+use super::{GapCause, MailExchange};
+use crate::ITEM_LIFE;
 
 /// Time for which this node's knowledge of the others counts as current, in seconds.
 const CURRENT: u32 = 3_600;
@@ -16,6 +17,7 @@ const ONLY: Digest = Digest::from_bytes([0; 32]);
 
 /// This node's view of the council.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Contact {
     /// The other members, which keep mail for absent nodes.
     pub(crate) holders: BTreeSet<[u8; 32]>,
@@ -26,6 +28,14 @@ pub(crate) struct Contact {
     pub(crate) is_complete: bool,
     /// The last second of this run in which the node caught up.
     reached: Option<u32>,
+    /// The stored contact that the first one of this run has replaced.
+    reached_before: Option<u32>,
+    /// True if this run is known to have begun without some of its mail.
+    pub(super) has_own_gap: bool,
+    /// True if this node has left the council, so that it could answer no source.
+    pub(crate) has_left: bool,
+    /// True for a guest without the log.
+    pub(crate) lacks_gates: bool,
 }
 
 impl MailExchange {
@@ -34,6 +44,23 @@ impl MailExchange {
     #[must_use]
     pub fn last_reached(&self) -> Option<u32> {
         self.contact.reached.or_else(|| self.records.reached.get(&ONLY).copied())
+    }
+
+    /// Returns the second from which members accepted mail for this guest. It may have left before it first caught up.
+    pub(super) fn introduced(&self) -> Option<u32> {
+        self.records.introduced.get(&ONLY).copied()
+    }
+
+    /// Records that a member has this guest's card.
+    pub(crate) fn note_introduced(&mut self, now: UnixSeconds) {
+        if self.introduced().is_none() {
+            self.records.introduced.insert(ONLY, now.0);
+        }
+    }
+
+    /// Returns the last contact that was on the disk when this run began.
+    pub(crate) fn reached_before_start(&self) -> Option<u32> {
+        if self.contact.reached.is_some() { self.contact.reached_before } else { self.last_reached() }
     }
 
     /// Returns true if no other member has this letter, item or file yet.
@@ -57,11 +84,12 @@ impl MailExchange {
 
     /// Records that this node has caught up with the council.
     pub(crate) fn note_reached(&mut self, now: UnixSeconds) {
-        let kept_from = now.0.saturating_sub(self.holding_time());
-        if let Some(left) = self.last_reached().filter(|left| *left < kept_from && self.members.len() > 1) {
-            self.lose(Digest::of(&left.to_be_bytes()), Loss::new(None, left, LossReason::Away(kept_from)));
+        self.note_absence(self.holding_time(), GapCause::MessagesExpired, now);
+        if !self.contact.lacks_gates {
+            self.note_absence(ITEM_LIFE, GapCause::PostsExpired, now);
         }
 
+        self.contact.reached_before = self.reached_before_start();
         self.contact.reached = Some(now.0);
         if self.records.reached.get(&ONLY).is_none_or(|stored| stored.abs_diff(now.0) >= STORED_EVERY) {
             self.records.reached.insert(ONLY, now.0);
@@ -69,6 +97,15 @@ impl MailExchange {
         // A member sends all that it has over each new link.
         if !self.contact.is_guest {
             self.records.unsent.expire(|_| true);
+        }
+    }
+
+    /// Records a gap if other nodes keep something for fewer seconds than this one was away.
+    fn note_absence(&mut self, life: u32, cause: GapCause, now: UnixSeconds) {
+        let kept_from = now.0.saturating_sub(life);
+        let left = self.last_reached().or(self.introduced());
+        if self.members.len() > 1 && left.is_some_and(|left| left < kept_from) {
+            self.note_gap(left, kept_from, cause);
         }
     }
 

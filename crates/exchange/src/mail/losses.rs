@@ -6,7 +6,7 @@ use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
-use super::{INBOX_LIFE, MailExchange, SENT_LIFE, read_mark};
+use super::{INBOX_LIFE, MailExchange, SENT_LIFE};
 
 /// Maximum number of losses with one author and one reason. All sources count as one author.
 pub(super) const MAX_LOSSES_ALIKE: usize = 256;
@@ -26,10 +26,11 @@ pub enum LossReason {
     /// The storage key that sealed it is gone.
     #[error("it was stored under a key that is missing from data/owner")]
     Unreadable,
-    /// This node confirmed it, and was then restored to an earlier state.
+    /// This node confirmed it, and was then restored to an earlier state. Only stored records have this reason.
     #[error("it came after the backup from which this node was restored")]
     RolledBack,
-    /// This node was away for so long that all messages written up to this second have expired.
+    /// This node was away for so long that all messages written up to this second have expired. Only stored records
+    /// have this reason.
     #[error("this node was away for longer than the members keep mail")]
     Away(u32),
 }
@@ -127,19 +128,6 @@ impl MailExchange {
         let loss = Loss::new(author, written.0, LossReason::NoRoom);
         if !self.records.deferred.contains_key(&id) && loss.displaces(&self.records.deferred).is_none() {
             self.records.deferred.insert(id, loss);
-        }
-    }
-
-    /// Handles a confirmation that this node signed after its data was backed up.
-    pub(crate) fn recall(&mut self, confirmed: Digest, author: Option<[u8; 32]>, time: u32) {
-        // The confirmation of a letter and its read mark look alike, and come in any order.
-        self.records.losses.remove(&read_mark(&confirmed));
-        let mut known = self.inbox.keys().chain(self.records.losses.keys());
-        if !self.filed.contains(&confirmed)
-            && !self.received.contains_key(&confirmed)
-            && !known.any(|id| read_mark(id) == confirmed)
-        {
-            self.lose(confirmed, Loss::new(author, time, LossReason::RolledBack));
         }
     }
 

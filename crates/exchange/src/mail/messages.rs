@@ -97,7 +97,7 @@ impl MailExchange {
     pub fn message_terms(&self, now: UnixSeconds) -> Option<(&SignedPrekey, Effort)> {
         let prekey = self.prekeys.get(self.key.verifying_key().as_bytes())?;
         prekey.key_at(now.0)?;
-        (self.max_messages > 0).then(|| (prekey, self.message_price(Cargo::Words)))
+        (self.max_messages > 0 && !self.contact.has_left).then(|| (prekey, self.message_price(Cargo::Words)))
     }
 
     /// Returns the maximum size of a non-member's message, in bytes. It takes several letters, for which there must be

@@ -12,7 +12,7 @@ use jurat_codec as codec;
 use jurat_crypto::Digest;
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{Loss, LossReason};
+use super::{Gap, Loss, LossReason};
 
 /// The name of a record's row: the kind of the row, and its subject.
 pub type RecordName = (u8, Digest);
@@ -95,11 +95,15 @@ pub(crate) struct Records {
     pub(super) returned: Table<(LossReason, u32)>,
     /// The time of writing of this node's letters, items and files that no other member has yet.
     pub(super) unsent: Table<u32>,
+    /// A single row: the time at which a member first had this guest's card, and so began to accept its mail.
+    pub(super) introduced: Table<u32>,
+    /// The periods for which this node can't account.
+    pub(super) gaps: Table<Gap>,
 }
 
 impl Records {
     /// Returns each table with the kind of its rows. Lower kinds belong to mail, gates and notices.
-    fn tables(&mut self) -> [(u8, &mut dyn Stored); 8] {
+    fn tables(&mut self) -> [(u8, &mut dyn Stored); 10] {
         [
             (33, &mut self.reached),
             (34, &mut self.replaced),
@@ -109,6 +113,8 @@ impl Records {
             (38, &mut self.orphans),
             (39, &mut self.returned),
             (40, &mut self.unsent),
+            (41, &mut self.gaps),
+            (42, &mut self.introduced),
         ]
     }
 

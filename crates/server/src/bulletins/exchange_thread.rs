@@ -14,7 +14,7 @@ use jurat_engine::{Clock, Commitments};
 use jurat_exchange::internal::{FileMessage, RecordChange};
 use jurat_log::PrivateCommitment;
 use jurat_member::{BulletinEffects, BulletinExchange, Frame, GateRow, MailRow};
-use jurat_pbft::{Now, Recipient};
+use jurat_pbft::{Epoch, Now, Recipient};
 use jurat_store::{BulletinStore, BulletinStoreError};
 use tokio::sync::oneshot;
 use tracing::{error, warn};
@@ -23,7 +23,7 @@ use super::{
     Bulletins, OwnerAnswer, Standing,
     company::Company,
     council_price::CouncilPrice,
-    fresh_entropy,
+    fresh_entropy, gaps,
     owner_answers::not_erased,
     queue::Job,
     reader_requests::ReaderAnswer,
@@ -51,6 +51,8 @@ pub(super) struct ExchangeThread {
     pub(super) store: BulletinStore,
     pub(super) clock: Clock,
     pub(super) company: Company,
+    /// The epoch up to which the council's history was checked for gaps.
+    pub(super) checked_epoch: Option<Epoch>,
     pub(super) commitments: Commitments,
     /// Commitments that wait for a quorum.
     pub(super) unsubmitted: Vec<PrivateCommitment>,
@@ -140,6 +142,12 @@ impl ExchangeThread {
     /// Brings the members, guests and keys up to date.
     fn prepare(&mut self, jobs: &[Job], exchange: &mut BulletinExchange, now: Now) {
         self.company.update_council(&self.standing, &self.name, exchange, now);
+        exchange.set_left(self.standing.is_former_member(&self.own));
+        let history = self.standing.history();
+        let checked = self.checked_epoch.replace(history.epoch());
+        if checked != Some(history.epoch()) {
+            gaps::detect_in_history(&history, checked.unwrap_or(history.epoch()), &self.own, exchange, now);
+        }
         // The owner must not post to a guest that has just been revoked.
         let owner_asks = jobs.iter().any(|job| matches!(job, Job::Owner(..) | Job::Reader(..)));
         self.company.update_guests(&self.standing, owner_asks, exchange, now);
@@ -205,8 +213,7 @@ impl ExchangeThread {
         effects: &BulletinEffects,
         records: &[RecordChange],
     ) -> Result<(), BulletinStoreError> {
-        let mut changes = changes(effects);
-        changes.mail.extend(records.iter().map(|(name, row)| (rows::record_name(name), row.as_deref())));
+        let changes = changes(effects, records);
         if changes.stored.is_empty() && changes.removed.is_empty() && changes.mail.is_empty() {
             return Ok(());
         }

@@ -10,7 +10,7 @@ use jurat_member::{BulletinExchange, GateView, SentView};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
-use super::{ExchangeThread, SentJson, Standing, seconds};
+use super::{ExchangeThread, SentJson, Standing, gaps, seconds};
 
 /// The state of a node's mail.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -27,23 +27,41 @@ pub struct Health {
     pub unsent_items: usize,
     /// Number of such sealed files.
     pub unsent_files: usize,
-    /// The lost messages to this node, oldest first.
+    /// The lost messages to this node and the gaps, oldest first.
     pub losses: Vec<LossJson>,
+    /// Number of unread messages.
+    #[serde(default)]
+    pub unread_messages: usize,
+    /// Number of unread posts and changes in gates.
+    #[serde(default)]
+    pub unread_posts: usize,
+    /// Number of messages that wait for guests at a solo log, where no other member keeps a copy.
+    #[serde(default)]
+    pub held_for_guests: usize,
+    /// True if the node has left the council.
+    #[serde(default)]
+    pub has_left: bool,
 }
 
-/// A lost message to this node, or an absence in which messages may have expired.
+/// A lost message to this node, or a gap: a period whose mail may be missing.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct LossJson {
     /// The id, in hexadecimal.
     pub id: String,
-    /// The earliest known time of the message, or the beginning of the absence.
+    /// The earliest known time of the message, or the beginning of the gap.
     pub time: String,
     /// The author's name, if it is a member or a guest and known.
     pub from: Option<String>,
     /// The cause, in words.
     pub reason: String,
-    /// True if the reader has seen the loss.
+    /// True if the reader has seen the loss in the inbox.
     pub seen: bool,
+    /// Only for a gap: its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<String>,
+    /// True if the reader has seen the gap in the gates.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub seen_in_gates: bool,
 }
 
 /// A message that this node sent, with the details of its state.
@@ -71,6 +89,10 @@ impl ExchangeThread {
             })
         });
         let files = self.bulletins.files.offers();
+        let is_solo = self.standing.member().is_some() && self.standing.history().council().size() == 1;
+        let mut losses: Vec<_> = mail.losses().iter().map(|(id, loss)| self.loss_json(id, loss)).collect();
+        losses.extend(mail.gaps().iter().map(|(id, gap)| gaps::to_json(id, gap)));
+        losses.sort_by(|one, other| one.time.cmp(&other.time));
 
         Health {
             alarms: self.alarms(exchange),
@@ -79,7 +101,11 @@ impl ExchangeThread {
             unsent_messages: exchange.unsent_letters(),
             unsent_items: exchange.unsent_items(),
             unsent_files: files.iter().filter(|offer| mail.is_unsent(&offer.id.mark())).count(),
-            losses: mail.losses().iter().map(|(id, loss)| self.loss_json(id, loss)).collect(),
+            losses,
+            unread_messages: mail.unread(),
+            unread_posts: exchange.gates().views().map(|gate| gate.unread).sum(),
+            held_for_guests: if is_solo { exchange.held_for_others() } else { 0 },
+            has_left: self.standing.is_former_member(&self.own),
         }
     }
 
@@ -144,6 +170,8 @@ impl ExchangeThread {
             from: author.map(|author| self.name_of_member(&author)),
             reason,
             seen: loss.seen.is_some(),
+            until: None,
+            seen_in_gates: false,
         }
     }
 }

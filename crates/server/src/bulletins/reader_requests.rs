@@ -37,6 +37,8 @@ pub enum ReaderRequest {
     Sent,
     /// Mark losses as seen, by their whole ids.
     SeenLosses(Vec<String>),
+    /// Mark gaps as seen in the gates, by their whole ids.
+    SeenGapsInGates(Vec<String>),
     /// List some batches of the log from a sequence on, for a backup.
     Batches(u64),
 }
@@ -155,6 +157,12 @@ impl ExchangeThread {
             ReaderRequest::SeenLosses(ids) => {
                 for id in ids {
                     exchange.has_seen_loss(&id.parse().map_err(text)?, now);
+                }
+                ReaderAnswer::Done
+            }
+            ReaderRequest::SeenGapsInGates(ids) => {
+                for id in ids {
+                    exchange.has_seen_gap_in_gates(&id.parse().map_err(text)?, now);
                 }
                 ReaderAnswer::Done
             }

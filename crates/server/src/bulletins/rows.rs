@@ -2,19 +2,20 @@
 
 use jurat_bulletin::BulletinKey;
 use jurat_crypto::Digest;
-use jurat_exchange::internal::RecordName;
+use jurat_exchange::internal::{RecordChange, RecordName};
 use jurat_gates::GateId;
 use jurat_member::{BulletinEffects, GateRow, MailRow};
 use jurat_store::{BulletinChanges, MailName, PostingName};
 
 /// Returns all rows to store and remove.
-pub(super) fn changes(effects: &BulletinEffects) -> BulletinChanges<'_> {
+pub(super) fn changes<'a>(effects: &'a BulletinEffects, records: &'a [RecordChange]) -> BulletinChanges<'a> {
+    let records = records.iter().map(|(name, row)| (record_name(name), row.as_deref()));
     let mail = effects.mail.iter().map(|(row, value)| (mail_name_of(row), value.as_deref()));
     let gates = effects.gates.iter().map(|(row, value)| (gate_name_of(row), value.as_deref()));
     BulletinChanges {
         stored: effects.persist.iter().map(|posting| (name_of(&posting.key), &*posting.bytes)).collect(),
         removed: effects.forget.iter().map(name_of).collect(),
-        mail: mail.chain(gates).collect(),
+        mail: mail.chain(gates).chain(records).collect(),
     }
 }
 
@@ -92,7 +93,7 @@ pub(super) fn name_of(key: &BulletinKey) -> PostingName {
 pub(super) const NOTICE: u8 = 32;
 
 /// Returns the name of the row of a notice or a record.
-pub(super) fn record_name((kind, subject): &RecordName) -> MailName {
+fn record_name((kind, subject): &RecordName) -> MailName {
     let mut name = [*kind; 33];
     name[1..].copy_from_slice(subject.as_bytes());
     name

@@ -68,9 +68,14 @@ impl Standing {
         seats.peek().is_some() && seats.all(|seat| seat.left.is_some())
     }
 
+    /// Returns true if this node, which has this key, has left the council and is not a guest.
+    pub(super) fn is_former_member(&self, own: &VerifyingKey) -> bool {
+        self.member().is_some_and(|member| member.detail().is_former_member() || self.has_left(own))
+    }
+
     /// Refuses to send while the others would take it for expired or dated ahead, or turn this node away.
     pub(super) fn check_sending(&self, own: &VerifyingKey) -> Result<(), String> {
-        if self.member().is_some_and(|member| member.detail().is_former_member() || self.has_left(own)) {
+        if self.is_former_member(own) {
             return Err("nothing was sent: this node has left the council".into());
         }
         if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {

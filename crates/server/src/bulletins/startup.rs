@@ -19,7 +19,9 @@ use super::{
     company::Company,
     council_price::CouncilPrice,
     files::Files,
-    fresh_entropy, owner,
+    fresh_entropy,
+    gaps::GapMark,
+    owner,
     queue::Queue,
     rows::{self, Row, changes, row_of},
     seconds,
@@ -43,6 +45,7 @@ impl Bulletins {
         standing: Standing,
     ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
         let clock = standing.clock();
+        let mark = mark_if_lost(dir)?;
         let store = BulletinStore::open(dir)?;
         owner::make_private_file(&BulletinStore::path(dir))
             .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
@@ -83,8 +86,7 @@ impl Bulletins {
         for (until, secret) in secrets {
             exchange.restore_secret(SealingKey::from_bytes(&secret), until);
         }
-        let keys = storage_keys.read(now).map_err(unusable)?;
-        restore_mail(&mut exchange, &store, keys, &clock)?;
+        restore_mail(&mut exchange, &store, storage_keys.read(now).map_err(unusable)?, &mark, &clock)?;
         info!(bulletins = restored, "bulletins are back");
 
         let files = Arc::new(Files::open(dir.path(), &key, now).map_err(unusable)?);
@@ -119,6 +121,7 @@ impl Bulletins {
             store,
             clock,
             company,
+            checked_epoch: None,
             commitments: standing.commitments(),
             unsubmitted: Vec::new(),
             transfers: Transfers::default(),
@@ -131,9 +134,21 @@ impl Bulletins {
     }
 }
 
-/// Gives a recovered node an empty store if its messages and their keys are both gone, so that its next start doesn't
-/// ask for files that were lost with the disk.
+/// Sets the mark of a gap if the store is missing or outdated. Opening the store destroys the signs of both.
+fn mark_if_lost(dir: &DataDir) -> Result<GapMark, RunError> {
+    let mark = GapMark::of(dir);
+    let has_run =
+        owner::private_dir(dir.path()).join(PREKEYS).exists() || dir.path().join("bulletins.mark").exists();
+    if has_run && !BulletinStore::exists(dir)? || BulletinStore::is_outdated(dir.path()) {
+        mark.set()?;
+    }
+    Ok(mark)
+}
+
+/// Marks the gap in a recovered node's mail. Gives the node an empty store if its messages and their keys are both gone,
+/// so that its next start doesn't ask for files that were lost with the disk.
 pub(crate) fn replace_lost(dir: &DataDir) -> Result<(), RunError> {
+    GapMark::of(dir).set()?;
     let private = owner::private_dir(dir.path());
     if BulletinStore::exists(dir)? || private.exists() {
         return Ok(());
@@ -182,13 +197,14 @@ fn restore(
     Ok(restored)
 }
 
-/// Restores mail and gates, and removes expired rows from the disk.
+/// Restores mail and gates, records a gap if there is one, and removes expired rows from the disk.
 fn restore_mail(
     exchange: &mut BulletinExchange,
     store: &BulletinStore,
-    keys: Vec<StorageKey>,
+    (keys, is_new_key): (Vec<StorageKey>, bool),
+    mark: &GapMark,
     clock: &Clock,
-) -> Result<(), BulletinStoreError> {
+) -> Result<(), RunError> {
     let (mut mail, mut gates) = (Vec::new(), Vec::new());
     store.read_mail(|name, value| match row_of(name) {
         Some(Row::Mail(row)) => mail.push((row, value.to_vec())),
@@ -206,6 +222,12 @@ fn restore_mail(
              restore the right one, else have this node removed from its gates and invited again"
         );
     }
+    // Unreadable rows stay on the disk, so only the start that replaces the keys reports them.
+    if mark.is_set() || is_new_key && unreadable > 0 {
+        exchange.note_lost_store(clock.now());
+    }
+
     let effects = exchange.take_effects();
-    store.change(&changes(&effects))
+    store.change(&changes(&effects, &exchange.take_record_changes()))?;
+    mark.clear()
 }

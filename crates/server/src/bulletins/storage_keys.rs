@@ -22,13 +22,13 @@ impl StorageKeys {
         Self { files, erase_below: None }
     }
 
-    /// Reads all keys. If there is none, creates one with the number `now`.
-    pub(super) fn read(&self, now: u32) -> io::Result<Vec<StorageKey>> {
+    /// Reads all keys. If there is none, creates one with the number `now`, and also returns true.
+    pub(super) fn read(&self, now: u32) -> io::Result<(Vec<StorageKey>, bool)> {
         let keys = self.files.read(|_| true)?;
         if keys.is_empty() {
-            return Ok(vec![self.create(now)?]);
+            return Ok((vec![self.create(now)?], true));
         }
-        Ok(keys.into_iter().map(|(number, key)| StorageKey { number, key }).collect())
+        Ok((keys.into_iter().map(|(number, key)| StorageKey { number, key }).collect(), false))
     }
 
     /// Seals the letters and gates with a new key if one is due. The key is stored first. After an error the last key

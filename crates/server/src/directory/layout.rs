@@ -22,6 +22,8 @@ pub const LAST_RUN: &str = "last-run";
 pub const BACKUP_LOG: &str = "backup-log";
 /// Name of a backup's file with the settings that came from variables.
 pub const VARIABLES: &str = "node.env";
+/// Name of the mark of a restore that the inbox has yet to record.
+pub(crate) const MAIL_GAP: &str = "mail-gap";
 /// The files of a mirror that its sources can't supply.
 pub const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "forks"];
 
@@ -29,6 +31,8 @@ pub const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "fo
 pub const POLICY: Sibling = Sibling::OfCouncil("policy");
 /// The mark of a backup.
 pub const FROM_BACKUP: Sibling = Sibling::OfCouncil("from-backup");
+/// The mark of a restored guest whose inbox has yet to record the gap.
+pub const GUEST_MAIL_GAP: Sibling = Sibling::OfCouncil(MAIL_GAP);
 /// The lock of the commands that change the withheld list.
 pub const WITHHELD_LOCK: Sibling = Sibling::OfWitness("withheld.lock");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
@@ -86,6 +90,8 @@ pub const FILES: &[NodeFile] = &[
     file("synced", InData, "the journal's length"),
     file("bulletins.redb", InData, "bulletins, messages and gates").secret(),
     file("bulletins.mark", InData, "the mark that shows an old `bulletins.redb`"),
+    file(MAIL_GAP, InData, "the mark of a restore, until the inbox has recorded it"),
+    GUEST_MAIL_GAP.file("that mark, for a guest"),
     file("owner", InData, "the keys and files of messages, and the owner's socket").secret(),
     file("addresses", InData, "the addresses that members announced"),
     file("evidence", InData, "proofs against members"),

@@ -101,7 +101,7 @@ fn council(status: &Status) -> Option<Trouble> {
         "former member" => Warning.of(
             "council",
             "this node was removed from the council",
-            "it only serves what it has, and can be stopped",
+            "it only serves what it has. Its mail stays here: run 'jurat doctor' before you stop it",
         ),
         _ if !status.has_quorum => {
             let missing = status.waiting_for.join(", ");

@@ -90,7 +90,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // answer.
     for letters in [&mut answers, &mut notices] {
         letters.retain(|answer| answer.author == arguments.from);
-        letters.sort_by_key(|answer| (answer_number(answer), answer.time, answer.id));
+        letters.sort_by_key(|answer| (position(answer), answer.id));
         letters.dedup_by_key(|answer| answer.id);
     }
 
@@ -122,7 +122,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         result = result.and(show(arguments, answer, &mut lines, output));
     }
 
-    match notices.last().filter(|notice| answer_number(notice) > Some(last)) {
+    match notices.last().filter(|notice| Some(position(notice)) > answers.last().map(position)) {
         Some(notice) => remark(
             &format!(
                 "the answer of {} has expired, and so have any before it",
@@ -137,6 +137,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None => {}
     }
     result
+}
+
+/// Returns the place of an answer in the conversation. Time comes first, since a restored node counts from 1 again.
+fn position(answer: &AnswerLetter) -> (u32, Option<u32>) {
+    (answer.time, answer_number(answer))
 }
 
 /// What the nodes have for the reader.

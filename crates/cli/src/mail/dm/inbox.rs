@@ -6,21 +6,24 @@ use std::{
 };
 
 use clap::Args;
+use jurat_crypto::{Digest, Phrase};
 use jurat_server::{
     LetterJson, OwnerAnswer, OwnerRequest,
     internal::{HeldFile, ReaderAnswer, ReaderRequest},
 };
+use serde::Serialize;
 
 use crate::{
     Failure,
     mail::common::{
         handler::{Head, handle, outcome},
+        losses::{Losses, View},
         received::Received,
         text::short_id,
     },
     shared::{
         output::Output,
-        owner::{ask, ask_reader, health, other_answer, watch},
+        owner::{ask, ask_reader, other_answer, watch},
     },
 };
 
@@ -33,7 +36,7 @@ use crate::{
     erase some, use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`. --exec gives a\n\
     message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
     JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
-    follows. A file stays unread until it was saved. Lost messages are listed with their reasons.")]
+    follows. A file stays unread until it was saved. Lost messages and gaps are listed too.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     pub(super) dir: PathBuf,
@@ -54,9 +57,24 @@ pub(crate) struct Arguments {
     exec: Option<String>,
 }
 
+/// A message, as `--json` prints it.
+#[derive(Serialize)]
+struct Shown<'a> {
+    #[serde(flatten)]
+    letter: &'a LetterJson,
+    /// Only with `from_anybody`: seven words that stand for the source's key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source_name: Option<String>,
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut reader =
-        Reader { arguments, output, known: BTreeSet::new(), losses: BTreeSet::new(), failures: 0 };
+    let losses = Losses {
+        view: View::Inbox,
+        is_for_program: output.is_json() || arguments.exec.is_some(),
+        keep: arguments.keep,
+        known: BTreeSet::new(),
+    };
+    let mut reader = Reader { arguments, output, known: BTreeSet::new(), losses, failures: 0 };
     reader.show_new(arguments.all)?;
     for (letter, file) in letters(&arguments.dir, &ReaderRequest::Arriving)? {
         output.complain(&describe(&letter, &Received::at_node(&arguments.dir, None, file.as_ref())?, None));
@@ -74,8 +92,7 @@ struct Reader<'a> {
     output: Output,
     /// The messages that this run has shown or passed over.
     known: BTreeSet<String>,
-    /// The losses that this run has shown or passed over.
-    losses: BTreeSet<String>,
+    losses: Losses,
     /// Number of messages on which the command failed.
     failures: usize,
 }
@@ -96,32 +113,7 @@ impl Reader<'_> {
             }
         }
         self.known = letters.into_iter().map(|letter| letter.id).collect();
-        self.show_losses(with_read)
-    }
-
-    fn show_losses(&mut self, with_seen: bool) -> Result<(), Failure> {
-        let Self { arguments, output, .. } = *self;
-        let mut seen = Vec::new();
-        for loss in health(&arguments.dir)?.unwrap_or_default().losses {
-            if !self.losses.insert(loss.id.clone()) || loss.seen && !with_seen {
-                continue;
-            }
-            let from = loss.from.map(|from| format!("  {from}")).unwrap_or_default();
-            let line = format!("{}  {}{from}  (lost: {})", short_id(&loss.id), loss.time, loss.reason);
-            // A program would take the line for a message, and its user has yet to see the loss.
-            if output.is_json() || arguments.exec.is_some() {
-                output.complain(&line);
-            } else {
-                output.say(&line);
-                seen.push(loss.id);
-            }
-        }
-
-        if !arguments.keep && !seen.is_empty() {
-            output.stored()?;
-            ask_reader(&arguments.dir, &ReaderRequest::SeenLosses(seen))?;
-        }
-        Ok(())
+        self.losses.show(&self.arguments.dir, with_read, self.output)
     }
 
     /// Shows a message. Returns true if the reader has got all that there is of it.
@@ -163,7 +155,8 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            output.result(&letter, || describe(&letter, &content, saved.as_deref()));
+            let shown = Shown { letter: &letter, source_name: source_name(&letter) };
+            output.result(&shown, || describe(&letter, &content, saved.as_deref()));
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))
     }
@@ -185,13 +178,24 @@ fn mark_read(arguments: &Arguments, letter: &LetterJson, output: Output) -> Resu
     Ok(())
 }
 
+/// Returns the name of a message's source. It has 70 bits, so that an impostor can't search for a key with the same one.
+fn source_name(letter: &LetterJson) -> Option<String> {
+    if !letter.from_anybody {
+        return None;
+    }
+    let digest = Digest::of_parts(&[b"jurat/v1/source-name\n", letter.from.as_bytes()]);
+    let words = Phrase::from_entropy(digest.as_bytes().first_chunk()?).to_text();
+    // Without the eighth word, the name can't be mistaken for a source's secret words.
+    Some(words.rsplit_once(' ')?.0.replace(' ', "-"))
+}
+
 /// Formats a message for people.
 fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> String {
     let mut line = format!("{}  {}", short_id(&letter.id), letter.time);
     if let Some(arrived) = letter.arrived_late() {
         line += &format!("  (arrived {arrived})");
     }
-    line += if letter.from_anybody { "  anybody, " } else { "  " };
+    line += &source_name(letter).map_or_else(|| "  ".into(), |name| format!("  {name}  anybody, "));
     line += &letter.from;
     if let Some(id) = &letter.reply_to {
         line += &format!("  (answers {})", short_id(id));

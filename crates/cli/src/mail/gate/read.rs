@@ -18,6 +18,7 @@ use crate::{
     Failure,
     mail::common::{
         handler::{Head, handle, outcome},
+        losses::{Losses, View},
         received::Received,
         text::{SHORT_ID, short_id, shown_text},
     },
@@ -89,9 +90,17 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // Another gate may get the same name later.
     let named = arguments.gate.as_deref().map(|gate| id_of(&arguments.dir, gate)).transpose()?;
     let mut places = BTreeMap::new();
+    let mut gaps = Losses {
+        view: View::Gates,
+        is_for_program: output.is_json() || arguments.exec.is_some(),
+        keep: arguments.keep,
+        known: BTreeSet::new(),
+    };
+    gaps.show(&arguments.dir, arguments.all || arguments.own, output)?;
     let failures = show_new(arguments, named.as_deref(), &mut places, output)?;
     if arguments.follow {
         watch(&arguments.dir, output, || {
+            gaps.show(&arguments.dir, true, output)?;
             show_new(arguments, named.as_deref(), &mut places, output).map(drop)
         })?;
     }

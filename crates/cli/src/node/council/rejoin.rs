@@ -203,6 +203,9 @@ fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Out
     output.complain(&losses::of_withholdings(dir, false));
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
+    if NodeDir::as_written(dir)?.later.guest {
+        files::write_whole(&layout::GUEST_MAIL_GAP.path(config), b"")?;
+    }
     losses::accept(restored, dir)?;
     output.result(&Prepared { name: config.name.to_string(), ..Prepared::default() }, || act.clone());
     Ok(())

@@ -5,6 +5,7 @@
 
 mod admin_keys;
 mod inheritance;
+mod mail;
 
 use std::path::{Path, PathBuf};
 
@@ -96,6 +97,9 @@ impl Successor<'_> {
             let from = from.canonicalize().unwrap_or_else(|_| from.clone());
             self.write_mark(&marks, &format!("{INHERITED_FROM}{}\n", from.display()))?;
         }
+        if self.former.left.is_none() {
+            mail::warn_before_change(self.history, self.output);
+        }
         let mut progress =
             Progress { remaining: marks.not_carried_over().into_iter().collect(), failure: None };
         progress.failure = self.move_federation(&mut progress.remaining).err();
@@ -138,6 +142,7 @@ pub(super) fn continue_after(
 ) {
     let MembershipChange::Replace { leave, join } = change.change() else { return };
     let Some(former) = history.seat(*leave) else { return };
+    mail::tell_after_change(join, history, output);
     let successor_in = |dir| {
         let config = NodeDir::at(dir)?.config;
         (config.name == join.name && Succession::of(&config).has_begun()).then_some((dir, config))

@@ -2,8 +2,11 @@
 
 use std::path::Path;
 
-use jurat_api::internal::{Trouble, counts};
-use jurat_server::{Config, Status, internal::last_stop};
+use jurat_api::internal::{Trouble, Urgency, counts};
+use jurat_server::{
+    Config, Status,
+    internal::{Health, last_stop},
+};
 
 use super::Finding;
 use crate::shared::owner;
@@ -50,10 +53,60 @@ pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
 
     let mut warnings = owner::warnings(&health);
     warnings.retain(|warning| earlier.iter().all(|finding| finding.found != *warning));
-    if warnings.is_empty() {
-        return vec![Finding::ok("mail", owner::last_contact(&health))];
+    let mut findings: Vec<_> =
+        warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect();
+    let notes: Vec<_> = unread(&health).into_iter().chain(held_for_guests(&health)).collect();
+    if findings.is_empty() {
+        findings.push(if health.has_left && notes.is_empty() {
+            Finding::ok("mail", "all mail is read, so this node can be stopped")
+        } else {
+            Finding::ok("mail", owner::last_contact(&health))
+        });
     }
-    warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect()
+    findings.extend(notes);
+    findings
+}
+
+/// Returns a note on the mail that a key change would strand, or has stranded.
+fn held_for_guests(health: &Health) -> Option<Finding> {
+    if health.held_for_guests == 0 {
+        return None;
+    }
+    let found = format!(
+        "{} here for guests",
+        counts::counted(health.held_for_guests, "message waits", "messages wait")
+    );
+    let advice = if health.has_left {
+        "a former member delivers nothing, even if it keeps running; the new node tells the guests of the gap"
+    } else {
+        "let them come online before you change this node's key"
+    };
+    Some(Urgency::Note.of("guests", found, advice).into())
+}
+
+/// Returns a note on unread mail. It needs no person, or any stranger could set off the operator's alarm.
+fn unread(health: &Health) -> Option<Finding> {
+    let kinds = [
+        (health.unread_messages, "message", "messages", "'jurat dm inbox DIR'"),
+        (
+            health.unread_posts,
+            "post or change in a gate",
+            "posts or changes in gates",
+            "'jurat gate read DIR'",
+        ),
+    ];
+    let waiting = kinds.into_iter().filter(|(count, ..)| *count > 0);
+    let (found, commands): (Vec<_>, Vec<_>) =
+        waiting.map(|(count, one, many, command)| (counts::counted(count, one, many), command)).unzip();
+    if found.is_empty() {
+        return None;
+    }
+    let when = if health.has_left { " before you stop this node: no other has this mail" } else { "" };
+    Some(
+        Urgency::Note
+            .of("unread mail", found.join(", "), format!("run {}{when}", commands.join(" and ")))
+            .into(),
+    )
 }
 
 /// Returns the reason for which a node stopped by itself.

@@ -53,9 +53,11 @@ pub(crate) fn warnings(health: &Health) -> Vec<String> {
         lines.push(format!("still to be sent, so keep the node running: {}", unsent.join("; ")));
     }
 
-    let unseen = health.losses.iter().filter(|loss| !loss.seen).count();
+    let unseen = health.losses.iter().filter(|loss| !loss.seen);
+    let (gaps, lost): (Vec<_>, Vec<_>) = unseen.partition(|loss| loss.until.is_some());
+    lines.extend(gaps.iter().map(|gap| format!("{}. `jurat dm inbox` clears this warning", gap.reason)));
     lines.extend(
-        if_any(unseen, "loss", "losses").map(|losses| format!("{losses} of mail: see `jurat dm inbox`")),
+        if_any(lost.len(), "loss", "losses").map(|losses| format!("{losses} of mail: see `jurat dm inbox`")),
     );
     lines
 }

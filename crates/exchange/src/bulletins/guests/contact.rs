@@ -3,7 +3,7 @@
 use jurat_crypto::Digest;
 use jurat_pbft::Now;
 
-use super::{BulletinExchange, Content, Guests, Key, Kind, NOBODY, Notice, Slot, unix_seconds};
+use super::{BulletinExchange, Guests, Key, Kind, Slot, unix_seconds};
 
 /// Time for which a member that had nothing more for this guest counts as visited, in milliseconds.
 const VISITED_MILLIS: u64 = 3_600_000;
@@ -33,6 +33,7 @@ impl BulletinExchange {
             && *card.prekey.0 == *prekey.encode()
         {
             self.mail.note_published(unix_seconds(now));
+            self.mail.note_introduced(unix_seconds(now));
         }
     }
 
@@ -48,17 +49,5 @@ impl BulletinExchange {
     pub(in crate::bulletins) fn has_visited_enough(&self, now: Now) -> bool {
         let recent = self.guests.emptied.values().filter(|time| time.abs_diff(now.wall.0) < VISITED_MILLIS);
         recent.count() > self.faulty_hosts()
-    }
-
-    /// Notices a rollback, if a new confirmation has this node's own signature.
-    pub(super) fn check_memory(&mut self, notice: &Notice) {
-        if let Content::Confirmation { to, of } = notice.content
-            && notice.author == self.guests.own
-            && notice.time > self.guests.restored_through
-            && to != NOBODY
-        {
-            let time = u32::try_from(notice.time / 1_000).unwrap_or(u32::MAX);
-            self.mail.recall(of, (to != notice.author).then_some(to), time);
-        }
     }
 }

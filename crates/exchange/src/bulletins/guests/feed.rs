@@ -167,7 +167,7 @@ impl BulletinExchange {
         current.map(move |(name, notice)| {
             let audience = match notice.content {
                 Content::List(_) | Content::Card(_) => Audience::All,
-                // A guest that was restored from a backup learns from its own confirmations what it has lost.
+                // A guest that was restored from a backup learns from its own confirmations that it has a gap.
                 Content::Confirmation { to, .. } => Audience::Two([to, notice.author]),
                 Content::Message { to, .. } => Audience::One(to),
                 Content::Claim(_) | Content::FormerPrice(_) | Content::Price(_) => Audience::Nobody,

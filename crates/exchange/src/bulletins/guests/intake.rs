@@ -38,6 +38,7 @@ impl BulletinExchange {
     fn take_notice(&mut self, from: &VerifyingKey, notice: Notice, now: Now) -> Result<(), Refused> {
         let slot = notice.slot();
         let is_known = self.guests.notices.get(&slot).is_some_and(|known| known.time >= notice.time);
+        self.detect_own_gap(&notice, is_known, now);
         if is_known || notice.until() < now.wall.0 {
             return Ok(());
         }
@@ -53,7 +54,7 @@ impl BulletinExchange {
         }
         self.check_author(&notice)?;
 
-        self.check_memory(&notice);
+        self.detect_gap_of_host(&notice);
         self.guests.notices.keep(notice);
         match slot.kind {
             Kind::List => self.count_lists(),

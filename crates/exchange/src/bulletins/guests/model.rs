@@ -21,7 +21,7 @@ use crate::{
     BulletinExchange, MailRow, SentState,
     files::{FileSealer, Tally},
     gates::{TipReport, open_reports},
-    mail::LossReason,
+    mail::{Gap, GapCause, GapStart},
 };
 
 const DAY: u32 = 24 * 3600;
@@ -62,6 +62,8 @@ struct Tracked {
     upset: BTreeSet<usize>,
     /// All that the recipient's node has ever shown for it.
     shown: BTreeSet<Fate>,
+    /// The first second in which the recipient was seen to have it.
+    delivered: Option<u32>,
 }
 
 impl Tracked {
@@ -97,6 +99,7 @@ impl Tracked {
         self.shown.extend(recipient.running.as_ref().and_then(|recipient| self.seen(recipient)));
         if !self.lacks_file && recipient.disk.mail.contains_key(&MailRow::Kept(self.id)) {
             self.shown.insert(Fate::Delivered);
+            self.delivered.get_or_insert(world.second);
         }
 
         let holds = |member: &BulletinExchange| {
@@ -138,9 +141,12 @@ impl Tracked {
         if is_young && is_calm && !self.shown.is_empty() && told.is_none_or(|told| told == Fate::Waiting) {
             return Err("the sender is not told");
         }
-        // A guest learns from its own confirmations what a restore has cost it.
+        // A guest learns from its own confirmations that it was restored.
         let can_know = is_sound(&self.to) || GUESTS.contains(&self.to) && must_come;
-        if can_know && self.shown == [Fate::Delivered].into() && self.seen(recipient).is_none() {
+        let covers = |gap: &Gap| gap.from <= self.delivered && self.delivered <= Some(gap.until);
+        let is_in_gap = !is_sound(&self.to) && recipient.mail().gaps().iter().any(|(_, gap)| covers(gap));
+        if can_know && self.shown == [Fate::Delivered].into() && self.seen(recipient).is_none() && !is_in_gap
+        {
             return Err("it has vanished from the inbox");
         }
         Ok(())
@@ -299,6 +305,7 @@ impl History {
             holders: BTreeSet::new(),
             upset: BTreeSet::new(),
             shown: BTreeSet::new(),
+            delivered: None,
         };
         message.observe(world);
         self.messages.push(message);
@@ -373,7 +380,42 @@ fn an_editor_gets_the_mail_of_thirty_days_and_hears_of_the_time_before() {
         history.holiday(absence, None).unwrap();
         let mail = history.world.well(GUESTS[0]).unwrap().mail();
         assert_eq!(mail.unread(), delivered);
-        assert!(matches!(mail.losses()[..], [(_, loss)] if matches!(loss.reason, LossReason::Away(_))));
+        assert!(matches!(mail.gaps()[..], [(_, gap)] if gap.cause == GapCause::MessagesExpired));
         history.holiday(&[1], None).unwrap();
     }
+}
+
+#[test]
+fn restarts_make_no_gap_and_a_rollback_makes_one() {
+    let mut history = History::new(0, None);
+    let causes = |history: &History, node| -> Vec<_> {
+        history.world.well(node).unwrap().mail().gaps().iter().map(|(_, gap)| gap.cause).collect()
+    };
+    history.holiday(&[1, 2], None).unwrap();
+    for node in history.world.present() {
+        history.world.stop(node);
+        history.pass(1).unwrap();
+        history.mend(node);
+        history.pass(0).unwrap();
+        assert_eq!(causes(&history, node), []);
+    }
+
+    history.restore(GUESTS[0], true);
+    for _ in 0..2 {
+        history.holiday(&[], None).unwrap();
+        assert_eq!(causes(&history, GUESTS[0]), [GapCause::Restored]);
+    }
+}
+
+#[test]
+fn many_gaps_are_merged_and_none_is_forgotten() {
+    let mut world = World::new(0, None);
+    let first = world.second;
+    let mail = &mut world.nodes[GUESTS[0]].running.as_mut().unwrap().mail;
+    for second in (0..100).map(|hour| first + hour * 3_600) {
+        mail.note_reached(UnixSeconds(second));
+        mail.note_gap_of_host(GapStart::LastContact, second + 1);
+    }
+    let gaps = mail.gaps();
+    assert!(gaps.len() < 20 && gaps.iter().any(|(_, gap)| gap.from <= Some(first)));
 }

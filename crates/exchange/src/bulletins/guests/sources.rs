@@ -91,6 +91,9 @@ impl BulletinExchange {
     /// Returns the terms for writing to a guest: its prekey, the price, and the price without congestion.
     #[must_use]
     pub fn guest_terms(&self, guest: &[u8; 32], now: Now) -> Option<(&SignedPrekey, Effort, Effort)> {
+        if self.mail.contact.has_left {
+            return None;
+        }
         let card =
             self.guests.card_of(guest).filter(|card| card.from_anybody > 0 && self.guests.is_guest(guest))?;
         let (prekey, _) = self.me.and(self.mail.usable_prekey(guest, unix_seconds(now)))?;
@@ -101,6 +104,12 @@ impl BulletinExchange {
             _ => least,
         };
         Some((prekey, price(least, self.guests.rules.work.rule, &[load], 0).max(of_inbox), least))
+    }
+
+    /// Returns the number of letters and sources' messages that wait here for other nodes.
+    #[must_use]
+    pub fn held_for_others(&self) -> usize {
+        self.mail.spooled() + self.guests.notices.of_kind(Kind::Message).count()
     }
 
     /// Returns the holders of a message that this member has just accepted for a guest. Returns `None` if `to` is no guest.

@@ -238,7 +238,8 @@ impl BulletinExchange {
         now: Now,
     ) -> Result<Reply, NotHosted> {
         let key = *guest.as_bytes();
-        if self.me.is_none() || self.has_seat(&key) {
+        // A guest would take the silence of a former member for an empty inbox.
+        if self.me.is_none() || self.mail.contact.has_left || self.has_seat(&key) {
             return Err(NotHosted::Seat);
         }
         let guests = &mut self.guests;

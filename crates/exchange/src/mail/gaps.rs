@@ -1,0 +1,133 @@
+//! Periods for which this node can't account.
+//!
+//! A node accounts for all mail up to its last contact with the council. Whenever later mail may have vanished, here or
+//! at the nodes that held it, the time from that contact on is a gap. The inbox and the gates each show it.
+
+use jurat_bulletin::UnixSeconds;
+use jurat_crypto::Digest;
+use serde::{Deserialize, Serialize};
+
+use super::{EARLY, MailExchange, SENT_LIFE};
+
+/// Maximum number of gaps with one cause. A further one absorbs the oldest.
+const MAX_GAPS_ALIKE: usize = 16;
+
+/// The cause of a gap.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum GapCause {
+    /// This node's stored mail is missing or out of date.
+    Restored,
+    /// This node has replaced a log's only member, whose mail stays behind.
+    Replaced,
+    /// This guest's only host was restored or replaced.
+    HostRestored,
+    /// This node was away for longer than messages are kept.
+    MessagesExpired,
+    /// This node was away for longer than posts are kept.
+    PostsExpired,
+}
+
+/// The beginning of the gap that a host's loss makes for its guests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum GapStart {
+    /// Each guest's last contact, because the host began with an empty store.
+    LastContact = 0,
+    /// Any time, because the host may have served its guests from an old store before that was noticed.
+    Unknown = 1,
+}
+
+impl GapStart {
+    pub(crate) const ALL: [Self; 2] = [Self::LastContact, Self::Unknown];
+}
+
+/// A period whose mail may be missing. Times are seconds since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gap {
+    /// The first second; `None` if mail of any age may be missing.
+    pub from: Option<u32>,
+    /// The last second.
+    pub until: u32,
+    /// The cause.
+    pub cause: GapCause,
+    /// The second in which the reader saw the gap in the inbox.
+    pub seen_in_inbox: Option<u32>,
+    /// The second in which the reader saw the gap in the gates.
+    pub seen_in_gates: Option<u32>,
+    /// The gap of the guests, if no other member had the mail that this node held for them.
+    of_guests: Option<GapStart>,
+}
+
+impl MailExchange {
+    /// Returns the gaps, in the order of their ends.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn gaps(&self) -> Vec<(Digest, Gap)> {
+        let mut gaps: Vec<_> = self.records.gaps.iter().map(|(id, gap)| (*id, *gap)).collect();
+        gaps.sort_by_key(|(_, gap)| gap.until);
+        gaps
+    }
+
+    /// Records a gap that begins with a contact with the council.
+    pub(super) fn note_gap(&mut self, contact: Option<u32>, until: u32, cause: GapCause) {
+        // Clocks differ, and mail may have reached a member while its last reply was under way.
+        let mut from = contact.map(|contact| contact.min(until).saturating_sub(EARLY));
+        let mut until = until;
+        let alike: Vec<_> = self.gaps().into_iter().filter(|(_, gap)| gap.cause == cause).collect();
+        if alike.len() >= MAX_GAPS_ALIKE
+            && let Some((id, oldest)) = alike.first()
+        {
+            if oldest.seen_in_inbox.is_none() {
+                from = from.min(oldest.from);
+                until = until.max(oldest.until);
+            }
+            self.records.gaps.remove(id);
+            *self.counts.refused.entry("too_many_losses").or_default() += 1;
+        }
+
+        let affects_guests =
+            cause == GapCause::Replaced || cause == GapCause::Restored && self.contact.holders.is_empty();
+        let start =
+            if self.reached_before_start().is_some() { GapStart::Unknown } else { GapStart::LastContact };
+        let of_guests = affects_guests.then_some(start);
+        let id = Digest::of_parts(&[&[cause as u8], &from.unwrap_or(0).to_be_bytes(), &until.to_be_bytes()]);
+        let gap = Gap { from, until, cause, seen_in_inbox: None, seen_in_gates: None, of_guests };
+        self.records.gaps.insert(id, gap);
+    }
+
+    /// Records that this run began without the mail since a contact. One restore leaves several signs, and makes one gap.
+    pub(crate) fn note_own_gap(&mut self, contact: Option<u32>, cause: GapCause, now: UnixSeconds) {
+        if !std::mem::replace(&mut self.contact.has_own_gap, true) {
+            self.note_gap(contact, now.0, cause);
+        }
+    }
+
+    /// Records that this guest's only host has lost what it held up to a second.
+    pub(crate) fn note_gap_of_host(&mut self, start: GapStart, until: u32) {
+        // A guest without an earlier contact came later, and has missed nothing.
+        let mut contacts = self.last_reached().into_iter().chain(self.reached_before_start());
+        let last = contacts.find(|contact| *contact <= until.saturating_add(EARLY));
+        if let Some(contact) = last.or(self.introduced().filter(|introduced| *introduced < until)) {
+            self.note_gap((start == GapStart::LastContact).then_some(contact), until, GapCause::HostRestored);
+        }
+    }
+
+    /// Returns the end of the latest gap that this member's guests share.
+    pub(crate) fn gap_of_guests(&self, start: GapStart) -> Option<u32> {
+        self.records.gaps.values().filter(|gap| gap.of_guests == Some(start)).map(|gap| gap.until).max()
+    }
+
+    /// Changes a gap, if there is one with this id.
+    pub(crate) fn update_gap(&mut self, id: &Digest, change: impl FnOnce(&mut Gap)) {
+        if let Some(mut gap) = self.records.gaps.get(id).copied() {
+            change(&mut gap);
+            self.records.gaps.insert(*id, gap);
+        }
+    }
+
+    /// Forgets the gaps that the reader saw long ago.
+    pub(super) fn expire_gaps(&mut self, now: UnixSeconds) {
+        self.records
+            .gaps
+            .expire(|gap| gap.seen_in_inbox.is_some_and(|seen| seen.saturating_add(SENT_LIFE) < now.0));
+    }
+}

@@ -1,0 +1,113 @@
+//! The signs that a node's mail has a gap, and the words in which its owner is told.
+
+use std::{
+    fs::{self, File},
+    io,
+    path::PathBuf,
+};
+
+use jurat_client::time::rfc3339_seconds;
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_exchange::internal::{Gap, GapCause};
+use jurat_member::{BulletinExchange, CouncilHistory};
+use jurat_pbft::{Epoch, Now};
+use jurat_store::DataDir;
+
+use super::health::LossJson;
+use crate::{
+    Config, RunError,
+    directory::layout::{GUEST_MAIL_GAP, MAIL_GAP},
+};
+
+/// A file that keeps the news of a restore until the node has stored the gap.
+pub(crate) struct GapMark(PathBuf);
+
+impl GapMark {
+    pub(crate) fn of(dir: &DataDir) -> Self {
+        Self(dir.path().join(MAIL_GAP))
+    }
+
+    /// Takes over the mark of a restored guest, which had no data directory to put it in.
+    pub(crate) fn adopt(&self, config: &Config) -> Result<(), RunError> {
+        let outside = Self(GUEST_MAIL_GAP.path(config));
+        if outside.is_set() {
+            self.set()?;
+            // In a read-only directory, a repeated gap is better than a guest that doesn't start.
+            if let Err(error) = outside.clear() {
+                tracing::warn!(%error, "each start reports a gap in the mail until you remove this file");
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_set(&self) -> bool {
+        self.0.exists()
+    }
+
+    pub(super) fn set(&self) -> Result<(), RunError> {
+        if self.is_set() { Ok(()) } else { self.sync(File::create_new(&self.0).map(drop)) }
+    }
+
+    pub(super) fn clear(&self) -> Result<(), RunError> {
+        if self.is_set() { self.sync(fs::remove_file(&self.0)) } else { Ok(()) }
+    }
+
+    fn sync(&self, changed: io::Result<()>) -> Result<(), RunError> {
+        changed
+            .and_then(|()| File::open(self.0.with_file_name("."))?.sync_all())
+            .map_err(|error| RunError::Owner { path: self.0.clone(), error })
+    }
+}
+
+/// Records the gap that the council's history shows for a member. `known` is the epoch that this run last looked at.
+pub(super) fn detect_in_history(
+    history: &CouncilHistory,
+    known: Epoch,
+    own: &VerifyingKey,
+    exchange: &mut BulletinExchange,
+    now: Now,
+) {
+    let Some(seat) = history.seat_with_link(own) else { return };
+    // A member that finds itself rolled back rejoins without any command, and so without a mark.
+    let news = history.steps().iter().filter(|step| step.change.epoch() >= known);
+    if news.filter_map(|step| step.change.rejoin()).any(|rejoin| rejoin.id == seat.id) {
+        exchange.note_restored(now);
+    }
+    if seat.joined.0 > 0 && seat.left.is_none() && history.members_of(seat.joined).count() == 1 {
+        exchange.note_sole_successor(now);
+    }
+}
+
+/// Describes a gap for the node's owner.
+pub(super) fn to_json(id: &Digest, gap: &Gap) -> LossJson {
+    const BOTH: &str = "messages and posts";
+    let (items, cause) = match gap.cause {
+        GapCause::Restored => (
+            BOTH,
+            "this node was restored, or lost its stored mail. If it was in a gate, it also misses later posts until it is \
+             removed and invited again",
+        ),
+        GapCause::Replaced => (
+            BOTH,
+            "they went to the node that this one has replaced. Read them there, and have this node invited to its gates",
+        ),
+        GapCause::HostRestored => (BOTH, "the only member that held them was restored or replaced"),
+        GapCause::MessagesExpired => ("messages", "this node was away for longer than they are kept"),
+        GapCause::PostsExpired => {
+            ("posts and invitations", "this node was away for longer than they are kept")
+        }
+    };
+    let time = rfc3339_seconds(gap.from.unwrap_or(0).into());
+    let until = rfc3339_seconds(gap.until.into());
+    let period =
+        if gap.from.is_some() { format!("from {time} to {until}") } else { format!("up to {until}") };
+    LossJson {
+        id: id.to_string(),
+        time,
+        from: None,
+        reason: format!("{items} {period} may be missing: {cause}"),
+        seen: gap.seen_in_inbox.is_some(),
+        until: Some(until),
+        seen_in_gates: gap.seen_in_gates.is_some(),
+    }
+}

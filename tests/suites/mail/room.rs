@@ -1,0 +1,312 @@
+//! The mail of a log's node and two guests, for tests that put that node through trouble.
+//!
+//! The invariant: each accepted tip, letter and post is read, or falls into a period that its reader is told about.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    process::Command,
+    thread::sleep,
+    time::Duration,
+};
+
+use jurat::time::parse_rfc3339;
+use jurat_tests::{Calendar, Finished, Node, Ports, command, finish, path, unix_seconds, until};
+use tempfile::TempDir;
+
+/// Pause between two attempts, which keeps the commands from starving the nodes.
+const PAUSE: Duration = Duration::from_millis(300);
+const GUESTS: [Person; 2] = [Person::Ana, Person::Ben];
+const PEOPLE: [Person; 3] = [Person::Host, Person::Ana, Person::Ben];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Person {
+    Host,
+    Ana,
+    Ben,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum View {
+    Inbox,
+    Gates,
+}
+
+/// An accepted tip, letter or post, for one reader.
+#[derive(Debug)]
+struct Item {
+    text: String,
+    reader: Person,
+    view: View,
+    /// The second in which its command began.
+    time: u64,
+}
+
+impl Item {
+    /// Returns true if a line of the reader's output names a period with this item.
+    fn is_in_gap(&self, line: &str) -> bool {
+        let Some((gap, _)) = line.split_once(" may be missing") else { return false };
+        let times: Vec<_> = gap.split(' ').filter_map(parse_rfc3339).map(|millis| millis / 1_000).collect();
+        let period = match times[..] {
+            [until] => 0..=until,
+            [from, until] => from..=until,
+            _ => panic!("a gap without a period: {line}"),
+        };
+        period.contains(&self.time)
+            && gap.contains(if self.view == View::Inbox { "messages" } else { "posts" })
+    }
+}
+
+pub(crate) struct Mailroom {
+    // The nodes end before their directories are removed.
+    online: BTreeMap<Person, Node>,
+    host: PathBuf,
+    url: String,
+    addresses: BTreeMap<Person, String>,
+    gates: usize,
+    /// The members of the latest gate whose nodes still have it.
+    in_gate: Vec<Person>,
+    items: Vec<Item>,
+    /// All that each reader was ever shown.
+    shown: BTreeMap<(Person, View), String>,
+    /// True once anything has happened that explains a gap.
+    may_have_gaps: bool,
+    calendar: Option<Calendar>,
+    ports: Ports,
+    dir: TempDir,
+}
+
+impl Mailroom {
+    /// Gives a running solo node two guests, and a gate with both.
+    pub(crate) fn open(host: &Path, url: &str) -> Self {
+        let mut room = Self {
+            online: BTreeMap::new(),
+            host: host.into(),
+            url: url.into(),
+            addresses: BTreeMap::new(),
+            gates: 0,
+            in_gate: Vec::new(),
+            items: Vec::new(),
+            shown: BTreeMap::new(),
+            may_have_gaps: false,
+            calendar: None,
+            ports: Ports::reserve(),
+            dir: tempfile::tempdir().unwrap(),
+        };
+        room.learn_address();
+        room.insist("keygen --name guests");
+        room.insist("federation register fed:mail-guests --name Guests --admin guests.key --key guests.key --key Host");
+        room.insist("proposal create --admit fed:mail-guests --description guests --key Host");
+        for (guest, name, port) in [(Person::Ana, "ana", 0), (Person::Ben, "ben", 2)] {
+            let port = room.ports.base() + port;
+            let made = room.insist(&format!(
+                "init {guest:?} --name {name} --guest --council URL --follow URL --base-port {port} --json"
+            ));
+            let address = made.json()["address"].as_str().unwrap().to_owned();
+            room.insist(&format!(
+                "federation add-attestors {address} --as fed:mail-guests --key guests.key --key {guest:?} --node URL"
+            ));
+            room.addresses.insert(guest, address);
+        }
+        room.check();
+        room.open_gate();
+        room
+    }
+
+    /// Does what a random number selects. The nodes may refuse, and then promise nothing.
+    pub(crate) fn act(&mut self, dice: usize) {
+        let person = PEOPLE[dice / 5 % 3];
+        let other = PEOPLE[(dice / 5 + 1 + dice / 15 % 2) % 3];
+        match dice % 5 {
+            0 => _ = self.tip(person),
+            1 => _ = self.letter(other, person),
+            2 => _ = self.post(person),
+            3 => self.switch_off(person),
+            _ => {
+                self.switch_on(person);
+                self.read(person);
+            }
+        }
+    }
+
+    /// Follows the host after a restore, a rollback or a key change. It must be running.
+    pub(crate) fn follow(&mut self, host: &Path, url: &str) {
+        self.may_have_gaps = true;
+        // Its gap tells the host that it misses all posts until it is invited again.
+        self.in_gate.retain(|person| *person != Person::Host);
+        self.host = host.into();
+        if self.url != url {
+            self.url = url.into();
+            for guest in GUESTS {
+                self.insist(&format!("peer add {guest:?} URL"));
+            }
+        }
+        self.learn_address();
+    }
+
+    /// Lets everybody come online and read until the invariant holds. Returns the number of items that stay unread.
+    #[track_caller]
+    pub(crate) fn check(&mut self) -> usize {
+        for guest in GUESTS {
+            self.switch_on(guest);
+        }
+        until("each item to be read, or to fall into a gap", || {
+            sleep(PAUSE);
+            let behind: Vec<_> = PEOPLE.into_iter().filter(|person| !self.read(*person)).collect();
+            let missing = self.unaccounted();
+            if behind.is_empty() && missing.is_empty() {
+                return Ok(());
+            }
+            Err(format!("{behind:?} are behind; {missing:?} are not in {:#?}", self.shown))
+        });
+        let has_gaps = self.shown.values().any(|shown| shown.contains("may be missing"));
+        assert!(self.may_have_gaps || !has_gaps, "a gap without a cause: {:#?}", self.shown);
+        self.unread().count()
+    }
+
+    fn unread(&self) -> impl Iterator<Item = (&Item, &str)> {
+        let shown = |item: &Item| self.shown.get(&(item.reader, item.view)).map_or("", String::as_str);
+        self.items
+            .iter()
+            .map(move |item| (item, shown(item)))
+            .filter(|(item, shown)| !shown.contains(&item.text))
+    }
+
+    /// Describes the items that break the invariant so far.
+    pub(super) fn unaccounted(&self) -> Vec<String> {
+        let untold = self.unread().filter(|(item, shown)| !shown.lines().any(|line| item.is_in_gap(line)));
+        untold.map(|(item, _)| format!("{item:?}")).collect()
+    }
+
+    /// Reads a person's inbox and gates. Returns true if the node is up to date.
+    pub(super) fn read(&mut self, person: Person) -> bool {
+        let mut is_current = true;
+        for (view, command) in [(View::Inbox, "dm inbox"), (View::Gates, "gate read")] {
+            let read = self.run(&format!("{command} {person:?}"));
+            is_current &= read.code == Some(0) && !read.stderr.contains("mail may be waiting");
+            self.shown.entry((person, view)).or_default().push_str(&read.stdout);
+        }
+        is_current
+    }
+
+    /// Creates a new gate for all three, who must be online.
+    pub(super) fn open_gate(&mut self) {
+        self.gates += 1;
+        let gate = format!("gate-{}", self.gates);
+        self.insist(&format!("gate create Host {gate}"));
+        self.insist(&format!("gate invite Host {gate} ana@fed:mail-guests ben@fed:mail-guests"));
+        for guest in GUESTS {
+            self.insist(&format!("gate members {guest:?} {gate}"));
+        }
+        self.in_gate = PEOPLE.into();
+    }
+
+    pub(super) fn tip(&mut self, to: Person) -> Result<(), String> {
+        self.send(&format!("dm write --node URL --to {}", self.address(to)), &[to], View::Inbox)
+    }
+
+    pub(super) fn letter(&mut self, from: Person, to: Person) -> Result<(), String> {
+        self.send(&format!("dm send {from:?} --to {}", self.address(to)), &[to], View::Inbox)
+    }
+
+    pub(super) fn post(&mut self, from: Person) -> Result<(), String> {
+        if !self.in_gate.contains(&from) {
+            return Err(format!("{from:?} has lost the gate"));
+        }
+        let readers: Vec<_> = self.in_gate.iter().copied().filter(|reader| *reader != from).collect();
+        self.send(&format!("gate post {from:?} gate-{}", self.gates), &readers, View::Gates)
+    }
+
+    fn send(&mut self, line: &str, readers: &[Person], view: View) -> Result<(), String> {
+        let text = format!("item-{}.", self.items.len());
+        let ahead = self.calendar.map_or(0, |calendar| calendar.ahead);
+        let time = u64::from(unix_seconds()).saturating_add_signed(ahead);
+        self.attempt(&format!("{line} --text {text}"))?;
+        self.items.extend(readers.iter().map(|&reader| Item { text: text.clone(), reader, view, time }));
+        Ok(())
+    }
+
+    pub(super) fn switch_on(&mut self, guest: Person) {
+        if guest != Person::Host && !self.online.contains_key(&guest) {
+            self.online.insert(guest, self.start(&self.path(&format!("{guest:?}"))));
+            self.insist(&format!("gate list {guest:?}"));
+        }
+    }
+
+    pub(super) fn switch_off(&mut self, guest: Person) {
+        self.online.remove(&guest);
+    }
+
+    /// Switches the guests off, and sets the day of all later processes.
+    pub(super) fn set_day(&mut self, day: i64) {
+        self.online.clear();
+        self.may_have_gaps |= day >= 7;
+        self.calendar = Some(Calendar { ahead: day * 86_400 });
+    }
+
+    pub(super) fn start(&self, dir: &Path) -> Node {
+        Node::start(&[], dir, &dir.with_extension("log"), |command| {
+            self.set_clock(command.args(["--mirror-interval", "1"]));
+        })
+    }
+
+    pub(super) fn address(&self, person: Person) -> &str {
+        &self.addresses[&person]
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    fn learn_address(&mut self) {
+        let terms = self.insist("dm address --node URL --json").json();
+        self.addresses.insert(Person::Host, terms["address"].as_str().unwrap().into());
+    }
+
+    fn set_clock(&self, command: &mut Command) {
+        if let Some(calendar) = self.calendar {
+            calendar.give(command);
+        }
+    }
+
+    /// Runs a command, in which `Host` and `URL` stand for the host's directory and URL.
+    pub(super) fn run(&self, line: &str) -> Finished {
+        let words = line.split(' ').map(|word| match word {
+            "Host" => path(&self.host),
+            "URL" => &self.url,
+            word => word,
+        });
+        let mut command = command();
+        self.set_clock(command.current_dir(self.dir.path()).args(words));
+        finish(command)
+    }
+
+    fn attempt(&self, line: &str) -> Result<Finished, String> {
+        let ran = self.run(line);
+        if ran.code == Some(0) {
+            return Ok(ran);
+        }
+        sleep(PAUSE);
+        Err(format!("{ran:?}"))
+    }
+
+    /// Repeats a command until it succeeds.
+    #[track_caller]
+    pub(super) fn insist(&self, line: &str) -> Finished {
+        until(line, || self.attempt(line))
+    }
+
+    /// Repeats a command until it prints a text, and returns all that it printed then.
+    #[track_caller]
+    pub(super) fn until_prints(&self, line: &str, text: &str) -> String {
+        until(line, || {
+            let ran = self.run(line);
+            let printed = ran.stdout + &ran.stderr;
+            if printed.contains(text) {
+                return Ok(printed);
+            }
+            sleep(PAUSE);
+            Err(printed)
+        })
+    }
+}

@@ -1,0 +1,86 @@
+//! The check that a solo log has a backup on another disk.
+
+use std::fs;
+
+use jurat_tests::{Guide, Node, Ports, path, skip, until_true};
+
+/// Returns `doctor`'s finding about backups: true if it needs a person, and its text.
+fn finding(guide: &Guide, dir: &str) -> Option<(bool, String)> {
+    let findings = guide.shell(&format!("jurat doctor {dir} --json")).json_lines();
+    let finding = findings.iter().find(|finding| finding["check"] == "backup")?;
+    Some((finding["needs_person"] == true, finding["found"].to_string()))
+}
+
+fn start(guide: &Guide, dir: &str) -> Node {
+    let node = Node::start(&[], &guide.path(dir), &guide.path("node.log"), |_| ());
+    until_true("the node", || guide.shell(&format!("jurat status {dir}")).code == Some(0));
+    node
+}
+
+#[test]
+fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
+    const OLD: &str = "var/lib/jurat/paper";
+    const NEW: &str = "var/lib/jurat/paper-2";
+    let Ok(disk) = tempfile::tempdir_in("/dev/shm") else {
+        skip("there is no second file system at /dev/shm");
+        return;
+    };
+    let ports = Ports::reserve();
+    let mut guide = Guide::new("");
+    guide.set("PORT", &ports.base().to_string());
+    guide.set("URL", &format!("http://127.0.0.1:{}", ports.base()));
+    let run = |script: &str| guide.shell(script).success().stdout.clone();
+    let lacks = |dir, what| {
+        finding(&guide, dir).is_some_and(|(is_problem, found)| is_problem && found.contains(what))
+    };
+    run(&format!(
+        "mkdir -p var/lib/jurat mnt; ln -s {} mnt/jurat
+         jurat init {OLD} --name paper --public https://localhost --base-port $PORT --key desk.key --spare spare.key \
+             --copy mnt/jurat/paper",
+        path(disk.path())
+    ));
+    assert!(lacks(OLD, "key"));
+
+    let _old = start(&guide, OLD);
+    assert!(
+        run(&format!("jurat backup {OLD} near; jurat status {OLD}")).contains("no backup on another disk")
+    );
+    run(&format!("jurat backup {OLD} mnt/jurat/paper-backups/first"));
+    assert_eq!(finding(&guide, OLD), None);
+
+    run(&format!(
+        "echo libel > libel; jurat attest libel --key desk.key --node $URL
+         jurat log withhold {OLD} $(sed -n 's/^index //p' libel.jurat) --reason order; jurat backup {OLD} near-2"
+    ));
+    assert!(lacks(OLD, "on another disk has the withheld entry"));
+    run(&format!("jurat backup {OLD} mnt/jurat/paper-backups/second"));
+    assert_eq!(finding(&guide, OLD), None);
+
+    run(&format!(
+        "jurat council replace {NEW} --member paper --name paper --council $URL --from {OLD} --key spare.key \
+             --http 127.0.0.1:$((PORT + 2)) --peer 127.0.0.1:$((PORT + 3))"
+    ));
+    let _new = Node::start(&[], &guide.path(NEW), &guide.path("new.log"), |_| ());
+    run(&format!(
+        "jurat council sign {NEW}/paper.change {OLD}; jurat council submit {NEW}/paper.change --node $URL"
+    ));
+    until_true("the request for a backup", || lacks(NEW, "no backup"));
+    until_true("the old node to be done", || {
+        guide.shell(&format!("jurat doctor {OLD}")).stdout.contains("can be stopped")
+    });
+    // The timer uses this folder if it exists.
+    run(&format!("jurat backup {NEW} mnt/jurat/paper-2-backups/daily"));
+    assert_eq!(finding(&guide, NEW), None);
+}
+
+#[test]
+fn any_other_log_gets_a_note_and_a_bare_size_counts_as_a_backup() {
+    let guide = Guide::new("");
+    guide.shell("jurat init lab --name lab").success();
+    let _node = start(&guide, "lab");
+    assert!(matches!(finding(&guide, "lab"), Some((false, _))));
+    assert!(!guide.shell("jurat status lab --json").success().stdout.contains("backup"));
+
+    fs::write(guide.path("lab/last-backup"), "3\n").unwrap();
+    assert_eq!(finding(&guide, "lab"), None);
+}
