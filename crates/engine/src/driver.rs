@@ -1,6 +1,8 @@
 //! The task that owns the core. It passes events and the time to the core and applies the resulting effects.
 
+mod renewal;
 mod stages;
+mod watermark;
 
 use std::{
     mem::{discriminant, take},
@@ -19,6 +21,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{info, warn};
 
 use self::stages::Stages;
+pub(crate) use self::watermark::Watermark;
 use crate::{
     Handle,
     checker::{Checked, Checker, Demand},
@@ -90,6 +93,7 @@ pub(crate) struct Driver {
     pub(crate) shared: Arc<Handle>,
     pub(crate) started: Instant,
     pub(crate) state: LoopState,
+    pub(crate) watermark: Option<Watermark>,
 
     pub(crate) events: mpsc::Receiver<QueuedEvent>,
     pub(crate) requests: mpsc::Receiver<Request>,
@@ -146,6 +150,8 @@ pub(crate) enum DiskReport {
     Event(Event),
     /// A flush of the log was completed.
     Stored(LogHead),
+    /// A solo log's copy has grown.
+    Replicated,
     /// The disk failed.
     Failed(String),
 }
@@ -233,12 +239,17 @@ impl Driver {
         if self.core.next_deadline() <= now.elapsed {
             self.core.step(now, Event::Tick);
         }
+        if let Some(watermark) = &mut self.watermark {
+            self.state.acks.extend(watermark.renew(&mut self.core, now.wall.0 / 1_000));
+        }
         Ok(())
     }
 
     fn feed_report(&mut self, now: Now, report: DiskReport) -> Result<(), Stopped> {
         match report {
             DiskReport::Event(event) => self.core.step(now, event),
+            // The watermark releases its effects at the end of this turn.
+            DiskReport::Replicated => {}
             DiskReport::Failed(message) => return Err(Stopped::Disk(message)),
             DiskReport::Stored(head) => {
                 self.state.is_flushing = false;
@@ -277,7 +288,10 @@ impl Driver {
         for request in requests {
             match request {
                 Request::Submit(entries, ack) => {
-                    admitted.extend(entries);
+                    // These are the node's private commitments, which it submits again.
+                    if self.shared.copy_outage().is_none() {
+                        admitted.extend(entries);
+                    }
                     self.state.acks.extend(ack);
                 }
                 Request::Enter(entries, reservation) => {
@@ -287,8 +301,9 @@ impl Driver {
                 Request::Confirm(entries, client) => confirmations.push((entries, client)),
                 Request::CallOff(time) => self.core.call_off(time),
                 Request::Date(DateRequest { size, root, now, date, durable }) => {
+                    let may_date = self.watermark.as_ref().is_none_or(Watermark::may_date);
                     // The client may have gone.
-                    let _ = date.send(self.core.date_again(size, root, now));
+                    let _ = date.send(if may_date { self.core.date_again(size, root, now) } else { None });
                     self.state.acks.push(durable);
                 }
             }
@@ -380,7 +395,7 @@ impl Driver {
                 }
                 Some(DiskReport::Failed(message)) => return Err(Stopped::Disk(message)),
                 // Events can't be handled any more.
-                Some(DiskReport::Event(_)) => {}
+                Some(DiskReport::Event(_) | DiskReport::Replicated) => {}
                 None => return Ok(()),
             }
         }
@@ -417,6 +432,12 @@ impl Driver {
         self.shared.lobby.set_room(self.core.room());
         let mut effects = self.core.take_effects();
         self.state.stages.observe(&effects, &self.shared.histograms);
+        if let Some(watermark) = &mut self.watermark {
+            let has_peers = self.shared.peers.all().iter().next().is_some();
+            watermark
+                .filter(&self.core, &mut effects, has_peers)
+                .map_err(|error| Stopped::Disk(error.to_string()))?;
+        }
 
         // The peers come first, since some frames may go to a new one.
         self.update_council(&mut effects);

@@ -19,12 +19,13 @@ use crate::{
     checker::Checker,
     clock_jumps::{JumpWatch, uptime},
     disk_threads::{start_journal, start_store},
-    driver::{Driver, LoopState, QueuedEvent},
+    driver::{Driver, LoopState, QueuedEvent, Watermark},
     driver_thread::DriverThread,
     entrance::Entrance,
     evidence::EvidenceKeeper,
     link::{Addresses, Links},
     lobby::Lobby,
+    replication::{Replication, ReplicationMode},
     turns::Turns,
 };
 
@@ -65,10 +66,22 @@ pub struct Engine {
 impl Engine {
     /// Starts the threads of a recovered member. Must be called within a Tokio runtime.
     pub fn start(
+        core: Core<StoredLedger>,
+        journal: Journal,
+        dir: &DataDir,
+        setup: Setup,
+    ) -> io::Result<Self> {
+        Self::start_with(core, journal, dir, setup, None)
+    }
+
+    /// Like [`start`](Self::start), for a node whose publisher replicates the log while it is solo.
+    #[doc(hidden)]
+    pub fn start_with(
         mut core: Core<StoredLedger>,
         journal: Journal,
         dir: &DataDir,
         setup: Setup,
+        replication: Option<ReplicationMode>,
     ) -> io::Result<Self> {
         let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
         test_arithmetic();
@@ -83,7 +96,10 @@ impl Engine {
         let (requests, request_queue) = mpsc::channel(EVENT_QUEUE);
         let (back, back_queue) = mpsc::unbounded_channel();
         let (detail_sender, detail) = watch::channel(Arc::new(Detail::of(&core, &name, &peers.all(), 0)));
-        let (history_sender, history) = watch::channel(core.history().clone());
+        let watermark = replication
+            .and_then(|mode| Watermark::install(&mut core, &seed, Replication::new(mode, back.clone())));
+        let shown = watermark.as_ref().and_then(Watermark::replicated_history);
+        let (history_sender, history) = watch::channel(shown.unwrap_or_else(|| core.history().clone()));
         let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
         let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
         let registry = Arc::new(RegistryView::new(&core));
@@ -111,6 +127,7 @@ impl Engine {
             link_counters: Arc::default(),
             entrance: Entrance::new(&core, dir),
             outgrown: Arc::default(),
+            replication: watermark.as_ref().map(Watermark::replication),
             requests,
             back,
             lobby: Lobby::new(),
@@ -131,6 +148,7 @@ impl Engine {
             shared: handle.clone(),
             started: Instant::now(),
             state: LoopState::default(),
+            watermark,
             events: event_queue,
             requests: request_queue,
             disk: back_queue,

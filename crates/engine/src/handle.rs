@@ -23,6 +23,7 @@ use crate::{
     entrance::Entrance,
     histograms::Histograms,
     lobby::Lobby,
+    replication::Replication,
     turns::Turns,
     waiters::Waiters,
 };
@@ -62,6 +63,9 @@ pub struct Handle {
     /// The history by which this node learned that it is an old copy of a solo log that has grown. It then stops.
     #[doc(hidden)]
     pub outgrown: Arc<OnceLock<CouncilHistory>>,
+    /// The replication of a solo log that has a published copy.
+    #[doc(hidden)]
+    pub replication: Option<Arc<Replication>>,
     pub(crate) jumps: Mutex<JumpWatch>,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
@@ -102,6 +106,12 @@ impl Handle {
     #[doc(hidden)]
     pub fn clock_jump(&self) -> Option<ClockJump> {
         self.read_clock().1
+    }
+
+    /// Returns the reason why a solo node takes no entries, if its synchronous copy is down.
+    #[doc(hidden)]
+    pub fn copy_outage(&self) -> Option<String> {
+        self.replication.as_ref()?.outage()
     }
 
     /// Waits while a member that has just started is rejoining, which takes a moment if its log is short.

@@ -17,6 +17,8 @@ use jurat_trust::{
     internal::{Notice, Revision},
 };
 
+use crate::replication::Replication;
+
 /// The log of this node's data directory.
 #[derive(Debug)]
 pub struct StoredLedger {
@@ -27,6 +29,8 @@ pub struct StoredLedger {
     operations: Option<u64>,
     /// Revision of the registry up to which its parts are stored.
     revision: Revision,
+    /// The place where checkpoints wait for a synchronous copy.
+    replication: Option<Arc<Replication>>,
 }
 
 /// Maximum size of the entries, and of the data derived from them, that wait to be stored, in bytes. A disk
@@ -44,7 +48,19 @@ impl StoredLedger {
         store.accept_any_batch();
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
-        Ok(Self { store, reader, certified, operations: None, revision: Revision::default() })
+        Ok(Self {
+            store,
+            reader,
+            certified,
+            operations: None,
+            revision: Revision::default(),
+            replication: None,
+        })
+    }
+
+    /// Leaves it to the driver to store the checkpoints that this node signs alone.
+    pub(crate) fn replicate(&mut self, replication: Arc<Replication>) {
+        self.replication = Some(replication);
     }
 
     /// Returns a reader of the log.
@@ -247,15 +263,21 @@ impl Ledger for StoredLedger {
             return self.reader.backfill_checkpoint(size, note).map_err(ledger_error);
         }
         self.certified = size;
+        if self.replication.as_ref().is_some_and(|replication| replication.hold(size, note)) {
+            return Ok(());
+        }
         self.reader.put_checkpoint(size, note).map_err(ledger_error)
     }
 
     fn refresh(&mut self, size: TreeSize, note: &str) {
-        self.reader.refresh_checkpoint(size, note);
+        match &self.replication {
+            Some(replication) => replication.state().refreshed = Some((size, note.into())),
+            None => self.reader.refresh_checkpoint(size, note),
+        }
     }
 
     fn certified(&self) -> TreeSize {
-        self.certified
+        self.certified.min(self.reader.public_size())
     }
 
     fn certified_from(&self, size: TreeSize) -> Result<Option<String>, LedgerError> {

@@ -31,6 +31,7 @@ mod recovery;
 mod refusal_pace;
 mod registry_view;
 mod rejoins;
+mod replication;
 mod screening;
 mod status;
 mod submission;
@@ -72,5 +73,6 @@ pub mod internal {
         entrance::Entrance,
         histograms::{register_histograms, seconds_histogram},
         recovery::recover_with,
+        replication::{Replication, ReplicationMode, Unreplicated},
     };
 }

@@ -127,7 +127,7 @@ impl Detail {
             role: role.into(),
             log_size: view.head.0.value(),
             root: view.head.1.to_string(),
-            certified_size: view.certified.value(),
+            certified_size: view.certified.min(core.ledger().certified()).value(),
             epoch: council.epoch().0,
             view: replica.view().0,
             changing_view: replica.is_changing_view(),

@@ -25,6 +25,9 @@ const LOOK_AGAIN: Duration = Duration::from_millis(250);
 /// Number of logged entries after which a submission lets other tasks run. Their receipts may need reads from the disk.
 const LOGGED_PER_TURN: usize = 16;
 
+/// Time limit for a synchronous copy, if the client asks for no receipt.
+const COPY_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// Time limits of a submission that waits for its receipts.
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
@@ -55,8 +58,8 @@ pub enum SubmitError {
     /// The node is not a member of the council yet, or not any more.
     #[error("{0}")]
     NotAMember(String),
-    /// The entries found no room in time, or a solo node's clock has jumped. The first ones of a large submission may
-    /// still be ordered.
+    /// The entries found no room in time, or a solo node's clock has jumped or its synchronous copy is down. The first
+    /// ones of a large submission may still be ordered.
     #[error("too many entries wait to be ordered; submit the request again")]
     Overloaded,
     /// The member is stopping.
@@ -143,6 +146,7 @@ impl Handle {
         delay: fn(Instant),
     ) -> Result<Vec<Result<Outcome, Denial>>, SubmitError> {
         let began = Instant::now();
+        let wait = wait.or_else(|| self.wait_for_copy(&entries));
         let leaves = jurat_log::leaf_hashes(&entries);
         let paid = stamp.map_or(0, |nonce| paid_by(nonce, &leaves));
         let (mut taken, new) = self.look_up(leaves, entries).await?;
@@ -172,6 +176,13 @@ impl Handle {
             self.note_denials(&mut outcomes, began, is_durable);
         }
         Ok(outcomes)
+    }
+
+    /// Returns time limits if these entries are durable only once a synchronous copy has them.
+    fn wait_for_copy(&self, entries: &[EntryBytes]) -> Option<Timeouts> {
+        // A change of the council is not ordered until its newcomers have caught up, which may take hours.
+        let must_wait = self.replication.as_ref()?.is_synchronous() && !entries.iter().all(is_council_change);
+        must_wait.then_some(Timeouts { receipt: COPY_TIMEOUT, no_quorum: COPY_TIMEOUT })
     }
 
     /// Returns the state of each entry, and those that the log lacks.
@@ -222,7 +233,7 @@ impl Handle {
         if let Some(reason) = self.detail().no_member() {
             return Err(SubmitError::NotAMember(reason));
         }
-        if self.clock_jump().is_some() {
+        if self.clock_jump().is_some() || self.copy_outage().is_some() {
             return Err(SubmitError::Overloaded);
         }
         // This comes first, so that the entries are judged by a state that is at least as recent.
@@ -368,6 +379,9 @@ impl Handle {
             if self.entrance.is_paused() {
                 return Ok(Ok(Outcome::Late(leaf, "this node's disk is almost full".into())));
             }
+            if let Some(outage) = self.copy_outage() {
+                return Ok(Ok(Outcome::Late(leaf, outage)));
+            }
             let (now, detail) = (Instant::now(), self.detail());
             match detail.lacking_quorum() {
                 None => deadlines.no_quorum_since = None,
@@ -386,6 +400,10 @@ impl Handle {
             }
         }
     }
+}
+
+fn is_council_change(entry: &EntryBytes) -> bool {
+    !is_attestation(&entry.0) && matches!(Entry::decode(&entry.0), Ok(Entry::CouncilChange(_)))
 }
 
 fn is_operation(entry: &EntryBytes) -> bool {

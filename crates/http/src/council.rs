@@ -63,6 +63,9 @@ impl OwnCouncil {
             SubmitError::Overloaded if let Some(jump) = self.member.clock_jump() => {
                 Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", jump.to_string()).retry_after(2)
             }
+            SubmitError::Overloaded if let Some(outage) = self.member.copy_outage() => {
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", outage).retry_after(2)
+            }
             // Imports wait minutes for an overloaded node, but this one has no prospect of room.
             SubmitError::Overloaded if let Some(reason) = self.member.detail().lacking_quorum() => {
                 let detail = format!("{reason}; {error}");

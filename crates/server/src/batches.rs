@@ -12,7 +12,7 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
-use jurat_log::LeafIndex;
+use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note};
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,8 @@ const MAX_LINE_BYTES: u64 = 64 << 20;
 pub(crate) const PUBLISHED_BATCHES: u64 = 64;
 /// Maximum size of such a file, in bytes. The largest batches fill a third of it.
 const MAX_PUBLISHED_BYTES: usize = 16 << 20;
+/// Maximum number of unverified batches that are searched for a checkpoint. A server could offer them without end.
+const MAX_SEARCHED_BATCHES: usize = 1 << 20;
 
 /// An executed batch without its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +63,11 @@ impl StoredBatch {
             batch.checkpoint = own.map(|(_, note)| note.to_string());
         }
         Ok(Some(batch))
+    }
+
+    /// Returns true if the batch has entries, but no checkpoint of its own.
+    pub(crate) const fn is_undated(&self) -> bool {
+        self.first < self.end && self.checkpoint.is_none()
     }
 
     /// Writes the batch as a line: the digest of its JSON, a space, and the JSON.
@@ -148,6 +155,13 @@ pub fn published_batches(
         Some(batch)
     };
     std::iter::from_fn(next).fuse()
+}
+
+/// Returns the last checkpoint in a published copy's batches, unverified. The search begins at the batch of `from`.
+pub fn last_decided(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Option<Note> {
+    let sequence = from.and_then(|from| BatchStamp::of(from).ok()?).map_or(1, |stamp| stamp.sequence);
+    let batches = published_batches(sequence, get).take(MAX_SEARCHED_BATCHES);
+    Note::parse(batches.filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
 }
 
 /// The file of batches beside the tiles of a backup.

@@ -6,6 +6,7 @@ pub(crate) mod last_backup;
 pub(crate) mod last_run;
 pub(crate) mod last_stop;
 pub mod layout;
+pub(crate) mod new_copy;
 pub(crate) mod restored;
 pub(crate) mod run_mark;
 pub(crate) mod setting;

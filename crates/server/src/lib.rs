@@ -83,9 +83,12 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
-    pub use crate::batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
+    pub use crate::batches::{
+        BatchFile, StoredBatch, last_decided, published_batches, read_batches, stored_batches,
+    };
     pub use crate::directory::council_files::policy_for_epoch;
     pub use crate::directory::last_stop::last_stop;
+    pub use crate::directory::new_copy::NewCopy;
     pub use crate::directory::restored::Restored;
     pub use crate::follower::run_follower_with;
     pub use crate::invitations::CallOff;
@@ -95,7 +98,7 @@ pub mod internal {
     pub use crate::problems::{
         Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
     };
-    pub use crate::publisher::BucketReader;
+    pub use crate::publisher::{BucketReader, BucketTrial};
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint};
     pub use crate::succession::{Succession, predecessor_of};

@@ -96,7 +96,7 @@ pub async fn run_with(
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
-    let engine = Engine::start(core, journal, &dir, setup)?;
+    let engine = Engine::start_with(core, journal, &dir, setup, later.replication(&config))?;
     let member = engine.handle();
     let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));
     let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
@@ -117,6 +117,7 @@ pub async fn run_with(
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
+            .replicating(member.replication.clone())
     });
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
@@ -157,7 +158,14 @@ pub async fn run_with(
     bulletins.show_alarms_of(&shared);
     let router = http::router(shared.clone());
 
-    let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
+    // The engine and the routes wait for this, so an old snapshot signs and serves nothing.
+    let (publisher_thread, compared) = match publisher {
+        Some(publisher) => {
+            let (thread, compared) = publisher.start_and_compare(stopped.clone()).await?;
+            (Some(thread), compared)
+        }
+        None => (None, Ok(())),
+    };
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
     tokio::spawn(crate::directory::council_files::keep_current(
         config.council.clone(),
@@ -173,10 +181,14 @@ pub async fn run_with(
         async { status.await.problems }
     };
     let problems_task = tokio::spawn(keep_logging(look, stopped.clone()));
-    supply_routes(router);
-    info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
-    ready(listening);
-    let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;
+    let run = async {
+        compared?;
+        supply_routes(router);
+        info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
+        ready(listening);
+        engine.run(peer_listener, bulletins.clone(), stop).await
+    };
+    let outcome = run.await;
     // With this history beside it, the old data doesn't start again.
     outgrown
         .get()

@@ -8,13 +8,16 @@
 
 mod bucket;
 mod bucket_reader;
+mod comparison;
 mod conditions;
 mod decisions;
+mod directory;
 mod keys;
 mod photos;
 mod place;
 mod progress;
 mod redactions;
+mod solo;
 mod source;
 mod transport;
 
@@ -25,30 +28,29 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_engine::Cosigners;
+use jurat_engine::{Cosigners, internal::Unreplicated};
 use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, LOOKUP_RUN, Note, TreeSize};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
-use tokio::{
-    runtime::Handle,
-    sync::watch,
-    time::{sleep, timeout},
-};
-use tracing::{info, warn};
+use tokio::{runtime::Handle, sync::watch, time::sleep};
+use tracing::{debug, info, warn};
 
-pub use bucket_reader::BucketReader;
+pub use bucket_reader::{BucketReader, BucketTrial};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
 use crate::{
     Config,
+    directory::new_copy::NewCopy,
     outside_witnesses::Witnessed,
     photos::PhotoLists,
     redactions::{Withheld, WithheldFile},
 };
+use decisions::OpenFile;
 use photos::PhotoFiles;
 use place::{PublishError, Writer};
+use solo::Comparison;
 use source::{Page, Source, There};
 
 /// Longest delay after failures, in milliseconds.
@@ -63,6 +65,8 @@ const LOOK: Duration = Duration::from_secs(1);
 const LAST_ROUND: Duration = Duration::from_secs(8);
 /// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
+/// File with the latest checkpoint.
+const CHECKPOINT: &str = "checkpoint";
 /// File with the council's history.
 const HISTORY: &str = "api/v1/council";
 /// Maximum number of times that a round begins again because another node was faster.
@@ -81,6 +85,7 @@ pub(crate) struct Publisher {
     idle_rounds: u32,
     /// Number of epochs covered by the published pages.
     epochs: Option<usize>,
+    comparison: Comparison,
 }
 
 impl Publisher {
@@ -95,12 +100,15 @@ impl Publisher {
     ) -> Self {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
+        let comparison = Comparison::new(NewCopy::of(config), &log);
         Self {
             source: Source {
                 log,
                 minimum,
                 cosigners,
-                is_follower: config.follow.is_some(),
+                replication: None,
+                unreplicated: Unreplicated::default(),
+                open_decisions: OpenFile::default(),
                 own_list: WithheldFile::of(config),
                 withheld: Withheld::default(),
                 applied: None,
@@ -113,6 +121,7 @@ impl Publisher {
             shown: None,
             idle_rounds: 0,
             epochs: None,
+            comparison,
         }
     }
 
@@ -133,15 +142,17 @@ impl Publisher {
         });
 
         thread::Builder::new().name("publish".into()).spawn(move || {
-            let last =
-                self.run(&tasks, stop, &deadline).and_then(|()| self.publish_among_others(&tasks, &deadline));
-            if let Err(error) = last {
-                warn!(to = %self.place, %error, "the published log may be behind until the next start");
+            match self.run(&tasks, stop, &deadline).and_then(|()| self.round(&tasks, &deadline)) {
+                // A node that is behind reports that as the reason for its stop.
+                Ok(()) | Err(PublishError::Behind(_)) => {}
+                Err(error) => {
+                    warn!(to = %self.place, %error, "the published log may be behind until the next start")
+                }
             }
         })
     }
 
-    /// Makes rounds until `stop` changes. Fails if the `deadline` changes during one.
+    /// Makes rounds until `stop` changes. Fails if the `deadline` changes during one, or the node is behind its copy.
     fn run(
         &mut self,
         tasks: &Handle,
@@ -150,12 +161,12 @@ impl Publisher {
     ) -> Result<(), PublishError> {
         let mut backoff = Backoff::new(self.interval.as_secs().saturating_mul(1_000), LONGEST_REST);
         loop {
-            let rest = match self.publish_among_others(tasks, deadline) {
+            let rest = match self.round(tasks, deadline) {
                 Ok(()) => {
                     backoff.succeeded();
                     self.interval
                 }
-                Err(PublishError::Stopped) => return Err(PublishError::Stopped),
+                Err(error @ (PublishError::Stopped | PublishError::Behind(_))) => return Err(error),
                 Err(error) => {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
@@ -167,14 +178,20 @@ impl Publisher {
                 }
             };
 
-            // A redaction ends the rest, unless the place has just failed.
+            // A redaction or a waiting checkpoint ends the rest, unless the place has just failed.
             let may_wake = self.progress.report().status.failures == 0;
             let began = Instant::now();
             while let Some(left) = rest.checked_sub(began.elapsed()) {
-                if tasks.block_on(async { timeout(left.min(LOOK), stop.changed()).await }).is_ok() {
-                    return Ok(());
-                }
-                if may_wake && self.source.has_new_redactions() {
+                let has_news = tasks.block_on(async {
+                    tokio::select! {
+                        biased;
+                        _ = stop.changed() => None,
+                        () = self.news(), if may_wake => Some(true),
+                        () = sleep(left.min(LOOK)) => Some(false),
+                    }
+                });
+                let Some(has_news) = has_news else { return Ok(()) };
+                if has_news || (may_wake && self.source.has_new_redactions()) {
                     break;
                 }
             }
@@ -197,16 +214,15 @@ impl Publisher {
 
     /// Returns true if the pages are out of date. An epoch may end after its last checkpoint was published.
     fn has_new_epoch(&self) -> bool {
-        let Cosigners::Council(history) = &self.source.cosigners else { return false };
-        self.epochs.is_some_and(|epochs| epochs < history.borrow().steps().len())
+        self.epochs.is_some_and(|epochs| epochs < self.source.epochs())
     }
 
     /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
-        let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
+        let Some((size, text)) = self.latest()? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
         let is_idle = is_known && !self.source.has_new_redactions() && !self.source.photos.is_behind;
-        if is_idle && self.idle_rounds < IDLE_ROUNDS {
+        if is_idle && self.idle_rounds < IDLE_ROUNDS && !self.has_vanished() {
             self.idle_rounds += 1;
             return Ok(());
         }
@@ -214,8 +230,13 @@ impl Publisher {
         self.progress.fall_behind();
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
-        let mut writer = self.place.open(&self.progress, tasks, stop)?;
+        let must_exist = self.must_exist();
+        let is_synchronous = self.is_synchronous();
+        let mut writer = self.place.open(must_exist, &self.progress, tasks, stop)?;
         let there = self.source.there(&mut *writer, checkpoint.origin())?;
+        if must_exist && there.shown == TreeSize::EMPTY {
+            return Err(PublishError::Missing);
+        }
         self.source.redact(&mut *writer, &there)?;
         let There { shown, stored } = there;
         match self.source.add_photos(&mut *writer, shown, size) {
@@ -242,20 +263,27 @@ impl Publisher {
                 }
                 at = end;
             }
-            if self.source.is_solo() {
+            if self.source.needs_decisions(size) {
                 self.source.add_decisions(&mut *writer, shown, size, stop)?;
             }
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
-            let (epochs, pages) = self.source.pages();
-            if self.epochs != Some(epochs) || shown == TreeSize::EMPTY {
+            if self.epochs != Some(self.source.epochs()) || shown == TreeSize::EMPTY {
+                let (epochs, pages) = self.source.pages();
                 put_pages(&mut *writer, epochs, pages)?;
                 self.epochs = Some(epochs);
             }
             writer.publish(&note, shown, size)?;
             self.source.remove_partials(&mut *writer, shown, size)?;
-            info!(old = %shown, new = %size, "published");
+            if is_synchronous {
+                debug!(old = %shown, new = %size, "published");
+            } else {
+                info!(old = %shown, new = %size, "published");
+            }
         }
+        // A successor needs the directory's lock as soon as it learns of this checkpoint.
+        drop(writer);
         self.progress.reached(shown.max(size));
+        self.confirm(size);
         self.shown = Some(text);
         self.idle_rounds = 0;
         Ok(())

@@ -23,7 +23,7 @@ use jurat_member::{
     internal::{Absence, Incarnation},
 };
 use jurat_store::{
-    DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogStore, ScratchFs, StdFs,
+    DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,
 };
 pub use survey::{Survey, VerifiedBatches, certified_checkpoint};
@@ -76,6 +76,30 @@ impl Salvage {
         dir.map_or(Ok(None), |dir| usable_end(&dir))
     }
 
+    /// Returns a stopped node's log as its next start would have it, if it can be continued. Nothing is changed.
+    pub fn replayed_log(config: &Config, files: &NodeFiles) -> Result<Option<LogReader>, RunError> {
+        let dir =
+            DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, files.genesis.network())?;
+        let Some(dir) = dir else { return Ok(None) };
+        if usable_end(&dir)?.is_none() {
+            return Ok(None);
+        }
+        let (store, state) = open_log(&dir)?;
+        let log = store.reader();
+        let ledger = StoredLedger::new(store)?;
+        let records = read_journal(&dir)?.unwrap_or_default();
+        // A journal that doesn't fit leaves the stored log, and the restoration reports it.
+        let _ = jurat_engine::recover(
+            files.genesis.clone(),
+            files.seed.clone(),
+            ledger,
+            state,
+            records,
+            &Clock::start(),
+        );
+        Ok(Some(log))
+    }
+
     /// Returns true if a node has a journal, which may hold entries beyond its log.
     #[must_use]
     pub fn has_journal(config: &Config) -> bool {
@@ -113,7 +137,7 @@ impl Salvage {
         lost: Vec<MemberName>,
         minimum: &[Checkpoint],
     ) -> Result<(), RunError> {
-        let mut records = self.read_journal()?.unwrap_or_default();
+        let mut records = read_journal(&self.dir)?.unwrap_or_default();
         if !is_sound {
             // Clients may have been promised these entries.
             records.retain(|record| matches!(record, Record::Entries(_)));
@@ -138,10 +162,18 @@ impl Salvage {
         Ok(Some(self.aside.join("log")))
     }
 
+    /// Replaces a log that contradicts its published copy by an empty one.
+    pub fn abandon_log(&self) -> Result<(), RunError> {
+        self.set_aside(&JOURNAL)?;
+        // Under its usual name, later recoveries would have to reach its checkpoint.
+        self.set_aside_as("log", "forked-log")?;
+        self.empty_log()
+    }
+
     /// Continues a solo log if it contains all these checkpoints, with an entry that records the restoration. Returns
     /// the number of recovered entries.
     pub fn continue_alone(&self, files: &NodeFiles, minimum: &[Checkpoint]) -> Result<u64, RunError> {
-        let records = self.read_journal()?;
+        let records = read_journal(&self.dir)?;
         if records.is_none() {
             self.set_aside(&JOURNAL)?;
         }
@@ -187,29 +219,31 @@ impl Salvage {
         Ok(())
     }
 
-    /// Returns the journal's records, or `None` if it is missing or damaged.
-    fn read_journal(&self) -> Result<Option<Vec<Record>>, RunError> {
-        let found = Journal::check_begun(&self.dir).and_then(|()| Journal::read(&self.dir));
-        let Some(found) = unless_lost(found.map_err(Into::into))? else { return Ok(None) };
-        let records = found.records().iter().map(|bytes| jurat_codec::decode(bytes));
-        records.collect::<Result<_, _>>().map(Some).map_err(RunError::Record)
-    }
-
     fn write_journal(&self, records: &[Record]) -> Result<(), RunError> {
         let encoded: Vec<_> = records.iter().map(jurat_codec::encode).collect();
         Ok(Journal::open(&self.dir)?.journal.rotate(encoded.iter().map(Vec::as_slice))?)
     }
 
     fn set_aside(&self, names: &[&str]) -> Result<(), RunError> {
-        for name in names {
-            let path = self.dir.path().join(name);
-            if path.exists() {
-                durably("create", &self.aside, fs::create_dir_all(&self.aside))?;
-                durably("move", &path, fs::rename(&path, self.aside.join(name)))?;
-            }
+        names.iter().try_for_each(|name| self.set_aside_as(name, name))
+    }
+
+    fn set_aside_as(&self, name: &str, new_name: &str) -> Result<(), RunError> {
+        let path = self.dir.path().join(name);
+        if path.exists() {
+            durably("create", &self.aside, fs::create_dir_all(&self.aside))?;
+            durably("move", &path, fs::rename(&path, self.aside.join(new_name)))?;
         }
         Ok(())
     }
+}
+
+/// Returns the journal's records, or `None` if it is missing or damaged.
+fn read_journal(dir: &DataDir) -> Result<Option<Vec<Record>>, RunError> {
+    let found = Journal::check_begun(dir).and_then(|()| Journal::read(dir));
+    let Some(found) = unless_lost(found.map_err(Into::into))? else { return Ok(None) };
+    let records = found.records().iter().map(|bytes| jurat_codec::decode(bytes));
+    records.collect::<Result<_, _>>().map(Some).map_err(RunError::Record)
 }
 
 fn open_log(dir: &DataDir) -> Result<(LogStore, Option<State>), RunError> {

@@ -50,11 +50,11 @@ pub(crate) fn search_without(
     withheld: &Withheld,
     max_bytes: usize,
 ) -> Result<SearchAnswer, LogError> {
-    let head = reader.head();
+    let size = reader.public_size();
     let begin = search.after.map_or(0, |after| after.size_through().value());
     let since = search.since.map(|since| reader.size_before(since)).transpose()?;
     let until = search.until.map(|until| reader.size_before(until)).transpose()?;
-    let range = begin.max(since.unwrap_or_default().value())..until.unwrap_or(head.size).value();
+    let range = begin.max(since.unwrap_or_default().value())..until.unwrap_or(size).min(size).value();
     let limit = search.limit.min(MAX_SEARCH_RESULTS);
     let candidates = candidates(reader, search, range.clone())?;
     let (mut attestations, mut next) = (Vec::new(), None);
@@ -86,7 +86,7 @@ pub(crate) fn search_without(
     if all_seen && (candidates.len() < MAX_LOOKED_AT || next.is_some_and(|last| last + 1 >= range.end)) {
         next = None;
     }
-    let found = Found { log_size: head.size.value(), root: head.root.to_string(), attestations, next };
+    let found = Found { log_size: size.value(), root: reader.root_at(size)?.to_string(), attestations, next };
     Ok(SearchAnswer { found, redacted })
 }
 

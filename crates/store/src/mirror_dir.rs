@@ -17,6 +17,7 @@
 //! node serves it, so that others can mirror the copy like a node. Each file appears atomically, even in a
 //! crash, and the checkpoint appears after everything that it covers.
 
+mod groups;
 mod redacted;
 
 use std::{
@@ -473,6 +474,12 @@ impl MirrorWriter {
             self.vfs.remove_file(&staging)?;
         }
         replace_file(&*self.vfs, &staging, &path, note.to_string().as_bytes())?;
+        self.remove_partials(old, new)
+    }
+
+    /// Deletes the partial tiles of size `old` that are full at the published size `new`.
+    #[doc(hidden)]
+    pub fn remove_partials(&self, old: TreeSize, new: TreeSize) -> Result<(), DiskError> {
         let levels = (0..64).map(TileKind::Hashes).chain([TileKind::Entries]);
         let partial = levels.filter_map(|kind| TileCoord::partial(kind, old));
         for coord in partial.filter(|coord| coord.full().is_within(new)) {

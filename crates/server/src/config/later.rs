@@ -3,6 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use jurat_client::internal::{check_private, check_private_url, keep_private};
+use jurat_engine::internal::ReplicationMode;
 use jurat_member::Limits;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
@@ -18,6 +19,7 @@ const KEYS: &[(&str, &str)] = &[
     ("mail", "without_log"),
     ("peer", "timeout"),
     ("http", "witness_interval"),
+    ("publish", "synchronous"),
 ];
 
 /// Default time between two requests to an outside witness, in seconds. Four members then stay below one a second.
@@ -40,6 +42,8 @@ pub struct LaterSettings {
     pub timeout: Option<u64>,
     /// Average time between two requests to an outside witness, in seconds.
     pub witness_interval: Option<u64>,
+    /// True if a solo log's signatures wait for its published copy.
+    pub synchronous: bool,
     /// True if the data directory was created with the node, so that an empty one is never a first start.
     pub needs_data: bool,
 }
@@ -53,6 +57,27 @@ impl LaterSettings {
 
     pub(crate) fn witness_interval(&self) -> Duration {
         Duration::from_secs(self.witness_interval.unwrap_or(WITNESS_INTERVAL))
+    }
+
+    /// Returns true if `publish.synchronous` is in effect while the log is solo. With `http.checkpoint_policy` the copy
+    /// waits for the witnesses, so they can't also wait for the copy.
+    #[must_use]
+    pub const fn is_synchronous(&self, config: &Config) -> bool {
+        self.synchronous && config.http.checkpoint_policy.is_none()
+    }
+
+    /// Returns the way in which the log is replicated while it is solo, if it has a copy.
+    pub(crate) fn replication(&self, config: &Config) -> Option<ReplicationMode> {
+        config.publish.as_ref()?;
+        if self.is_synchronous(config) {
+            return Some(ReplicationMode::Synchronous);
+        }
+        if self.synchronous {
+            tracing::warn!(
+                "publish.synchronous has no effect with http.checkpoint_policy: the copy stays asynchronous"
+            );
+        }
+        Some(ReplicationMode::Asynchronous)
     }
 
     /// Refuses a solo log without its data: nobody could tell it that it has signed before.

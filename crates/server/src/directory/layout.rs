@@ -34,6 +34,7 @@ pub const WITHHELD_LOCK: Sibling = Sibling::OfWitness("withheld.lock");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
 pub(crate) const LAST_BACKUP: Sibling = Sibling::OfWitness("last-backup");
 pub(crate) const LAST_STOP: Sibling = Sibling::OfWitness("last-stop");
+pub(crate) const NEW_COPY: Sibling = Sibling::OfWitness("new-copy");
 pub(crate) const ADMIN_KEYS: Sibling = Sibling::OfCouncil("admin-keys");
 pub(crate) const CALLED_OFF: Sibling = Sibling::OfCouncil("called-off");
 pub(crate) const PREDECESSOR: Sibling = Sibling::OfCouncil("predecessor");
@@ -63,6 +64,7 @@ pub const FILES: &[NodeFile] = &[
     LAST_STOP.file("the reason why the node stopped by itself"),
     file("has-run-*", Beside(Setting::Key), "the mark of a key that has signed"),
     file("has-run-*", Beside(Setting::Witness), "that mark, if the key's folder is read-only"),
+    NEW_COPY.file("the permission to start a solo log's copy in an empty place"),
     CALLED_OFF.file("the time up to which invitations are void").taken(Whole, No),
     PREDECESSOR.file("the node that this one replaces").taken(Whole, No),
     NOT_CARRIED_OVER.file("the mark of a successor that has not inherited yet").taken(Whole, No),

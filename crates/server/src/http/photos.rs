@@ -57,7 +57,10 @@ async fn page(kind: PhotoKind, log: LogView, reads: Reads, query: Fields) -> Res
     let read = move || {
         catch_up(&log)?;
         let withheld = log.withheld()?;
-        let is_served = |index| LeafIndex::new(index).is_ok_and(|index| !withheld.0.contains_key(&index));
+        let size = log.reader.public_size();
+        let is_served = |index| {
+            LeafIndex::new(index).is_ok_and(|index| size.contains(index) && !withheld.0.contains_key(&index))
+        };
         let page: Vec<u8> =
             log.photos.page(kind, &keys, from, is_served).iter().flat_map(|row| row.to_bytes()).collect();
         Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], page).into_response())

@@ -45,7 +45,7 @@ pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQ
         log.witnessed.latest(&log.reader)
     };
 
-    let is_empty = log.reader.head().size == TreeSize::EMPTY;
+    let is_empty = log.reader.public_size() == TreeSize::EMPTY;
     let empty = log.empty_checkpoint.filter(|_| is_empty);
     let text =
         |note: String| ([(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)], note).into_response();
@@ -144,6 +144,9 @@ pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
     }
     if let Some(hung) = shared.problems.disk.problem() {
         return Some(hung.found);
+    }
+    if let Some(outage) = shared.member.copy_outage() {
+        return Some(outage);
     }
     if let Some(reason) = detail.lacking_quorum() {
         return Some(reason);

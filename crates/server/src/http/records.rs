@@ -158,7 +158,7 @@ fn wrong_query(error: &QueryRejection) -> Problem {
 
 fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, Problem> {
     let reader = &log.reader;
-    let log_size = reader.head().size.value();
+    let log_size = reader.public_size().value();
     if !(1..=MAX_RECORDS).contains(&count) {
         let detail = format!("count is 1 to {MAX_RECORDS}, not {count}");
         return Err(Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field("count"));
@@ -172,7 +172,7 @@ fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, P
     }
     // The answer may have fewer records than requested if they are long.
     let entries = reader
-        .entries_within(start..start.saturating_add(count), PAGE_BYTES)
+        .entries_within(start..start.saturating_add(count).min(log_size), PAGE_BYTES)
         .map_err(|error| Problem::internal(&error))?;
 
     let withheld = log.withheld()?;
@@ -188,7 +188,7 @@ fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, P
 }
 
 fn prove(reader: &LogReader, Sizes { old_size, size }: Sizes) -> Result<Growth, Problem> {
-    let head = reader.head().size;
+    let head = reader.public_size();
     let log_size = size.unwrap_or(head.value());
     let wrong = |field: &str, detail: String| {
         Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field(field)

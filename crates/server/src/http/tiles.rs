@@ -74,6 +74,11 @@ fn read_own(log: LogView, coord: TileCoord) -> Result<Found, Problem> {
         LogError::NoSuchTile { .. } => missing("the log has no tile of this path"),
         error => Problem::internal(&error),
     };
+    // Caches keep a tile for ever, and a restore would give the indexes beyond this size to other entries.
+    let size = log.reader.public_size();
+    if !coord.is_within(size) {
+        return Err(failed(LogError::NoSuchTile { asked: coord, size }));
+    }
     if coord.kind() != TileKind::Entries {
         return Ok((Content::Whole(log.reader.served(coord).map_err(failed)?), None));
     }

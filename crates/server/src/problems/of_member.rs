@@ -115,6 +115,10 @@ impl Shared {
                           or restart the node";
             problems.insert(0, Urgency::Wrong.of("clock", jump.to_string(), advice));
             status.clock = Some(jump.to_string());
+        } else if let Some(outage) = self.member.copy_outage() {
+            let advice = "bring the copy back. For an urgent withdrawal, set 'synchronous = false' under [publish] in \
+                          node.toml and restart the node, unless its disk may have been rolled back";
+            problems.insert(0, Urgency::Wrong.of("publishing", outage, advice));
         } else if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
             // A missing quorum and a full disk are in the list already.
             let advice = "clients may have to wait; if this lasts, read the node's log";

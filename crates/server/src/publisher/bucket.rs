@@ -284,11 +284,11 @@ impl Client {
         Ok(PutMode::Update(stored.into()))
     }
 
-    async fn put_final(self, (name, content): File) -> Result<(), PublishError> {
+    pub(super) async fn put_final(self, (name, content): File) -> Result<(), PublishError> {
         self.put(&name, content, PutMode::Overwrite).await.map(drop).map_err(|error| failed(&name, &error))
     }
 
-    async fn delete(self, name: String) -> Result<(), PublishError> {
+    pub(super) async fn delete(self, name: String) -> Result<(), PublishError> {
         match self.store.delete(&name.as_str().into()).await {
             Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(failed(&name, &error)),

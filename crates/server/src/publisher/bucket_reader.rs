@@ -1,11 +1,14 @@
-//! Reading a node's bucket with the node's keys, for a restoration. The bucket needn't be public.
+//! Reading a node's bucket with the node's keys, for a restoration or a trial. The bucket needn't be public.
 
+use hyper::StatusCode;
 use jurat_client::outgoing::Outgoing;
 use tokio::runtime::{Builder, Runtime};
 
 use super::{
-    Place, Progress,
+    CHECKPOINT, Place, Progress,
     bucket::{Client, failed},
+    place::PublishError,
+    transport::StoreError,
 };
 use crate::{Config, RunError};
 
@@ -13,6 +16,19 @@ use crate::{Config, RunError};
 pub struct BucketReader {
     client: Client,
     runtime: Runtime,
+}
+
+/// The result of trying a bucket as the place for a new log.
+#[derive(Debug)]
+pub enum BucketTrial {
+    /// The keys can read and write there.
+    Passed,
+    /// The place has a log already.
+    Occupied,
+    /// The store refuses the keys, the region or the bucket, for this reason.
+    Refused(String),
+    /// The store is down, for this reason.
+    Unreachable(String),
 }
 
 impl BucketReader {
@@ -23,6 +39,29 @@ impl BucketReader {
         let progress = Progress::new(bucket.to_string());
         let client = bucket.client(&progress).map_err(|error| RunError::Stopped(error.to_string()))?;
         Ok(Some(Self { client, runtime: Builder::new_current_thread().enable_all().build()? }))
+    }
+
+    /// Looks for a checkpoint, and writes and removes a file.
+    #[must_use]
+    pub fn trial(&self) -> BucketTrial {
+        let tried = self.runtime.block_on(async {
+            let (checkpoint, _) =
+                self.client.get(CHECKPOINT).await.map_err(|error| failed(CHECKPOINT, &error))?;
+            if checkpoint.is_some() {
+                return Ok(BucketTrial::Occupied);
+            }
+            let name = format!("probe-{:016x}", rand::random::<u64>());
+            self.client.clone().put_final((name.clone(), b"This file can be removed.\n".into())).await?;
+            self.client.clone().delete(name).await.map(|()| BucketTrial::Passed)
+        });
+        tried.unwrap_or_else(|error| match &error {
+            PublishError::Store(_, StoreError::Refused { status, .. })
+                if !status.is_server_error() && *status != StatusCode::TOO_MANY_REQUESTS =>
+            {
+                BucketTrial::Refused(error.to_string())
+            }
+            _ => BucketTrial::Unreachable(error.to_string()),
+        })
     }
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.

@@ -18,18 +18,31 @@ const STORED: &str = "decisions/stored";
 /// Maximum number of files that are stored together.
 const FILES_AT_ONCE: u64 = 16;
 
+/// The lines of the last file that was created. Each round extends that file, and would otherwise encode it anew.
+#[derive(Default)]
+pub(super) struct OpenFile {
+    number: u64,
+    /// The sequence of its last batch.
+    last: u64,
+    lines: String,
+}
+
 impl Source {
-    /// Returns true if this node is the log's only member, so that nobody else has its decisions.
+    /// Returns true if this node is the log's only member.
     pub(super) fn is_solo(&self) -> bool {
+        self.replication.as_ref().is_some_and(|replication| replication.is_alone())
+    }
+
+    /// Returns true if the copy needs the decisions up to a size, because a single member has made them.
+    pub(super) fn needs_decisions(&self, size: TreeSize) -> bool {
         let Cosigners::Council(history) = &self.cosigners else { return false };
         let history = history.borrow();
-        !self.is_follower
-            && history.members_of(history.epoch()).all(|seat| seat.member.name.as_str() == self.own_list.node)
+        self.replication.is_some() && history.members_of(history.epoch_at(size)).count() == 1
     }
 
     /// Stores the batches that a copy of size `shown` needs before it shows `size`.
     pub(super) fn add_decisions(
-        &self,
+        &mut self,
         writer: &mut dyn Writer,
         shown: TreeSize,
         size: TreeSize,
@@ -50,14 +63,14 @@ impl Source {
             let files =
                 (next..end).map(|number| self.decisions(writer, number, last)).collect::<Result<_, _>>()?;
             writer.put(files)?;
-            writer.put_page(STORED, format!("{end}\n").into_bytes())?;
+            writer.queue_page(STORED, format!("{end}\n").into_bytes())?;
             next = end;
         }
 
         // Reading the growing file makes its replacement conditional, so that a slow request can't shorten it later.
         let (path, content) = self.decisions(writer, full, last)?;
         if writer.page(&path)?.unwrap_or_default() != content {
-            writer.put_page(&path, content)?;
+            writer.queue_page(&path, content)?;
         }
         Ok(())
     }
@@ -69,19 +82,33 @@ impl Source {
     }
 
     /// Creates the file with this number, without the batches after `last`.
-    fn decisions(&self, writer: &mut dyn Writer, number: u64, last: u64) -> Result<File, PublishError> {
+    fn decisions(&mut self, writer: &mut dyn Writer, number: u64, last: u64) -> Result<File, PublishError> {
         let path = published_path(number);
         let before = number * PUBLISHED_BATCHES;
-        let mut batches = Vec::new();
-        for sequence in before + 1..=last.min(before + PUBLISHED_BATCHES) {
-            batches.extend(StoredBatch::of(&self.log, sequence)?);
+        let last = last.min(before + PUBLISHED_BATCHES);
+        let mut file = std::mem::take(&mut self.open_decisions);
+        if file.number != number || file.last > last {
+            file = OpenFile { number, last: before, lines: String::new() };
         }
 
-        // An index that was rebuilt from tiles lacks decisions, and the copy may be the last place that has them.
-        if batches.iter().any(|batch| batch.record.is_empty()) {
+        let mut batches = Vec::new();
+        for sequence in file.last + 1..=last {
+            let Some(mut batch) = StoredBatch::of(&self.log, sequence)? else { continue };
+            if batch.is_undated()
+                && let Ok(end) = TreeSize::new(batch.end)
+            {
+                batch.checkpoint = self.unreplicated.checkpoints.get(&end).map(ToString::to_string);
+            }
+            batches.push(batch);
+        }
+
+        // An index that was rebuilt from tiles lacks decisions, and a crash loses the latest checkpoints. The copy may be
+        // the last place that has them.
+        let is_incomplete = |batch: &StoredBatch| batch.record.is_empty() || batch.is_undated();
+        if batches.iter().any(is_incomplete) {
             for published in read_run(writer.page(&path)?.unwrap_or_default().as_slice()) {
                 if let Some(own) = batches.iter_mut().find(|own| own.sequence == published.sequence)
-                    && own.record.is_empty()
+                    && (own.record.is_empty() || (own.is_undated() && own.record == published.record))
                 {
                     *own = published;
                 }
@@ -90,6 +117,12 @@ impl Source {
 
         // The hashes of pruned entries are not public.
         batches.retain(|batch| batch.first >= self.minimum.value());
-        Ok((path, batches.iter().map(StoredBatch::to_line).collect::<String>().into_bytes()))
+        file.lines.extend(batches.iter().map(StoredBatch::to_line));
+        let content = file.lines.clone().into_bytes();
+        // A successor may still get the checkpoints that it lacks.
+        if !batches.iter().any(is_incomplete) {
+            self.open_decisions = OpenFile { last, ..file };
+        }
+        Ok((path, content))
     }
 }

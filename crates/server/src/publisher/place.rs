@@ -3,7 +3,6 @@
 use std::{
     fmt,
     path::{Component, Path, PathBuf},
-    sync::Arc,
     time::Duration,
 };
 
@@ -11,11 +10,12 @@ use hyper::Uri;
 use jurat_client::{internal::Servers, outgoing::Outgoing};
 use jurat_log::{Note, Origin, TreeSize};
 use jurat_member::MAX_HISTORY_BYTES;
-use jurat_store::{DiskError, LogError, MirrorDirError, MirrorWriter, StdFs};
+use jurat_store::{DiskError, LogError, MirrorDirError, StdFs, Vfs as _};
 use tokio::{runtime::Handle, sync::watch};
 
 use super::{
     bucket::Bucket,
+    directory::Directory,
     keys::{Keys, KeysError},
     progress::Progress,
     transport::StoreError,
@@ -33,7 +33,7 @@ pub(super) trait Writer {
     /// Reads a file of at most [`MAX_PAGE_BYTES`]. Returns `None` if it doesn't exist.
     fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError>;
 
-    /// Stores files that never change, in any order.
+    /// Stores files that never change, in any order. They may wait for the next page or removal.
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError>;
 
     /// Removes the files that exist among these, after everything before is stored.
@@ -41,6 +41,11 @@ pub(super) trait Writer {
 
     /// Replaces a file after everything before it is stored. Fails if another node has replaced it since it was read.
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError>;
+
+    /// Like [`put_page`](Self::put_page), for a file that may wait for the next page, and is not read until then.
+    fn queue_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {
+        self.put_page(name, content)
+    }
 
     /// Replaces the checkpoint, and then removes partial tiles of the `old` size that are full at the `new`
     /// one.
@@ -71,6 +76,18 @@ pub(super) enum PublishError {
     OtherHistory(TreeSize),
     #[error("the file 'checkpoint' there does not belong to a log: name another place in publish.to")]
     NotALog,
+    #[error(
+        "the copy is missing: mount its disk, or correct publish.to. If it is gone for good, create the file new-copy in \
+         the node's directory"
+    )]
+    Missing,
+    #[error("this log has not signed the checkpoint there: mount the right disk, or correct publish.to")]
+    Unsigned,
+    #[error(
+        "this node is behind its published copy, which has a signed checkpoint of {0} entries that the node lacks. \
+         Signing would fork the log: run 'jurat council rejoin'; docs/recovery.md, \"A solo log\""
+    )]
+    Behind(TreeSize),
     #[error("the node stops")]
     Stopped,
 }
@@ -157,17 +174,33 @@ impl Place {
         ))))
     }
 
-    /// Opens the place for a round.
+    /// Reads a file, even if the place is locked or can't be written.
+    pub(super) fn read(
+        &mut self,
+        name: &str,
+        progress: &Progress,
+        tasks: &Handle,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<Option<Vec<u8>>, PublishError> {
+        match self {
+            Self::Directory(path) => match StdFs.read(&path.join(name), MAX_PAGE_BYTES as u64) {
+                Err(error) if error.is_not_found() => Ok(None),
+                content => Ok(Some(content?)),
+            },
+            Self::Bucket(bucket) => bucket.open(progress, tasks, stop)?.page(name),
+        }
+    }
+
+    /// Opens the place for a round. A missing directory is created, unless it `must_exist`.
     pub(super) fn open(
         &mut self,
+        must_exist: bool,
         progress: &Progress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Box<dyn Writer + '_>, PublishError> {
         Ok(match self {
-            Self::Directory(path) => {
-                Box::new(Directory(MirrorWriter::at(Arc::new(StdFs), path)?, progress.clone()))
-            }
+            Self::Directory(path) => Box::new(Directory::open(path, must_exist, progress)?),
             Self::Bucket(bucket) => Box::new(bucket.open(progress, tasks, stop)?),
         })
     }
@@ -199,35 +232,6 @@ fn read_url(text: &str) -> Option<Servers> {
     let port = url.port_u16().filter(|port| *port != usual_port);
     let port = port.map(|port| format!(":{port}")).unwrap_or_default();
     Servers::parse(&format!("{}://{}{port}{}", url.scheme_str()?, host.to_lowercase(), url.path())).ok()
-}
-
-/// A directory that is served by a web server.
-struct Directory(MirrorWriter, Progress);
-
-impl Writer for Directory {
-    fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
-        Ok(self.0.page(name, MAX_PAGE_BYTES)?)
-    }
-
-    fn put(&mut self, files: Vec<File>) -> Result<(), PublishError> {
-        for (name, content) in files {
-            self.0.put_file(&name, &content)?;
-            self.1.stored(content.len());
-        }
-        Ok(())
-    }
-
-    fn remove(&mut self, names: Vec<String>) -> Result<(), PublishError> {
-        Ok(names.iter().try_for_each(|name| self.0.remove_file(name))?)
-    }
-
-    fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {
-        Ok(self.0.put_page(name, &content)?)
-    }
-
-    fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), PublishError> {
-        Ok(self.0.publish(note, old, new)?)
-    }
 }
 
 #[cfg(test)]

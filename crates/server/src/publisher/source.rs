@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use jurat_engine::Cosigners;
+use jurat_engine::{
+    Cosigners,
+    internal::{Replication, Unreplicated},
+};
 use jurat_log::{
     Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
     internal::redacted_path,
@@ -11,7 +14,8 @@ use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
 use super::{
-    HISTORY, STORED,
+    CHECKPOINT, HISTORY, STORED,
+    decisions::OpenFile,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
     redactions::Applied,
@@ -34,7 +38,11 @@ pub(super) struct Source {
     /// Index of the first published entry.
     pub(super) minimum: TreeSize,
     pub(super) cosigners: Cosigners,
-    pub(super) is_follower: bool,
+    /// The replication of a solo log; `None` on a follower, and in a council.
+    pub(super) replication: Option<Arc<Replication>>,
+    /// The signed data that waits for the present round.
+    pub(super) unreplicated: Unreplicated,
+    pub(super) open_decisions: OpenFile,
     pub(super) own_list: Arc<WithheldFile>,
     /// The entries that any node keeps from the place.
     pub(super) withheld: Withheld,
@@ -54,7 +62,7 @@ impl Source {
     /// Reads the state of the log at a place. Fails if another log is published there, which is left
     /// unchanged.
     pub(super) fn there(&self, writer: &mut dyn Writer, origin: &Origin) -> Result<There, PublishError> {
-        let note = writer.page("checkpoint")?.map(|note| Note::parse(&note));
+        let note = writer.page(CHECKPOINT)?.map(|note| Note::parse(&note));
         let note = note.transpose().map_err(|_| PublishError::NotALog)?;
         let shown = match &note {
             None => TreeSize::EMPTY,
@@ -78,7 +86,7 @@ impl Source {
     }
 
     /// Returns false if a checkpoint is known not to belong to this log.
-    fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
+    pub(super) fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
         if checkpoint.size() > self.log.head().size {
             // Nobody is ahead of a solo node, unless it has lost entries.
             return Ok(!self.is_solo());
@@ -137,12 +145,21 @@ impl Source {
         Ok(lookup.into_files(run))
     }
 
+    /// Returns the number of epochs that the [pages](Self::pages) would cover.
+    pub(super) fn epochs(&self) -> usize {
+        match (&self.unreplicated.history, &self.cosigners) {
+            (Some(history), _) => history.steps().len(),
+            (None, Cosigners::Council(history)) => history.borrow().steps().len(),
+            (None, Cosigners::Policy(_)) => 0,
+        }
+    }
+
     /// Creates the files that readers need besides the log: the log's policy or the council's history, and a
     /// page that checks receipts. Also returns the number of epochs that they cover.
     pub(super) fn pages(&self) -> (usize, Vec<Page>) {
         let (epochs, settings, history) = match &self.cosigners {
             Cosigners::Council(history) => {
-                let history = history.borrow().clone();
+                let history = self.unreplicated.history.clone().unwrap_or_else(|| history.borrow().clone());
                 (history.steps().len(), PageSettings::of_history(&history), Some(history.to_json()))
             }
             Cosigners::Policy(policy) => (0, PageSettings::of_policy(policy), None),

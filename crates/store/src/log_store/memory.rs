@@ -27,6 +27,8 @@ pub(super) struct Memory {
     pub(super) flush: Flush,
     /// A stored checkpoint with later cosignatures. It is never flushed.
     pub(super) refreshed: Option<(TreeSize, Arc<str>)>,
+    /// Size of the last checkpoint, if the entries beyond it are not public.
+    pub(super) watermark: Option<TreeSize>,
     /// Number of checkpoints that were stored after a larger or equal one.
     pub(super) backfilled: u64,
     /// Maximum number of bytes that wait for a flush.
@@ -108,6 +110,7 @@ impl Memory {
             growing,
             flush: Flush::Idle,
             refreshed: None,
+            watermark: None,
             backfilled: 0,
             limit: MAX_UNFLUSHED_BYTES,
         }
@@ -143,6 +146,7 @@ impl Memory {
     pub(super) fn put_checkpoint(&mut self, size: TreeSize, note: &str) -> Result<(), LogError> {
         self.reserve(note.len())?;
         self.growing.checkpoints.insert(size, Arc::from(note));
+        self.watermark = self.watermark.map(|watermark| watermark.max(size));
         Ok(())
     }
 

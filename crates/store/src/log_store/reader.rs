@@ -39,6 +39,19 @@ impl LogReader {
         self.0.memory().head()
     }
 
+    /// Returns the number of entries that others may see: all, unless the log has a [watermark](Self::set_watermark).
+    #[doc(hidden)]
+    pub fn public_size(&self) -> TreeSize {
+        let memory = self.0.memory();
+        memory.watermark.unwrap_or_else(|| memory.head().size)
+    }
+
+    /// Sets or removes the limit of the [public size](Self::public_size). Each later checkpoint raises it.
+    #[doc(hidden)]
+    pub fn set_watermark(&self, size: Option<TreeSize>) {
+        self.0.memory_mut().watermark = size;
+    }
+
     /// Returns the state of the log on disk, which survives a crash.
     pub fn flushed(&self) -> LogHead {
         self.0.memory().flushed

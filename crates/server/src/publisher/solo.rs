@@ -1,0 +1,192 @@
+//! The publisher's duties on a solo node: it stops a node that is behind its copy, and moves the watermark of
+//! synchronous replication.
+//!
+//! A round takes all checkpoints that were signed during the one before, so many receipts share its writes.
+
+use std::{io, sync::Arc, thread::JoinHandle, time::Duration};
+
+use jurat_engine::{
+    Cosigners, Stopped,
+    internal::{Replication, ReplicationMode},
+};
+use jurat_log::TreeSize;
+use jurat_store::{LogError, LogReader};
+use tokio::{
+    runtime::Handle,
+    sync::{oneshot, watch},
+    time::timeout,
+};
+
+use super::{CHECKPOINT, Place, Publisher, comparison::Found, decisions::OpenFile, place::PublishError};
+use crate::directory::new_copy::NewCopy;
+
+/// Time for which a node's start waits for its copy.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The publisher's knowledge of a solo log's copy.
+pub(super) struct Comparison {
+    new_copy: NewCopy,
+    /// True if the log was empty at the start, and has not been published since.
+    is_new_log: bool,
+    /// The state of the copy; `None` at the start and after a failure.
+    found: Option<Found>,
+    /// Lets the node start when it is dropped, or receives the reason why it must not.
+    start: Option<oneshot::Sender<String>>,
+}
+
+impl Comparison {
+    pub(super) fn new(new_copy: NewCopy, log: &LogReader) -> Self {
+        Self { new_copy, is_new_log: log.head().size == TreeSize::EMPTY, found: None, start: None }
+    }
+}
+
+impl Publisher {
+    /// Connects the publisher to the engine of a solo log.
+    pub(crate) fn replicating(mut self, replication: Option<Arc<Replication>>) -> Self {
+        self.source.replication = replication;
+        self
+    }
+
+    /// Like [`start`](Self::start). Also returns an error for a solo node that is behind its copy.
+    pub(crate) async fn start_and_compare(
+        mut self,
+        stop: watch::Receiver<bool>,
+    ) -> io::Result<(JoinHandle<()>, Result<(), Stopped>)> {
+        let (start, compared) = oneshot::channel();
+        let replication = self.source.replication.clone();
+        self.comparison.start = self.source.is_solo().then_some(start);
+        let thread = self.start(stop)?;
+
+        match (timeout(START_TIMEOUT, compared).await, replication) {
+            (Ok(Ok(reason)), _) => return Ok((thread, Err(Stopped::Disk(reason)))),
+            (Err(_), Some(replication)) => replication.set_failure(Some("it does not respond".into())),
+            _ => {}
+        }
+        Ok((thread, Ok(())))
+    }
+
+    /// Makes one round, and tells a solo log's engine the result.
+    pub(super) fn round(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
+        let Some(replication) = self.source.replication.clone() else {
+            return self.publish_among_others(tasks, stop);
+        };
+        let outcome = self.replicate(&replication, tasks, stop);
+        replication.set_failure(outcome.as_ref().err().map(ToString::to_string));
+        let start = self.comparison.start.take();
+        if outcome.is_err() {
+            // Only a checkpoint that was written shows that the copy works again.
+            self.shown = None;
+            self.comparison.found = None;
+            self.source.open_decisions = OpenFile::default();
+            self.progress.fall_behind();
+        }
+        if let Err(behind @ PublishError::Behind(_)) = &outcome {
+            replication.stop(behind.to_string());
+            // The start may have stopped waiting.
+            let _ = start.map(|start| start.send(behind.to_string()));
+        }
+        outcome
+    }
+
+    fn replicate(
+        &mut self,
+        replication: &Replication,
+        tasks: &Handle,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<(), PublishError> {
+        if self.is_standing_by(replication) {
+            return Ok(());
+        }
+        if self.comparison.found.is_none() {
+            self.compare(replication, tasks, stop)?;
+        }
+        self.comparison.start = None;
+
+        let outcome = self.publish_among_others(tasks, stop);
+        if matches!(outcome, Err(PublishError::OtherHistory(_))) {
+            self.compare(replication, tasks, stop)?;
+        }
+        outcome
+    }
+
+    /// Returns true if another node keeps this log alone. Competing for its synchronous copy would make it refuse writes.
+    fn is_standing_by(&self, replication: &Replication) -> bool {
+        let Cosigners::Council(history) = &self.source.cosigners else { return false };
+        replication.mode() == ReplicationMode::Synchronous
+            && !replication.is_synchronous()
+            && history.borrow().council().size() == 1
+    }
+
+    fn compare(
+        &mut self,
+        replication: &Replication,
+        tasks: &Handle,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<(), PublishError> {
+        if !replication.is_alone() && !replication.is_synchronous() {
+            return Ok(());
+        }
+        let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop))?;
+        match found {
+            // The node may have given receipts for this size before a crash, and serves it even if the copy is full.
+            Found::Checkpoint(size) => replication.confirm(size.min(self.source.log.head().size)),
+            Found::Nothing | Found::Decisions => {}
+        }
+        self.comparison.found = Some(found);
+        // A missing copy is reported before the node starts, so that it orders nothing.
+        if matches!(self.comparison.found, Some(Found::Nothing)) && self.must_exist() {
+            let has_file = self.place.read(CHECKPOINT, &self.progress, tasks, stop)?.is_some();
+            return Err(if has_file { PublishError::Unsigned } else { PublishError::Missing });
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_synchronous(&self) -> bool {
+        self.source.replication.as_ref().is_some_and(|replication| replication.is_synchronous())
+    }
+
+    /// Returns true if a place without a checkpoint is an error.
+    pub(super) fn must_exist(&self) -> bool {
+        let Comparison { new_copy, is_new_log, found, .. } = &self.comparison;
+        self.is_synchronous()
+            && !is_new_log
+            && !matches!(found, Some(Found::Decisions))
+            && !new_copy.is_allowed()
+    }
+
+    /// Returns true if a synchronous copy's disk is gone. Unlike a request to a bucket, this check costs nothing.
+    pub(super) fn has_vanished(&self) -> bool {
+        matches!(&self.place, Place::Directory(path) if self.is_synchronous() && !path.join(CHECKPOINT).exists())
+    }
+
+    /// Returns the checkpoint to publish, which may be one that waits for the copy.
+    pub(super) fn latest(&mut self) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
+        if let Some(replication) = &self.source.replication {
+            self.source.unreplicated = replication.unreplicated();
+        }
+        match self.source.unreplicated.checkpoints.last_key_value() {
+            Some((size, note)) => Ok(Some((*size, note.clone()))),
+            None => self.witnessed.latest(&self.source.log),
+        }
+    }
+
+    /// Waits until a checkpoint needs the copy.
+    pub(super) async fn news(&self) {
+        match &self.source.replication {
+            Some(replication) => replication.news().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Releases everything up to a size that the copy has.
+    pub(super) fn confirm(&mut self, size: TreeSize) {
+        let Some(replication) = &self.source.replication else { return };
+        self.comparison.is_new_log = false;
+        self.comparison.new_copy.consume();
+        if let Some(found) = &mut self.comparison.found {
+            *found = Found::Checkpoint(size);
+        }
+        replication.set_failure(None);
+        replication.confirm(size);
+    }
+}
