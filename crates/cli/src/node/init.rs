@@ -1,5 +1,6 @@
 //! `jurat init`
 
+mod copy;
 mod enrolment;
 mod follower;
 mod public;

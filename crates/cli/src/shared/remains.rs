@@ -1,25 +1,26 @@
 //! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
 
+mod divergence;
 mod merged;
 mod plan;
+mod pool;
 mod published;
 
 use std::{collections::BTreeMap, ffi::OsStr, path::Path, sync::Arc};
 
 use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
-use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt,
-};
+use jurat_log::{Attestation, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, Salvage, certified_checkpoint, published_batches},
+    internal::{BatchFile, Salvage, certified_checkpoint},
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 use jurat_verify::Source;
 
-pub(crate) use self::{plan::Plan, published::Published};
+use self::pool::Pool;
+pub(crate) use self::{divergence::Divergence, plan::Plan, published::Published};
 use crate::{
     Failure, names,
     shared::{
@@ -29,9 +30,6 @@ use crate::{
         output::Output,
     },
 };
-
-/// Maximum number of unverified batches that are searched for a checkpoint. A server could offer them without end.
-const MAX_SEARCHED_BATCHES: usize = 1 << 20;
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
 #[derive(Default)]
@@ -45,6 +43,10 @@ pub(crate) struct Remains {
     pub(crate) sources: Vec<Arc<dyn Source>>,
     /// The entries in the receipts, by leaf hash.
     entries: BTreeMap<Digest, Vec<u8>>,
+    /// The files of all copies, including those that are too incomplete to be opened alone.
+    pool: Pool,
+    /// True if the node's own data contradicts its published copy.
+    pub(crate) abandons_own_log: bool,
 }
 
 impl Remains {
@@ -62,18 +64,25 @@ impl Remains {
     pub(crate) fn add(&mut self, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
         if place.is_file() {
             self.entries.extend(entry_in(place).map(|entry| (entry.leaf_hash(), entry.encode())));
-            return self.add_note(read_checkpoint(place)?, history);
+            return self.add_note(read_checkpoint(place)?, history).map(drop);
         }
 
-        let copy = LogArguments::latest_of(place).open_certified()?;
-        self.add_note(copy.note.clone(), history)?;
+        let files = source(place.as_os_str())?;
+        self.pool.0.push(files.clone());
+        let copy = LogArguments::latest_of(place).open_certified();
+        let note = match &copy {
+            Ok(copy) => copy.note.clone(),
+            // Another copy may have the tiles that this one lacks.
+            Err(failure) => Tiles::new(files.clone()).latest().map_err(|_| failure.clone())?,
+        };
+        let checkpoint = self.add_note(note, history)?;
         let batches = BatchFile::beside(place);
         if batches.0.is_file() {
-            self.batches.push((copy.checkpoint.clone(), batches));
+            self.batches.push((checkpoint, batches));
         } else {
-            self.add_source(source(place.as_os_str())?, &copy.checkpoint, history);
+            self.add_source(files, &checkpoint, history);
         }
-        self.copies.push(copy);
+        self.copies.extend(copy.ok());
         Ok(())
     }
 
@@ -85,23 +94,39 @@ impl Remains {
     ) -> Result<Option<&OpenedLog>, Failure> {
         let mut tiles = Tiles::new(copy.clone());
         let backup = self.batches.last().map(|(end, _)| end);
-        let note = match tiles.latest().or_else(|failure| last_decided(&**copy, backup).ok_or(failure)) {
+        let decided = || last_decided(&**copy, backup).or_else(|| last_decided(&**copy, None));
+        let mut note = match tiles.latest().or_else(|failure| decided().ok_or(failure)) {
             Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
             note => note?,
         };
-        self.add_note(note.clone(), history)?;
-        let log = OpenedLog::new(tiles, &note, note.clone())?;
-        self.add_source(copy.clone(), &log.checkpoint, history);
+        let shown = self.add_note(note.clone(), history)?;
+        // The node would refuse to start behind these decisions, so the log must reach them.
+        if let Some(later) = later_decided(&**copy, &shown, history) {
+            self.add_note(later.clone(), history)?;
+            note = later;
+        }
+
+        self.pool.0.push(copy.clone());
+        self.sources.push(copy.clone());
+        let log = OpenedLog::new(tiles, &note, note.clone())
+            .or_else(|failure| self.pool.open(&note).next().ok_or(failure))?;
         self.copies.push(log);
         Ok(self.copies.last())
+    }
+
+    /// Adds the log at the largest known checkpoint, with each file from any copy that has it.
+    fn add_pooled(&mut self) {
+        let size = |note: &&Note| Checkpoint::parse(note.text()).ok().map(|checkpoint| checkpoint.size());
+        if let Some(note) = self.notes.iter().max_by_key(size) {
+            self.copies.extend(self.pool.open(note));
+        }
     }
 
     /// Adds a copy's decisions. They are stored after their tiles and before the checkpoint, so a solo node that died
     /// while it published may have left more entries than `shown`.
     fn add_source(&mut self, source: Arc<dyn Source>, shown: &Checkpoint, history: &CouncilHistory) {
         if history.council().size() == 1
-            && let Some(note) = last_decided(&*source, Some(shown))
-            && certified_checkpoint(&note, history).is_some_and(|later| later.size() > shown.size())
+            && let Some(note) = later_decided(&*source, shown, history)
             && let Ok(log) = OpenedLog::new(Tiles::new(source.clone()), &note, note.clone())
             && log.confirm(shown).is_ok()
         {
@@ -111,13 +136,14 @@ impl Remains {
         self.sources.push(source);
     }
 
-    fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<(), Failure> {
+    fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<Checkpoint, Failure> {
         let uncertified =
             "this council has not certified the checkpoint; if members have changed, name a newer history";
-        self.checkpoints
-            .push(certified_checkpoint(&note, history).ok_or_else(|| Failure::False(uncertified.into()))?);
+        let checkpoint =
+            certified_checkpoint(&note, history).ok_or_else(|| Failure::False(uncertified.into()))?;
+        self.checkpoints.push(checkpoint.clone());
         self.notes.push(note);
-        Ok(())
+        Ok(checkpoint)
     }
 
     /// Adds files that the node itself has left, if there are any. They may be damaged.
@@ -132,10 +158,13 @@ impl Remains {
 
 /// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.
 fn last_decided(source: &dyn Source, from: Option<&Checkpoint>) -> Option<Note> {
-    let sequence = from.and_then(|from| BatchStamp::of(from).ok()?).map_or(1, |stamp| stamp.sequence);
-    let batches = published_batches(sequence, |path, limit| source.get(path, limit).ok()?);
-    Note::parse(batches.take(MAX_SEARCHED_BATCHES).filter_map(|batch| batch.checkpoint).last()?.as_bytes())
-        .ok()
+    jurat_server::internal::last_decided(from, |path, limit| source.get(path, limit).ok()?)
+}
+
+/// Returns the last checkpoint in a copy's decisions, if it is certified and larger than the one that the copy shows.
+fn later_decided(source: &dyn Source, shown: &Checkpoint, history: &CouncilHistory) -> Option<Note> {
+    let note = last_decided(source, Some(shown))?;
+    (certified_checkpoint(&note, history)?.size() > shown.size()).then_some(note)
 }
 
 /// Returns the attestation in a file, if that is the receipt of one.

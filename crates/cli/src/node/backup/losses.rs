@@ -30,15 +30,10 @@ pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Out
     Ok(())
 }
 
-/// Returns the line about the withholdings after a backup. A published copy has all but the very last ones.
-pub(crate) fn of_withholdings(node: &Path, has_copy: bool) -> String {
-    let lost = if has_copy {
-        "withholdings that had not reached the published copy, if any"
-    } else {
-        "later withholdings"
-    };
+/// Returns the line about the withholdings after a backup.
+pub(crate) fn of_withholdings(node: &Path) -> String {
     format!(
-        "lost: {lost}. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you start it",
+        "lost: later withholdings. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you start it",
         names::shown(node)
     )
 }

@@ -16,7 +16,7 @@ use jurat_server::{
 };
 use serde::Serialize;
 
-use self::solo::Restoration;
+use self::solo::{Restoration, SoloNode};
 use super::{leave, presence};
 use crate::{
     Failure, names,
@@ -94,16 +94,17 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // The service may have named its copy in variables.
     let started = node.clone().with_variables();
     let published = Published::of(&started.as_ref().unwrap_or(&node).config);
+    let is_synchronous = node.later.is_synchronous(&started.as_ref().unwrap_or(&node).config);
     let config = node.config;
     if let Some(obstacle) = denied_access(&config) {
         return Err(Failure::Unreachable(obstacle));
     }
     let restored = Restored::of(&config);
-    if let Some(restored) = &restored {
+    if let Some(restored) = &restored
+        && config.follow.is_some()
+    {
         losses::tell(restored, &arguments.dir, &config, output)?;
-        if config.follow.is_some() {
-            return resume_follower(restored, &arguments.dir, &config, output);
-        }
+        return resume_follower(restored, &arguments.dir, &config, output);
     }
 
     let history = newest_history(arguments, &config, published.as_deref(), output)?;
@@ -119,21 +120,24 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
     let mut solo = None;
     if history.council().size() == 1 {
-        output.complain(
-            "warning: if this log has grown into a council since, this command forks it: name a member with --council",
-        );
+        let node = SoloNode {
+            dir: &arguments.dir,
+            config: &config,
+            files: &files,
+            restored: restored.as_ref(),
+            is_synchronous,
+        };
         solo = Some(Restoration::announce(
-            &config,
+            &node,
             &history,
             tiles.as_deref(),
             published.as_ref(),
             &mut remains,
             output,
         )?);
-    }
-    if restored.is_some() {
-        let has_copy = solo.as_ref().is_some_and(|solo| solo.has_published_copy);
-        output.complain(&losses::of_withholdings(&arguments.dir, has_copy));
+    } else if let Some(restored) = &restored {
+        losses::tell(restored, &arguments.dir, &config, output)?;
+        output.complain(&losses::of_withholdings(&arguments.dir));
     }
     if lost.is_empty() {
         confirm(&describe_rejoin(config.name.as_str(), false))?;
@@ -144,7 +148,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 "{risk}. Name the latest receipts, checkpoints and mirrors with --reach, and consent with --accept-risk"
             )));
         }
-        output.complain(&format!("warning: {risk}"));
+        if solo.is_none() {
+            output.complain(&format!("warning: {risk}"));
+        }
     }
 
     if let Some(solo) = &solo {
@@ -200,7 +206,7 @@ fn warn_of_other_places(node: &NodeDir, output: Output) {
 
 /// Lets a restored follower start. It has no vote, and copies the log by itself.
 fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
-    output.complain(&losses::of_withholdings(dir, false));
+    output.complain(&losses::of_withholdings(dir));
     let act = format!("{} copies the log again when you start it", config.name);
     confirm(&act)?;
     losses::accept(restored, dir)?;
@@ -353,10 +359,12 @@ fn describe(prepared: &Prepared) -> String {
     let name = &prepared.name;
     let mut text = match prepared.restored_size {
         Some(size) => {
-            format!(
-                "{name} continues after {}, and the log records that: start the node",
-                counts::entries(size)
-            )
+            let aside = prepared.set_aside.as_ref().map(|aside| format!(". Its old files are in {aside}"));
+            return format!(
+                "{name} continues after {}, and the log records that: start the node{}",
+                counts::entries(size),
+                aside.unwrap_or_default()
+            );
         }
         None => describe_rejoin(name, prepared.disaster),
     };

@@ -47,7 +47,7 @@ pub(super) fn log(
     let mut enrolment = sign(&operation(2, Act::AddAttestors { keys: vec![key] }), network, &[&node])?;
     enrolment.add_request(EnrolmentRequest::new(name, key, signature)).map_err(Failure::unreachable)?;
 
-    crate::runtime()?.block_on(submit(config.clone(), files, [addition, enrolment]))?;
+    crate::runtime()?.block_on(submit(unlisted(config), files, [addition, enrolment]))?;
     KnownAdmins::of(config).add(&[hex(&spare.verifying_key())]).map_err(Failure::unreachable)
 }
 
@@ -62,6 +62,17 @@ fn sign(operation: &Operation, network: NetworkId, signers: &[&Signer]) -> Resul
     Ok(complete)
 }
 
+/// Returns the settings for a brief run on ports that nobody knows.
+pub(super) fn unlisted(config: &Config) -> Config {
+    let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let mut config = config.clone();
+    config.http.listen = any_port;
+    if let Some(links) = &mut config.peer {
+        links.listen = any_port;
+    }
+    config
+}
+
 /// Runs the node for as long as it takes to log the operations.
 async fn submit(
     mut config: Config,
@@ -69,12 +80,7 @@ async fn submit(
     operations: [SignedOperation; 2],
 ) -> Result<(), Failure> {
     // Nothing of this log may be seen before it is complete, since a failure removes it.
-    let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     config.publish = None;
-    config.http.listen = any_port;
-    if let Some(links) = &mut config.peer {
-        links.listen = any_port;
-    }
 
     let (stop, stopped) = watch::channel(false);
     let (ready, listening) = oneshot::channel();

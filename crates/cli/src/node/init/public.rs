@@ -10,11 +10,11 @@ use clap::Args;
 use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::KeyName;
-use jurat_server::internal::layout;
+use jurat_server::{NodeFiles, internal::layout};
 use jurat_trust::FederationId;
 use serde::Serialize;
 
-use super::{Arguments, Made, enrolment, site::Site, steps, undo::Undo};
+use super::{Arguments, Made, copy, enrolment, site::Site, steps, undo::Undo};
 use crate::{
     Failure,
     files::keygen,
@@ -47,7 +47,7 @@ pub(super) struct PublicArguments {
     /// Write a new spare admin key to this file, for you to take away
     #[arg(long, value_name = "FILE")]
     spare: Option<PathBuf>,
-    /// Copy the log continuously to an empty directory on another disk, or to a folder in an S3 bucket
+    /// Copy the log to an empty directory on another disk, or to a folder in an S3 bucket. Receipts wait for that copy
     #[arg(long, value_name = "DIR|URL")]
     copy: Option<String>,
     /// A file with the bucket's keys, of which the node keeps a copy [default: AWS's variables]
@@ -125,6 +125,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     let config = NodeDir::as_written(dir)?.config;
     let node = config.read_files(passphrase).map_err(Failure::unreachable)?;
     jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
+    let is_reachable = copy::try_place(&config, output)?;
     let policy = node.genesis.policy(&[site.to_string()]).map_err(Failure::unreachable)?;
     files::write_whole(&made.policy, policy.to_string().as_bytes())?;
     let terms = crate::shared::writers::describe(node.genesis.writers());
@@ -139,7 +140,14 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         proxy,
         left_to_do: Vec::new(),
     };
+    let again = NodeFiles {
+        genesis: node.genesis.clone(),
+        council: None,
+        seed: node.seed.clone(),
+        member: node.member.clone(),
+    };
     enrolment::log(&config, node, &log.federation, &admin, &writer)?;
+    copy::start(&config, again, is_reachable)?;
     #[cfg(unix)]
     for further in further_dirs() {
         crate::shared::handover::give_named(further, &own_dir, &config)?;
@@ -199,6 +207,7 @@ fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result
     let mut settings = Settings::read(dir)?;
     settings.set("publish.to", copy)?;
     // A lost disk forks the log if it had entries that the copy lacks.
+    settings.set("publish.synchronous", true)?;
     settings.set("publish.interval", 1)?;
     if let Some(region) = &arguments.copy_region {
         settings.set("publish.region", region)?;

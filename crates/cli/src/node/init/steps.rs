@@ -41,7 +41,7 @@ pub(super) fn left(
         copy.into_iter().chain(backups).filter(|place| is_same_disk(place, dir)).map(names::shown).collect();
     if !at_risk.is_empty() {
         steps.push(format!(
-            "Mount another disk for {}, which would be lost with the node's own. Keep the same path and owner.",
+            "Mount another disk for {}, which would be lost with the node's own. Move the files there, with the same path and owner.",
             at_risk.join(" and ")
         ));
     }

@@ -1,6 +1,6 @@
 //! The plan of a solo log's restoration. Making it changes nothing, so that the operator learns the losses first.
 
-use std::{cmp::Reverse, io};
+use std::{cmp::Reverse, collections::BTreeSet, io};
 
 use jurat_api::internal::counts;
 use jurat_log::Checkpoint;
@@ -13,7 +13,7 @@ use jurat_server::{
 use super::{Remains, merged::Merged};
 use crate::{
     Failure,
-    shared::{files, output::Output},
+    shared::{files, log_source::source, output::Output},
 };
 
 /// The part of the log that the remains bring back.
@@ -67,15 +67,21 @@ impl Remains {
         history: &CouncilHistory,
         output: Output,
     ) -> Result<Plan, Failure> {
-        let kept = Salvage::usable_log(config, history.genesis().network()).map_err(Failure::unreachable)?;
+        let mut kept =
+            Salvage::usable_log(config, history.genesis().network()).map_err(Failure::unreachable)?;
         let mut old_tiles = Salvage::logs_aside(config);
-        if kept.is_none() && config.data.join("log/checkpoint").exists() {
+        if self.abandons_own_log {
+            kept = None;
+        } else if kept.is_some() {
+            self.pool.0.extend(source(config.data.join("log").as_os_str()).ok());
+        } else if config.data.join("log/checkpoint").exists() {
             old_tiles.push(config.data.join("log"));
         }
         // A checkpoint counts even if its tiles are damaged.
         for place in old_tiles.into_iter().flat_map(|log| [log.join("checkpoint"), log]) {
             self.add_own(&place, history, output);
         }
+        self.add_pooled();
 
         let mut plan = Plan { kept: kept.unwrap_or_default(), ..Plan::default() };
         let is_beyond = |checkpoint: &&Checkpoint| checkpoint.size().value() > plan.kept.size;
@@ -92,7 +98,8 @@ impl Remains {
                 .map_err(|error| files::unwritable(folder, &error))?;
             match survey.finish() {
                 Ok(batches) => {
-                    output.complain_of(batches.refusals.iter().map(|refusal| format!("warning: {refusal}")));
+                    let refusals: BTreeSet<_> = batches.refusals.iter().collect();
+                    output.complain_of(refusals.iter().map(|refusal| format!("warning: {refusal}")));
                     missed.retain(|known| !copy.extends(known.size(), known.root()));
                     plan.withheld = copy.withheld.take();
                     plan.import = Some((target.clone(), batches));
@@ -109,15 +116,21 @@ impl Remains {
 
     /// Offers the batches of the backups, and then asks the other copies for the rest.
     fn add_batches<'a>(&self, mut survey: Survey<'a>, copy: &Merged<'_>) -> io::Result<Survey<'a>> {
-        for (_, file) in self.batches.iter().filter(|(end, _)| copy.extends(end.size(), end.root())) {
-            survey.add(file.read())?;
+        loop {
+            let before = survey.wanted();
+            for (_, file) in self.batches.iter().filter(|(end, _)| copy.extends(end.size(), end.root())) {
+                survey.add(file.read())?;
+            }
+            for source in &self.sources {
+                let Some(wanted) = survey.wanted() else { break };
+                // Mirrors have no such files, and their servers refuse unknown paths in various ways.
+                survey.add(published_batches(wanted, |path, limit| source.get(path, limit).ok()?))?;
+            }
+            // A later source may have filled the gap at which an earlier one stopped.
+            if survey.wanted() == before {
+                return Ok(survey);
+            }
         }
-        for source in &self.sources {
-            let Some(wanted) = survey.wanted() else { break };
-            // Mirrors have no such files, and their servers refuse unknown paths in various ways.
-            survey.add(published_batches(wanted, |path, limit| source.get(path, limit).ok()?))?;
-        }
-        Ok(survey)
     }
 
     /// Extends a solo log as planned.
@@ -127,9 +140,12 @@ impl Remains {
         salvage: &Salvage,
         history: &CouncilHistory,
     ) -> Result<(), RunError> {
-        if let Some(moved) = salvage.discard_unusable_log()? {
+        if self.abandons_own_log {
+            salvage.abandon_log()?;
+        } else if let Some(moved) = salvage.discard_unusable_log()? {
             // The plan has read these tiles at their former place, and has reported any damage.
             let _ = self.add(&moved, history);
+            self.add_pooled();
         }
         let Some((checkpoint, batches)) = &plan.import else { return Ok(()) };
         salvage.import(history, &Merged::new(self, checkpoint, plan.kept.size), &self.notes, batches)

@@ -76,6 +76,11 @@ impl Published {
         Ok(withheld)
     }
 
+    /// Records that the copy is unusable, unless there is an earlier reason.
+    pub(crate) fn fail(&self, failure: Failure) {
+        self.failure.get_or_init(|| failure);
+    }
+
     /// Fails if any file so far could not be read.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         self.failure.get().cloned().map_or(Ok(()), Err)

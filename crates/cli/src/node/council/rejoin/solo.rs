@@ -9,34 +9,45 @@ use jurat_api::{
 use jurat_log::{BatchStamp, LeafIndex, internal::is_reason};
 use jurat_member::{CouncilHistory, internal::Absence};
 use jurat_server::{
-    Config,
-    internal::{LastBackup, Salvage, Withheld},
+    Config, NodeFiles,
+    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld},
 };
 use jurat_verify::Source;
 
 use crate::{
-    Failure,
-    node::backup::{record_backup, withhold_also},
+    Failure, names,
+    node::backup::{losses, record_backup, withhold_also},
     shared::{
+        advice::quoted,
         confirmation::confirm,
         output::Output,
-        remains::{Plan, Published, Remains},
+        remains::{Divergence, Plan, Published, Remains},
     },
 };
 
 /// Maximum size of a copy's list of redactions, in bytes.
 const MAX_LIST_BYTES: usize = 16 << 20;
 
-const IF_MOVED: &str = "If it is elsewhere or not mounted, don't start the node: begin again from the backup, and name \
-    the copy with --reach";
-const IF_GONE: &str = "nothing was changed. Try again, or name another copy with --reach. If you remove [publish] from \
-    node.toml instead, the entries that only this copy has are lost, which forks the log";
+const FORKED: &str = "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that \
+    the log forked";
+const MAY_HAVE_GROWN: &str = "warning: if this log has grown into a council since, this command forks it: name a member with --council";
+const IF_UNREADABLE: &str = "nothing was changed. Try again, name another copy with --reach, or start a new copy: \
+    docs/recovery.md, \"A solo log\"";
+
+/// The node that is restored.
+pub(super) struct SoloNode<'a> {
+    pub(super) dir: &'a Path,
+    pub(super) config: &'a Config,
+    pub(super) files: &'a NodeFiles,
+    /// The mark of its backup, if it comes from one.
+    pub(super) restored: Option<&'a Restored>,
+    /// True if its settings make receipts wait for the copy.
+    pub(super) is_synchronous: bool,
+}
 
 /// A restoration whose losses the operator has been told.
 pub(super) struct Restoration {
     pub(super) plan: Plan,
-    /// True if the node's published copy was read.
-    pub(super) has_published_copy: bool,
     /// The entries that the copies withhold.
     withheld: Withheld,
     /// Number of the restored entries that a backup has.
@@ -48,13 +59,14 @@ pub(super) struct Restoration {
 impl Restoration {
     /// Reads and verifies all copies, and says what comes back and what is lost. `backup` is a folder of tiles.
     pub(super) fn announce(
-        config: &Config,
+        node: &SoloNode<'_>,
         history: &CouncilHistory,
         backup: Option<&Path>,
         published: Option<&Arc<Published>>,
         remains: &mut Remains,
         output: Output,
     ) -> Result<Self, Failure> {
+        let config = node.config;
         // A copy in --reach may be the published one at another address. Other operators' withholdings are theirs.
         let has_other_copy = !remains.sources.is_empty();
         let lists = remains.sources.iter().filter_map(|source| redactions(&**source).ok());
@@ -68,39 +80,49 @@ impl Restoration {
             backed_up = remains.checkpoints.last().map_or(0, |checkpoint| checkpoint.size().value());
             remains.add_own(tiles, history, output);
         }
-        let opened = published.map(|copy| {
+
+        let mut losses = Vec::new();
+        let mut in_copy = None;
+        if let Some(copy) = published {
             match redactions(&**copy) {
                 Ok(listed) => rows.extend(listed),
                 Err(failure) if copy.check().is_ok() => output.complain(&format!("warning: {failure}")),
                 Err(_) => {}
             }
-            let log = remains.add_published(copy, history);
-            (copy, log.and_then(|log| log.map(|log| copy.withheld_in(log)).transpose()))
-        });
-        let mut plan = remains.plan(config, history, output)?;
-
-        let mut losses = plan.losses();
-        let mut has_published_copy = false;
-        if let Some((copy, withheld)) = opened {
-            let name = &copy.name;
-            match copy.check().and(withheld) {
-                Ok(Some(withheld)) => {
-                    output.complain(&format!("found: the published copy in {name}"));
-                    plan.withheld.0.extend(withheld.0);
-                    has_published_copy = true;
+            match remains
+                .add_published(copy, history)
+                .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log)?))).transpose())
+            {
+                Ok(Some((log, withheld))) => {
+                    if let Some(branch) = Divergence::find(config, node.files, log, &withheld)? {
+                        if branch.was_served || !node.is_synchronous {
+                            losses.push(FORKED.into());
+                        }
+                        remains.abandon(branch);
+                    }
+                    in_copy = Some(withheld);
                 }
-                Ok(None) => {
-                    losses.push(format!("lost: the published copy, since {name} has no log. {IF_MOVED}"));
-                }
-                Err(failure) if has_other_copy => losses.push(format!("lost: {}", copy.unusable(&failure))),
-                Err(failure) => {
-                    return Err(Failure::Unreachable(format!("{}; {IF_GONE}", copy.unusable(&failure))));
-                }
+                Ok(None) => losses.push(accept_missing(copy, config)?),
+                Err(failure) => copy.fail(failure),
             }
         }
+        let mut plan = remains.plan(config, history, output)?;
+        losses.extend(plan.losses());
+
+        if let Some(copy) = published
+            && let Err(failure) = copy.check()
+        {
+            if !has_other_copy {
+                return Err(Failure::Unreachable(format!("{}; {IF_UNREADABLE}", copy.unusable(&failure))));
+            }
+            losses.push(format!("lost: {}", copy.unusable(&failure)));
+            in_copy = None;
+        }
+        let copy = if in_copy.is_some() { published.map(|copy| copy.name.as_str()) } else { None };
+        plan.withheld.0.extend(in_copy.unwrap_or_default().0);
         // A journal may have the missing entries, which only the restoration itself finds out.
         if let Some(missed) = plan.missed
-            && !Salvage::has_journal(config)
+            && (remains.abandons_own_log || !Salvage::has_journal(config))
         {
             let size = counts::entries(plan.size());
             return Err(Failure::Unreachable(format!(
@@ -110,10 +132,11 @@ impl Restoration {
         }
 
         let withheld = to_withhold(rows, &plan);
-        output.complain_of(describe(&plan, &withheld, remains));
+        output.complain(&describe_found(node, copy, &plan, &withheld, remains));
+        output.complain_of(describe_lost(node, copy.is_some()));
         let is_lossy = !losses.is_empty();
         output.complain_of(losses);
-        Ok(Self { backed_up: backed_up.min(plan.size()), plan, has_published_copy, withheld, is_lossy })
+        Ok(Self { backed_up: backed_up.min(plan.size()), plan, withheld, is_lossy })
     }
 
     /// Writes the files beside the data. They come first, so that the node never starts without its withholdings.
@@ -124,6 +147,20 @@ impl Restoration {
         withhold_also(self.withheld.clone(), config)?;
         record_backup(config, self.backed_up)
     }
+}
+
+/// Returns the line about a copy that is missing. Fails unless the operator has asked for a new one.
+fn accept_missing(copy: &Published, config: &Config) -> Result<String, Failure> {
+    let new_copy = NewCopy::of(config);
+    if new_copy.is_allowed() {
+        return Ok(format!("lost: the published copy, since {} has no log", copy.name));
+    }
+    Err(Failure::Unreachable(format!(
+        "the published copy in {} is missing, and nothing was changed: mount its disk, or correct publish.to. Going on \
+         without its entries forks the log. If it is gone for good, start a new copy with: touch {}",
+        copy.name,
+        quoted(&names::shown(&new_copy.0))
+    )))
 }
 
 fn redactions(source: &dyn Source) -> Result<Vec<RedactedEntry>, Failure> {
@@ -149,16 +186,49 @@ fn to_withhold(rows: Vec<RedactedEntry>, plan: &Plan) -> Withheld {
     withheld
 }
 
-fn describe(plan: &Plan, withheld: &Withheld, remains: &Remains) -> Vec<String> {
+fn describe_found(
+    node: &SoloNode<'_>,
+    copy: Option<&str>,
+    plan: &Plan,
+    withheld: &Withheld,
+    remains: &Remains,
+) -> String {
     let last =
         remains.checkpoints.iter().chain(plan.target()).find(|known| known.size().value() == plan.size());
     let stamp = last.and_then(|last| BatchStamp::of(last).ok()?);
     let until = stamp.map(|stamp| format!(", logged up to {}", rfc3339(stamp.time.0))).unwrap_or_default();
 
-    let mut lines = vec![format!("found: {}{until}", counts::entries(plan.size()))];
-    lines.extend(withheld.0.iter().map(|(index, reason)| format!("entry {index} stays withheld: {reason}")));
-    lines.push(
-        "lost: later entries, if there were any, with their withdrawals, erasures and revocations".into(),
-    );
+    let mut parts = vec![format!("found: {}{until}", counts::entries(plan.size()))];
+    parts.extend(node.restored.map(|restored| format!("a backup of {}", restored.time)));
+    parts.extend(copy.map(|name| format!("the published copy in {name}")));
+    parts.extend(withheld.0.iter().map(|(index, reason)| format!("entry {index} stays withheld: {reason}")));
+    parts.join("; ")
+}
+
+/// Returns one line about the losses of every restoration, and further ones only for what needs the operator.
+fn describe_lost(node: &SoloNode<'_>, has_copy: bool) -> Vec<String> {
+    let mut summary = String::from(match (has_copy, node.is_synchronous) {
+        (true, true) => {
+            "lost: no acknowledged entry, if the copy stayed synchronous; any withholding that had not reached it"
+        }
+        (true, false) => {
+            "lost: any entries and withholdings that had not reached the copy (a receipt for one proves a fork)"
+        }
+        (false, _) => {
+            "lost: any later entries, with their withdrawals and revocations (a receipt for one proves a fork)"
+        }
+    });
+    let since_backup = node.restored.map(|_| losses::since_backup(node.dir, node.config));
+    let mut lines = Vec::new();
+    for line in since_backup.unwrap_or_default() {
+        match line.strip_prefix("lost: ") {
+            Some(loss) => summary.extend(["; ", loss]),
+            None => lines.push(line),
+        }
+    }
+    lines.insert(0, summary);
+    if !has_copy {
+        lines.extend([losses::of_withholdings(node.dir), MAY_HAVE_GROWN.into()]);
+    }
     lines
 }

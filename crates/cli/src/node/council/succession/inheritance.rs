@@ -62,7 +62,9 @@ impl Successor<'_> {
         if has_run {
             self.output.say("restart the new node, so that it uses these settings");
         }
-        if config.publish.is_some() {
+        // A solo log needs its synchronous copy up to the change, at which the new node takes it over.
+        let hands_over = former.later.is_synchronous(&config) && self.history.council().size() == 1;
+        if config.publish.is_some() && !hands_over {
             self.output.complain(
                 "both nodes publish to the same place: remove [publish] from the old one, or stop it",
             );
@@ -92,7 +94,7 @@ impl Successor<'_> {
     fn tell_of_gaps(&self, from: &Path, former: &Config, config: &Config) {
         if let Some(restored) = Restored::of(former) {
             self.output.complain(&format!("{} is a backup of {}", names::shown(from), restored.time));
-            self.output.complain(&losses::of_withholdings(self.dir, false));
+            self.output.complain(&losses::of_withholdings(self.dir));
             self.output.complain_of(losses::since_backup(from, former));
         } else if !variables().is_empty() {
             self.output.complain(
