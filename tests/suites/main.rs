@@ -18,6 +18,7 @@ mod growing;
 mod http;
 mod https;
 mod interop;
+mod lifecycle;
 mod links;
 mod log_tools;
 mod manual;

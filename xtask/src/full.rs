@@ -21,14 +21,15 @@ use crate::{
 /// Creates the steps of one part.
 type Part = fn() -> Result<Vec<Step>, String>;
 
-/// The parts in their order. The suites in `release` need the tools that `interop` installs.
-const PARTS: [(&str, Part); 16] = [
+/// The parts in their order. The suites in `lifecycle` and `release` need the tools that `interop` installs.
+const PARTS: [(&str, Part); 17] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
     ("crates", || Ok(vec![single_crates()])),
     ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),
     ("interop", slow_interop),
+    ("lifecycle", || Ok(lifecycle())),
     ("release", release),
     ("platforms", || platforms(&[])),
     ("browsers", || Ok(browsers())),
@@ -66,6 +67,15 @@ fn named_scenarios() -> Result<Vec<Step>, String> {
         steps.extend(sim(&["--scenario", scenario, "--seeds", "100"].map(String::from))?);
     }
     Ok(steps)
+}
+
+/// Plays 100 fresh lives of a solo log, and destroys its disk 20 times with each kind of copy.
+fn lifecycle() -> Vec<Step> {
+    let first = RandomState::new().hash_one(()) % 1_000_000_000;
+    let tests = |name: &str| with_binary(&format!("cargo test --workspace --test suites {name}"));
+    let lives = tests("generated_lives").env("JURAT_LIFECYCLE_SEEDS", format!("{first}..{}", first + 100));
+    let losses = tests("disks_lost_under_load").env("JURAT_DISK_LOSSES", "20").env("PATH", path_with_peers());
+    vec![build_program(), Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]
 }
 
 /// Returns the step that compiles each crate alone, and programs outside the workspace that use them.

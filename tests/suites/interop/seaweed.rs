@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use jurat_tests::{Attestor, Council, Http, Ports, jurat, path, until, until_true};
+use jurat_tests::{Attestor, Council, Http, Ports, jurat, jurat_in, path, until, until_true};
 
 use crate::recovery::published::{found_publishing, outlives_its_disk_and_grows};
 
@@ -101,6 +101,32 @@ fn a_log_with_three_publishers_only_grows() {
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), &url, "--council", &url]).success();
     assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], entries);
+}
+
+#[test]
+fn disks_lost_under_load_lose_nothing_with_a_bucket() {
+    let ports = Ports::reserve();
+    let dir = tempfile::tempdir().unwrap();
+    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::interop::skipped("weed") };
+    let store = Http::new(([127, 0, 0, 1], ports.base()).into());
+    until_true("the store to answer", || store.get("/healthz").is_ok());
+
+    let copy = |secret: &str| {
+        let keys = dir.path().join(secret);
+        fs::write(&keys, format!("aws_access_key_id = id\naws_secret_access_key = {secret}\n")).unwrap();
+        format!("http://127.0.0.1:{}/private/log --copy-keys {}", ports.base(), path(&keys))
+    };
+    crate::lifecycle::lose_disks_under_load(&copy("example"));
+
+    for (secret, reason) in [("mistyped", "403"), ("example", "has a log already")] {
+        let init = format!(
+            "init new --name a --public https://localhost -k a.key --spare b.key --copy {}",
+            copy(secret)
+        );
+        let refused = jurat_in(dir.path(), init.split(' '));
+        assert!(refused.code != Some(0) && refused.stderr.contains(reason), "{refused:?}");
+        assert!(!dir.path().join("new").exists());
+    }
 }
 
 #[test]

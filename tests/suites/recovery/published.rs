@@ -329,12 +329,15 @@ fn attesting_again_after_a_lossy_restore_keeps_the_dead_receipt_as_evidence() {
     solo.stop(0);
     replace_disk(&solo, "council/node-1", "saved");
     fs::rename(at("public"), at("unmounted")).unwrap();
+    assert_refused(&solo, RESTORE, "touch council/node-1/new-copy");
+    fs::write(at("council/node-1/new-copy"), "").unwrap();
     assert!(run(&solo, RESTORE).success().stderr.contains("lost: the published copy"));
 
-    // The copy is ahead of the log now, and takes none of its entries.
+    // The old copy is ahead of the log, so the node runs only without it.
     fs::rename(at("unmounted"), at("public")).unwrap();
+    assert_refused(&solo, "run council/node-1", "behind its published copy");
+    fs::remove_dir_all(at("public")).unwrap();
     start(&solo, 0);
-    until_true("the alarm", || solo.status(0).unwrap()["alarms"].to_string().contains("another history"));
 
     // The restoration has taken one index, so "noon" gets its old one again. Other statements follow: one while
     // the log is shorter than its dead receipt says, and one that only the node can tell from it.

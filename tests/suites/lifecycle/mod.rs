@@ -1,0 +1,85 @@
+//! The life of a public solo log, as generated sequences of operations on the real binary.
+//!
+//! The invariants are that every acknowledged entry survives, no index gets two entries, and nothing panics. To add an
+//! operation, give it a row in [`operations::OPERATIONS`], and keep what it was promised in [`promises::Promises`].
+//! `JURAT_LIFECYCLE_SEEDS=7..8` plays other seeds.
+
+#![expect(
+    clippy::unwrap_used,
+    clippy::print_stderr,
+    reason = "a test fails by panicking, and prints its steps"
+)]
+
+mod operations;
+mod outages;
+mod promises;
+mod restores;
+mod world;
+
+use rand::{SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+
+use self::{
+    operations::{OPERATIONS, Operation},
+    world::World,
+};
+
+/// Maximum number of operations in a sequence.
+const STEPS: usize = 12;
+
+fn step(world: &mut World, operation: &Operation) {
+    world.trace.push(operation.name.into());
+    (operation.run)(world);
+    world.check();
+}
+
+/// Plays the operations with these names.
+fn play(world: &mut World, names: &[&str]) {
+    for name in names {
+        step(world, OPERATIONS.iter().find(|operation| operation.name == *name).unwrap());
+    }
+}
+
+fn play_seed(seed: u64) {
+    let mut rng = StdRng::seed_from_u64(seed);
+    let mut world = World::new();
+    world.trace.push(format!("JURAT_LIFECYCLE_SEEDS={seed}..{}", seed + 1));
+    for _ in 0..STEPS {
+        let weight = |operation: &Operation| operation.weight * u32::from((operation.is_possible)(&world));
+        let operation = OPERATIONS.choose_weighted(&mut rng, weight).unwrap();
+        step(&mut world, operation);
+        if world.has_ended {
+            return;
+        }
+    }
+    play(&mut world, &["repair the copy", "write"]);
+}
+
+#[test]
+fn generated_lives_keep_every_promise() {
+    let seeds = std::env::var("JURAT_LIFECYCLE_SEEDS").unwrap_or_else(|_| "0..3".into());
+    let (first, end) = seeds.split_once("..").unwrap();
+    (first.parse().unwrap()..end.parse().unwrap()).for_each(play_seed);
+}
+
+#[test]
+#[should_panic(expected = "an acknowledged entry is lost")]
+fn an_asynchronous_copy_breaks_a_promise() {
+    let mut world = World::new();
+    world.reconfigure("synchronous = true", "synchronous = false");
+    play(&mut world, &["back up", "fill the copy", "write", "lose the disk", "repair the copy"]);
+}
+
+/// Destroys the node's disk under load, `JURAT_DISK_LOSSES` times. `copy` has the arguments that name the copy.
+pub(crate) fn lose_disks_under_load(copy: &str) {
+    let mut world = World::with_copy(copy);
+    for _ in 0..std::env::var("JURAT_DISK_LOSSES").map_or(3, |count| count.parse().unwrap()) {
+        let before = world.promises.count();
+        play(&mut world, &["lose the disk"]);
+        assert!(world.promises.count() > before);
+    }
+}
+
+#[test]
+fn disks_lost_under_load_lose_nothing_with_a_directory() {
+    lose_disks_under_load(world::COPY);
+}

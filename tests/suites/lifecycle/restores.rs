@@ -1,0 +1,86 @@
+//! Nodes that are behind their copies, and restores from incomplete sources.
+
+use std::fs;
+
+use jurat_tests::{Attestor, until_true};
+
+use super::{
+    play,
+    world::{COPY, Disk, World, submit},
+};
+
+#[test]
+fn an_asynchronous_node_stops_whenever_it_finds_its_copy_ahead() {
+    let mut world = World::new();
+    world.reconfigure("synchronous = true", "synchronous = false");
+    play(&mut world, &["withhold", "take a snapshot", "write", "withdraw"]);
+    world.stop();
+    world.replace("HOME", "snapshot");
+    assert!(!world.launch("HOME").wait().success());
+
+    // Without its copy the node can't know, and forks. Only its own data has the withheld entry.
+    world.set_disk(Disk::Unmounted);
+    world.start();
+    assert_eq!(submit(world.http(), "forked", true).unwrap().status, 200);
+    until_true("the node to rest", || {
+        let status = world.status();
+        status["publishing"]["log_size"] == status["log_size"]
+    });
+    world.set_disk(Disk::Sound);
+    let _ = submit(world.http(), "noticed", true);
+    assert!(!world.node.take().unwrap().wait().success());
+
+    let restored = world.run("council rejoin HOME --accept-risk");
+    assert!(restored.success().stderr.contains("after it fell behind its copy"), "{restored:?}");
+    world.start();
+    world.check();
+
+    // The abandoned branch does not hinder the next restore.
+    world.stop();
+    world.run("council rejoin HOME --accept-risk").success();
+}
+
+#[test]
+fn only_the_logs_own_signature_in_the_copy_stops_a_node() {
+    let mut world = World::new();
+    let checkpoint = world.path(COPY).join("checkpoint");
+    let first = fs::read_to_string(&checkpoint).unwrap();
+    world.stop();
+    fs::write(&checkpoint, first.replacen('\n', "\n9", 1)).unwrap();
+    world.node = Some(world.launch("HOME"));
+    until_true("a second attempt", || world.status()["publishing"]["failures"].as_u64() > Some(1));
+    fs::remove_file(&checkpoint).unwrap();
+    world.settle();
+
+    // The node died between the decisions and the checkpoint.
+    play(&mut world, &["withdraw"]);
+    world.kill();
+    fs::write(&checkpoint, first).unwrap();
+    world.replace("HOME", "snapshot");
+    world.start();
+    world.check();
+}
+
+#[test]
+fn a_restore_takes_each_file_from_any_source_and_sums_up_in_three_lines() {
+    let mut world = World::new();
+    let bo = Attestor::named("bo");
+    let lines: String = (0..256).map(|n| bo.attest(&n.to_string()).to_envelope() + "\n").collect();
+    world.http().post("/api/v1/attestations?wait=receipt", "application/x-ndjson", lines.as_bytes()).unwrap();
+    play(&mut world, &["back up", "withdraw"]);
+    world.kill();
+
+    // No source can be read alone.
+    world.replace("HOME", "backup");
+    world.replace("mirror", COPY);
+    for folder in ["HOME/backup-log/tile/1", "disk/copy/tile/0", "mirror/tile/1", "mirror/tile/entries"] {
+        fs::remove_dir_all(world.path(folder)).unwrap();
+    }
+    fs::remove_file(world.path("disk/copy/tile/entries/000")).unwrap();
+    fs::write(world.path("mirror/tile/0/000"), [0; 8192]).unwrap();
+
+    let restored = world.run("council rejoin HOME --accept-risk --reach mirror");
+    assert_eq!(restored.success().stderr.lines().chain(restored.stdout.lines()).count(), 3, "{restored:?}");
+    world.start();
+    world.check();
+}
