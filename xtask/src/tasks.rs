@@ -367,7 +367,7 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick form of `log` leaves out the growth of a tree.
             let quick = measure(&words(
-                "--quick attest bulletin clients consensus etcd folders gossip photos publish trust",
+                "--quick attest bulletin clients consensus etcd folders gossip photos publish replication trust",
             ))?;
             [quick, measure(&words("log"))?].concat()
         }

@@ -18,6 +18,7 @@ mod log;
 mod photos;
 mod plot;
 mod publish;
+mod replication;
 mod report;
 mod scale;
 mod trust;
@@ -29,7 +30,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 12] = [
+const BENCHES: [Bench; 13] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -60,6 +61,7 @@ const BENCHES: [Bench; 12] = [
     ),
     ("photos", "scanning lists of photos, and how many altered copies are found and marked", photos::run),
     ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
+    ("replication", "a solo log with a synchronous copy, beside an asynchronous one", replication::run),
     (
         "scale",
         "the cost of an entry, a start and catching up, in logs of up to ten million entries",
