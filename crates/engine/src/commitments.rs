@@ -41,7 +41,8 @@ impl Commitments {
     /// Returns the index of a commitment in the log, or `None` if it has not been ordered.
     pub fn place_of(&self, private: &PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
         let leaf = Entry::PrivateCommitment(*private).leaf_hash();
-        self.reader.index_of(&leaf).map_err(|error| LedgerError(error.to_string()))
+        let index = self.reader.index_of(&leaf).map_err(|error| LedgerError(error.to_string()))?;
+        Ok(index.filter(|index| self.reader.public_size().contains(*index)))
     }
 
     /// Returns the time at which the council ordered an entry.
@@ -51,12 +52,12 @@ impl Commitments {
 
     /// Returns the number of entries in the log.
     pub fn log_size(&self) -> u64 {
-        self.reader.head().size.value()
+        self.reader.public_size().value()
     }
 
     /// Returns the private commitments in a range of the log that begins at `from`.
     pub fn stretch(&self, from: u64) -> Result<Stretch, LedgerError> {
-        let range = from..from.saturating_add(MAX_ENTRIES_READ as u64);
+        let range = from..from.saturating_add(MAX_ENTRIES_READ as u64).min(self.log_size().max(from));
         let entries = self.reader.entries(range).map_err(|error| LedgerError(error.to_string()))?;
         let end = from + entries.len() as u64;
         let private = (from..).zip(&entries);

@@ -91,6 +91,18 @@ impl Replication {
         self.state().is_alone
     }
 
+    /// Returns true if the copy needs this node's decisions up to a size, because no other member has them.
+    pub fn needs_decisions(&self, size: TreeSize) -> bool {
+        let state = self.state();
+        state.is_alone || size <= state.decided
+    }
+
+    /// Returns true if a copy's history has the very step with which this node stopped being alone.
+    pub fn is_succeeded_in(&self, published: &CouncilHistory) -> bool {
+        let state = self.state();
+        !state.is_alone && state.history.as_ref().is_some_and(|own| published.continues(own))
+    }
+
     /// Returns true while signatures wait for the copy, which ends when the log grows or the node is replaced.
     pub fn is_synchronous(&self) -> bool {
         self.mode == ReplicationMode::Synchronous && self.state().needs_copy()

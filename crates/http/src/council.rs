@@ -40,9 +40,13 @@ impl OwnCouncil {
             }
             Outcome::Late(leaf, reason) => {
                 self.stats.timed_out.fetch_add(1, Relaxed);
-                let detail = format!(
-                    "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
-                );
+                let detail = if self.member.replication.as_ref().is_some_and(|copy| copy.is_synchronous()) {
+                    format!("{reason}. The entry is not in the copy yet: submit it again")
+                } else {
+                    format!(
+                        "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
+                    )
+                };
                 let error = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail);
                 Answer::Refused { error: error.retry_after(2) }
             }

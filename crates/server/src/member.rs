@@ -117,7 +117,7 @@ pub async fn run_with(
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
-            .replicating(member.replication.clone())
+            .replicating(member.replication.clone(), &later)
     });
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
@@ -188,7 +188,7 @@ pub async fn run_with(
         ready(listening);
         engine.run(peer_listener, bulletins.clone(), stop).await
     };
-    let outcome = run.await;
+    let outcome = Box::pin(run).await;
     // With this history beside it, the old data doesn't start again.
     outgrown
         .get()

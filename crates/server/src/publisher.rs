@@ -20,6 +20,7 @@ mod redactions;
 mod solo;
 mod source;
 mod transport;
+mod withholdings;
 
 use std::{
     io,
@@ -42,7 +43,6 @@ pub(crate) use progress::Progress;
 
 use crate::{
     Config,
-    directory::new_copy::NewCopy,
     outside_witnesses::Witnessed,
     photos::PhotoLists,
     redactions::{Withheld, WithheldFile},
@@ -57,6 +57,8 @@ use source::{Page, Source, There};
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
 /// Longest delay after failures for a solo log, whose unpublished entries are on one disk only.
 const LONGEST_SOLO_REST: Duration = Duration::from_secs(10);
+/// Delay that each failure in a row adds for a synchronous copy.
+const SYNCHRONOUS_REST: Duration = Duration::from_millis(250);
 /// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it.
 const IDLE_ROUNDS: u32 = 30;
 /// Interval at which a resting publisher looks for newly withheld or erased entries.
@@ -100,7 +102,7 @@ impl Publisher {
     ) -> Self {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
-        let comparison = Comparison::new(NewCopy::of(config), &log);
+        let comparison = Comparison::new(config, &log);
         Self {
             source: Source {
                 log,
@@ -171,7 +173,11 @@ impl Publisher {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
                     let mut rest = Duration::from_millis(backoff.failed(rand::random()));
-                    if self.source.is_solo() {
+                    if self.is_synchronous() {
+                        // Writers wait for the next attempt, so the interval doesn't apply.
+                        let failures = self.progress.report().status.failures;
+                        rest = SYNCHRONOUS_REST.saturating_mul(failures).min(LONGEST_SOLO_REST);
+                    } else if self.source.is_solo() {
                         rest = rest.min(LONGEST_SOLO_REST.max(self.interval));
                     }
                     rest.max(error.retry_after())
@@ -234,7 +240,7 @@ impl Publisher {
         let is_synchronous = self.is_synchronous();
         let mut writer = self.place.open(must_exist, &self.progress, tasks, stop)?;
         let there = self.source.there(&mut *writer, checkpoint.origin())?;
-        if must_exist && there.shown == TreeSize::EMPTY {
+        if must_exist && (there.shown == TreeSize::EMPTY || there.shown < self.comparison.reached) {
             return Err(PublishError::Missing);
         }
         self.source.redact(&mut *writer, &there)?;
@@ -263,7 +269,7 @@ impl Publisher {
                 }
                 at = end;
             }
-            if self.source.needs_decisions(size) {
+            if self.source.replication.as_ref().is_some_and(|replication| replication.needs_decisions(size)) {
                 self.source.add_decisions(&mut *writer, shown, size, stop)?;
             }
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.

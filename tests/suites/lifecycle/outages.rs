@@ -170,6 +170,9 @@ fn a_missing_copy_is_an_error_until_the_operator_starts_a_new_one() {
     world.set_disk(Disk::Unmounted);
     until_true("the node to notice", || world.http().get("/readyz").unwrap().text().contains("new-copy"));
     assert!(submit(world.http(), "refused", true).unwrap().text().contains("the copy is missing"));
+    world.reconfigure("synchronous = true", "synchronous = false");
+    world.attest();
+    world.reconfigure("synchronous = false", "synchronous = true");
     assert!(!world.path(COPY).join("checkpoint").exists());
 
     fs::write(world.path("HOME/new-copy"), "").unwrap();

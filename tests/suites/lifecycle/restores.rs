@@ -5,6 +5,7 @@ use std::fs;
 use jurat_tests::{Attestor, until_true};
 
 use super::{
+    operations::prepare_successor,
     play,
     world::{COPY, Disk, World, submit},
 };
@@ -12,7 +13,7 @@ use super::{
 #[test]
 fn an_asynchronous_node_stops_whenever_it_finds_its_copy_ahead() {
     let mut world = World::new();
-    world.reconfigure("synchronous = true", "synchronous = false");
+    world.reconfigure("synchronous = true", "");
     play(&mut world, &["withhold", "take a snapshot", "write", "withdraw"]);
     world.stop();
     world.replace("HOME", "snapshot");
@@ -81,6 +82,39 @@ fn a_restore_takes_each_file_from_any_source_and_sums_up_in_three_lines() {
 
     let restored = world.run("council rejoin HOME --accept-risk --reach mirror");
     assert_eq!(restored.success().stderr.lines().chain(restored.stdout.lines()).count(), 3, "{restored:?}");
+    assert!(restored.stderr.contains("the copy lacks files"), "{restored:?}");
     world.start();
     world.check();
+}
+
+#[test]
+fn a_snapshot_with_a_waiting_change_does_not_hand_over_a_fork() {
+    let mut world = World::new();
+    let next = prepare_successor(&world);
+    world.run(&format!("council submit {next}/paper.change --node NODE --timeout 0"));
+    play(&mut world, &["take a snapshot", "write", "unmount the copy", "roll back"]);
+    let _successor = world.launch(&next);
+    until_true("the change to be ordered", || world.status()["epoch"] == 1);
+    play(&mut world, &["repair the copy", "write"]);
+    assert_eq!(world.run(&format!("status {next} --json")).json()["role"], "newcomer");
+}
+
+#[test]
+fn a_rollback_does_not_release_a_withheld_entry_but_the_operator_does() {
+    let mut world = World::new();
+    let (file, index) = world.attest();
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.run(&format!("log withhold HOME {index} --reason order")).success();
+    world.promises.withheld.insert(index, file);
+    world.start();
+    world.stop();
+    world.replace("HOME", "snapshot");
+    world.start();
+    world.check();
+
+    world.stop();
+    world.run(&format!("log withhold HOME {index} --undo")).success();
+    world.start();
+    assert_eq!(world.http().get(&format!("/records?start={index}&count=1")).unwrap().status, 200);
 }

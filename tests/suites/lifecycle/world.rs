@@ -24,6 +24,8 @@ pub(super) const COPY: &str = "disk/copy";
 const OBSTACLE: &str = "disk/copy/staging/full";
 /// Number of clients in a load. The first one asks for no receipts.
 const CLIENTS: usize = 6;
+/// Maximum number of a client's requests in one load. Newcomers on a busy machine may not catch up before it ends.
+const MAX_REQUESTS: usize = 50;
 
 /// The state of the copy's disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -158,7 +160,7 @@ impl World {
             let is_on = Arc::downgrade(&is_on);
             thread::spawn(move || {
                 let mut acknowledged = Vec::new();
-                for number in (0..u32::MAX).take_while(|_| is_on.strong_count() > 0) {
+                for number in (0..MAX_REQUESTS).take_while(|_| is_on.strong_count() > 0) {
                     match submit(http, &format!("{name}-{number}"), client > 0) {
                         Ok(answer) if answer.status <= 202 => acknowledged.push(answer.json()),
                         Ok(answer) => assert_eq!(answer.status, 503, "{}", answer.text()),
@@ -294,7 +296,7 @@ impl World {
 
         let http = self.http();
         // A node that starts without its copy serves only what it had stored.
-        let is_whole = self.disk == Disk::Sound;
+        let is_whole = self.disk != Disk::Unmounted;
         self.promises.check(is_whole, |path| http.get(&format!("/{path}")).unwrap().body);
         if is_whole {
             if let Some(file) = self.promises.withdrawn.last() {

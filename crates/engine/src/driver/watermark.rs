@@ -4,9 +4,10 @@
 use std::{collections::VecDeque, mem::take, sync::Arc};
 
 use jurat_crypto::{KeyUse, Seed, VerifyingKey};
-use jurat_log::TreeSize;
+use jurat_log::{LeafIndex, TreeSize};
 use jurat_member::{Core, CouncilHistory, Effects, Frame, Ledger as _, RegistryStep, Sealed, Standing};
-use jurat_store::LogError;
+use jurat_pbft::{Message, Sequence};
+use jurat_store::{LogError, LogReader};
 use tokio::sync::oneshot;
 use tracing::warn;
 
@@ -107,9 +108,10 @@ impl Watermark {
             return Ok(());
         }
         if !self.held.is_empty() || self.replication.state().replicated < decided {
-            self.hold(decided, effects, has_peers || effects.learner_changed);
+            self.hold_results(decided, effects);
+            self.hold_frames(decided, core.ledger().reader(), effects, has_peers || effects.learner_changed);
         }
-        self.release(core.ledger(), effects)
+        self.release(core.ledger().reader(), effects)
     }
 
     fn is_active(&self) -> bool {
@@ -134,7 +136,7 @@ impl Watermark {
         state.decided
     }
 
-    fn hold(&mut self, size: TreeSize, effects: &mut Effects, has_peers: bool) {
+    fn hold_results(&mut self, size: TreeSize, effects: &mut Effects) {
         self.held
             .extend(take(&mut effects.registry).into_iter().map(|step| (step.size, Held::Registry(step))));
         if let Some(history) = effects.council.take() {
@@ -142,14 +144,33 @@ impl Watermark {
             effects.learner_changed = true;
             self.held.push_back((size, Held::Council(history)));
         }
+    }
 
-        // A clock reveals nothing, and keeps its link alive.
-        let frames = effects.frames.extract_if(.., |(_, frame)| !matches!(frame, Frame::Clock(_)));
-        let mut frames: Vec<_> = frames.map(|(to, frame)| Sealed::Send(to, frame)).collect();
-        frames.extend(effects.sealed.extract_if(.., |sealed| matches!(sealed, Sealed::Send(..))));
+    fn hold_frames(&mut self, size: TreeSize, log: &LogReader, effects: &mut Effects, has_peers: bool) {
         if !has_peers {
+            // A sealed frame could otherwise reach a node that joins before the journal is synced.
+            effects.frames.clear();
+            effects.sealed.retain(|sealed| matches!(sealed, Sealed::Back(_)));
             return;
         }
+        let last = self
+            .replication
+            .state()
+            .replicated
+            .value()
+            .checked_sub(1)
+            .and_then(|last| LeafIndex::new(last).ok());
+        let replicated =
+            Sequence(last.and_then(|last| log.batch_of(last).ok()).map_or(0, |batch| batch.sequence));
+        let must_wait = |frame: &Frame| !is_within(frame, replicated);
+
+        let frames = effects.frames.extract_if(.., |(_, frame)| must_wait(frame));
+        let mut frames: Vec<_> = frames.map(|(to, frame)| Sealed::Send(to, frame)).collect();
+        frames.extend(
+            effects
+                .sealed
+                .extract_if(.., |sealed| matches!(sealed, Sealed::Send(_, frame) if must_wait(frame))),
+        );
         let is_down = self.replication.outage().is_some();
         for frame in frames {
             // A joining node repeats its requests throughout an outage, and these responses take megabytes each.
@@ -169,8 +190,7 @@ impl Watermark {
         }
     }
 
-    fn release(&mut self, ledger: &StoredLedger, effects: &mut Effects) -> Result<(), LogError> {
-        let log = ledger.reader();
+    fn release(&mut self, log: &LogReader, effects: &mut Effects) -> Result<(), LogError> {
         // The lock is held to the end, so that the publisher finds each checkpoint either there or in the log.
         let mut state = self.replication.state();
         let replicated = state.replicated;
@@ -180,7 +200,7 @@ impl Watermark {
             log.put_checkpoint(size, &note)?;
             effects.certified = effects.certified.max(Some(size));
         }
-        log.set_watermark(state.needs_copy().then(|| ledger.certified()));
+        log.set_watermark(state.needs_copy().then(|| log.public_size().min(replicated)));
         if (state.is_confirmed || !state.needs_copy())
             && let Some((size, note)) = state.refreshed.take()
             && size == replicated
@@ -199,5 +219,18 @@ impl Watermark {
             }
         }
         Ok(())
+    }
+}
+
+/// Returns true if a frame is known to reveal no batch after this one. A joining node would never catch up with a busy log
+/// if each response about old batches waited for the newest.
+fn is_within(frame: &Frame, last: Sequence) -> bool {
+    match frame {
+        // This checkpoint comes from the stored log.
+        Frame::Clock(_) | Frame::Checkpoint(_) => true,
+        Frame::Batches(batches) => batches.iter().all(|batch| batch.proof.sequence <= last),
+        Frame::Consensus(Message::Decided(_, proof)) => proof.sequence <= last,
+        Frame::Consensus(Message::Epoch(link)) => link.sequence() <= last,
+        _ => false,
     }
 }

@@ -43,7 +43,8 @@ pub struct LaterSettings {
     /// Average time between two requests to an outside witness, in seconds.
     pub witness_interval: Option<u64>,
     /// True if a solo log's signatures wait for its published copy.
-    pub synchronous: bool,
+    /// With either value, a missing copy is an error.
+    pub synchronous: Option<bool>,
     /// True if the data directory was created with the node, so that an empty one is never a first start.
     pub needs_data: bool,
 }
@@ -63,7 +64,7 @@ impl LaterSettings {
     /// waits for the witnesses, so they can't also wait for the copy.
     #[must_use]
     pub const fn is_synchronous(&self, config: &Config) -> bool {
-        self.synchronous && config.http.checkpoint_policy.is_none()
+        matches!(self.synchronous, Some(true)) && config.http.checkpoint_policy.is_none()
     }
 
     /// Returns the way in which the log is replicated while it is solo, if it has a copy.
@@ -72,7 +73,7 @@ impl LaterSettings {
         if self.is_synchronous(config) {
             return Some(ReplicationMode::Synchronous);
         }
-        if self.synchronous {
+        if self.synchronous == Some(true) {
             tracing::warn!(
                 "publish.synchronous has no effect with http.checkpoint_policy: the copy stays asynchronous"
             );

@@ -69,7 +69,7 @@ fn update(file: &Path, history: &CouncilHistory) -> Result<(), Box<dyn Error + S
 }
 
 /// Replaces a file or the target of a link, and keeps its permissions. A crash leaves the old content or the new.
-pub(super) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let path = path.canonicalize().unwrap_or_else(|_| path.into());
     let staging = path.with_extension("staging");
 

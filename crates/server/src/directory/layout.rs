@@ -31,6 +31,8 @@ pub const POLICY: Sibling = Sibling::OfCouncil("policy");
 pub const FROM_BACKUP: Sibling = Sibling::OfCouncil("from-backup");
 /// The lock of the commands that change the withheld list.
 pub const WITHHELD_LOCK: Sibling = Sibling::OfWitness("withheld.lock");
+/// The indexes that `log withhold --undo` has released.
+pub const RELEASED: Sibling = Sibling::OfWitness("released");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
 pub(crate) const LAST_BACKUP: Sibling = Sibling::OfWitness("last-backup");
 pub(crate) const LAST_STOP: Sibling = Sibling::OfWitness("last-stop");
@@ -56,6 +58,7 @@ pub const FILES: &[NodeFile] = &[
     file("mirrors", Named(Setting::Mirrors), "copies of other logs").taken(MirrorSettings, MirrorSettings),
     ADMIN_KEYS.file("the admin keys that the operator knows").taken(Whole, No),
     WITHHELD.file("the list of withheld entries").taken(Merged, Merged),
+    RELEASED.file("the entries that were released from that list"),
     WITHHELD_LOCK.file("the lock of `log withhold`"),
 
     file(LAST_RUN, Directory, "the places that the node last used"),

@@ -15,8 +15,8 @@ pub(super) enum Found {
     Nothing,
     /// The place has decisions, but its checkpoint is missing or damaged.
     Decisions,
-    /// The place has a checkpoint of this size.
-    Checkpoint(TreeSize),
+    /// The place has a checkpoint of this size. The note is the one in its receipts, if the decisions end there.
+    Checkpoint(TreeSize, Option<Note>),
 }
 
 impl Source {
@@ -34,20 +34,29 @@ impl Source {
         let history = published.as_ref().filter(|published| published.continues(&own)).unwrap_or(&own);
 
         let shown = note.and_then(|note| certified_checkpoint(&note, history));
+        // The node may have crashed after it handed the log over, and its successors may have gone on.
+        let size = self.log.head().size;
+        if let (Some(shown), Some(published), Some(replication)) = (&shown, &published, &self.replication)
+            && shown.size() > size
+            && replication.is_succeeded_in(published)
+        {
+            return Ok(Found::Checkpoint(size, None));
+        }
         shown.iter().try_for_each(|shown| self.check_contains(shown))?;
 
         // Decisions are public before the checkpoint is, and a restore takes them too.
         let reading = RefCell::new((read, Ok(())));
-        let decided = last_decided(shown.as_ref(), |path, _| {
+        let original = last_decided(shown.as_ref(), |path, _| {
             let (read, outcome) = &mut *reading.borrow_mut();
             read(path).map_err(|error| *outcome = Err(error)).ok()?
         });
-        let decided = decided.and_then(|note| certified_checkpoint(&note, history));
+        let decided = original.as_ref().and_then(|note| certified_checkpoint(note, history));
         decided.iter().try_for_each(|decided| self.check_contains(decided))?;
         reading.into_inner().1?;
 
         Ok(match (shown, decided) {
-            (Some(shown), _) => Found::Checkpoint(shown.size()),
+            (Some(shown), Some(decided)) if shown == decided => Found::Checkpoint(shown.size(), original),
+            (Some(shown), _) => Found::Checkpoint(shown.size(), None),
             (None, Some(_)) => Found::Decisions,
             (None, None) => Found::Nothing,
         })

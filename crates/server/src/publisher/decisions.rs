@@ -2,7 +2,6 @@
 //!
 //! A decision has a time, the hashes of its entries and a signature, so it needs no redaction.
 
-use jurat_engine::Cosigners;
 use jurat_log::{LeafIndex, TreeSize};
 use jurat_store::LogError;
 use tokio::sync::watch;
@@ -33,13 +32,6 @@ impl Source {
         self.replication.as_ref().is_some_and(|replication| replication.is_alone())
     }
 
-    /// Returns true if the copy needs the decisions up to a size, because a single member has made them.
-    pub(super) fn needs_decisions(&self, size: TreeSize) -> bool {
-        let Cosigners::Council(history) = &self.cosigners else { return false };
-        let history = history.borrow();
-        self.replication.is_some() && history.members_of(history.epoch_at(size)).count() == 1
-    }
-
     /// Stores the batches that a copy of size `shown` needs before it shows `size`.
     pub(super) fn add_decisions(
         &mut self,
@@ -48,6 +40,8 @@ impl Source {
         size: TreeSize,
         stop: &watch::Receiver<bool>,
     ) -> Result<(), PublishError> {
+        // A round that failed or was killed may have left the last file without syncing its name.
+        let may_be_unsynced = self.open_decisions.last == 0;
         let last = self.sequence_at(size)?;
         let full = last / PUBLISHED_BATCHES;
         let stored =
@@ -69,7 +63,7 @@ impl Source {
 
         // Reading the growing file makes its replacement conditional, so that a slow request can't shorten it later.
         let (path, content) = self.decisions(writer, full, last)?;
-        if writer.page(&path)?.unwrap_or_default() != content {
+        if writer.page(&path)?.unwrap_or_default() != content || (may_be_unsynced && !content.is_empty()) {
             writer.queue_page(&path, content)?;
         }
         Ok(())

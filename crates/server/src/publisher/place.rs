@@ -77,7 +77,7 @@ pub(super) enum PublishError {
     #[error("the file 'checkpoint' there does not belong to a log: name another place in publish.to")]
     NotALog,
     #[error(
-        "the copy is missing: mount its disk, or correct publish.to. If it is gone for good, create the file new-copy in \
+        "the copy is missing: mount its disk, or correct publish.to. To start a new one, create the file new-copy in \
          the node's directory"
     )]
     Missing,

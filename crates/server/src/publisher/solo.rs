@@ -18,14 +18,20 @@ use tokio::{
 };
 
 use super::{CHECKPOINT, Place, Publisher, comparison::Found, decisions::OpenFile, place::PublishError};
-use crate::directory::new_copy::NewCopy;
+use crate::{Config, config::later::LaterSettings, directory::new_copy::NewCopy};
 
 /// Time for which a node's start waits for its copy.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The publisher's knowledge of a solo log's copy.
 pub(super) struct Comparison {
+    config: Config,
     new_copy: NewCopy,
+    /// True if the settings have `publish.synchronous`. A node that has it off during an outage must not build a second copy
+    /// under the mount point, which could later pass for the real one.
+    is_strict: bool,
+    /// The size that the copy has reached since the start. A shorter one is another copy.
+    pub(super) reached: TreeSize,
     /// True if the log was empty at the start, and has not been published since.
     is_new_log: bool,
     /// The state of the copy; `None` at the start and after a failure.
@@ -35,14 +41,27 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
-    pub(super) fn new(new_copy: NewCopy, log: &LogReader) -> Self {
-        Self { new_copy, is_new_log: log.head().size == TreeSize::EMPTY, found: None, start: None }
+    pub(super) fn new(config: &Config, log: &LogReader) -> Self {
+        Self {
+            config: config.clone(),
+            new_copy: NewCopy::of(config),
+            is_strict: false,
+            reached: TreeSize::EMPTY,
+            is_new_log: log.head().size == TreeSize::EMPTY,
+            found: None,
+            start: None,
+        }
     }
 }
 
 impl Publisher {
     /// Connects the publisher to the engine of a solo log.
-    pub(crate) fn replicating(mut self, replication: Option<Arc<Replication>>) -> Self {
+    pub(crate) fn replicating(
+        mut self,
+        replication: Option<Arc<Replication>>,
+        later: &LaterSettings,
+    ) -> Self {
+        self.comparison.is_strict = later.synchronous.is_some();
         self.source.replication = replication;
         self
     }
@@ -94,11 +113,12 @@ impl Publisher {
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<(), PublishError> {
-        if self.is_standing_by(replication) {
-            return Ok(());
-        }
         if self.comparison.found.is_none() {
             self.compare(replication, tasks, stop)?;
+        }
+        // A successor may have taken its seat just now, and has then not compared itself yet.
+        if self.is_standing_by(replication) || (self.comparison.found.is_none() && replication.is_alone()) {
+            return Ok(());
         }
         self.comparison.start = None;
 
@@ -127,10 +147,21 @@ impl Publisher {
             return Ok(());
         }
         let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop))?;
-        match found {
-            // The node may have given receipts for this size before a crash, and serves it even if the copy is full.
-            Found::Checkpoint(size) => replication.confirm(size.min(self.source.log.head().size)),
-            Found::Nothing | Found::Decisions => {}
+        if let Found::Checkpoint(size, note) = &found {
+            if self.comparison.is_strict
+                && let Some(list) = self.place.read(super::redactions::LIST, &self.progress, tasks, stop)?
+            {
+                self.source.recall_withholdings(&self.comparison.config, &list)?;
+            }
+            let log = &self.source.log;
+            replication.confirm(log.head().size.min(*size));
+            // A crash loses the latest checkpoints. Readers need this one from the start, even if the copy is full.
+            if let Some(note) = note
+                && replication.is_alone()
+                && log.public_size() < *size
+            {
+                log.put_checkpoint(*size, &note.to_string())?;
+            }
         }
         self.comparison.found = Some(found);
         // A missing copy is reported before the node starts, so that it orders nothing.
@@ -147,8 +178,8 @@ impl Publisher {
 
     /// Returns true if a place without a checkpoint is an error.
     pub(super) fn must_exist(&self) -> bool {
-        let Comparison { new_copy, is_new_log, found, .. } = &self.comparison;
-        self.is_synchronous()
+        let Comparison { new_copy, is_strict, is_new_log, found, .. } = &self.comparison;
+        (self.is_synchronous() || (*is_strict && self.source.is_solo()))
             && !is_new_log
             && !matches!(found, Some(Found::Decisions))
             && !new_copy.is_allowed()
@@ -182,9 +213,10 @@ impl Publisher {
     pub(super) fn confirm(&mut self, size: TreeSize) {
         let Some(replication) = &self.source.replication else { return };
         self.comparison.is_new_log = false;
+        self.comparison.reached = size;
         self.comparison.new_copy.consume();
         if let Some(found) = &mut self.comparison.found {
-            *found = Found::Checkpoint(size);
+            *found = Found::Checkpoint(size, None);
         }
         replication.set_failure(None);
         replication.confirm(size);

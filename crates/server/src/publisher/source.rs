@@ -89,7 +89,9 @@ impl Source {
     pub(super) fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
         if checkpoint.size() > self.log.head().size {
             // Nobody is ahead of a solo node, unless it has lost entries.
-            return Ok(!self.is_solo());
+            let is_waiting =
+                self.replication.as_ref().is_some_and(|replication| replication.is_synchronous());
+            return Ok(!self.is_solo() && !is_waiting);
         }
         Ok(self.log.root_at(checkpoint.size())? == *checkpoint.root())
     }

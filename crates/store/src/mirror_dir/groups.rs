@@ -5,6 +5,9 @@ use std::{path::Path, sync::Arc};
 use super::{MirrorDirError, MirrorWriter, STAGING};
 use crate::{DiskError, Vfs};
 
+/// Maximum number of files that are synced together, and so are open at once.
+const MAX_OPEN: usize = 32;
+
 impl MirrorWriter {
     /// Like [`at`](Self::at), but fails if the directory is missing.
     #[doc(hidden)]
@@ -29,6 +32,10 @@ impl MirrorWriter {
             let file = self.vfs.create(&path)?;
             file.write_at(0, content)?;
             files.push(file);
+            if files.len() == MAX_OPEN {
+                self.vfs.sync_files(&files)?;
+                files.clear();
+            }
         }
         self.vfs.sync_files(&files)?;
 

@@ -82,6 +82,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         warn_of_tile_readers(*index, output);
     } else if withheld.0.remove(index).is_none() {
         return Err(Failure::False(format!("entry {index} is not withheld")));
+    } else {
+        // Without this record, a solo node would take the shorter list for that of an old snapshot.
+        let record = layout::RELEASED.path(&config);
+        let released = std::fs::read_to_string(&record).unwrap_or_default();
+        files::write_whole(&record, format!("{released}{index}\n").as_bytes())?;
     }
     files::write_whole(&path, withheld.to_text().as_bytes())?;
 

@@ -60,12 +60,13 @@ pub(super) fn notes(node: &NodeDir) -> Vec<Finding> {
         }
         Some(_) => {}
     }
-    if node.later.synchronous && !node.later.is_synchronous(config) {
+    let is_wanted = node.later.synchronous == Some(true);
+    if is_wanted && !node.later.is_synchronous(config) {
         notes.push(note(
             "its copy stays asynchronous, since http.checkpoint_policy makes it wait for the witnesses",
             "losing the disk can lose the latest receipts: docs/recovery.md, \"What you can lose\"",
         ));
-    } else if config.publish.is_some() && config.http.checkpoint_policy.is_none() && !node.later.synchronous {
+    } else if config.publish.is_some() && config.http.checkpoint_policy.is_none() && !is_wanted {
         notes.push(note(
             "its copy is asynchronous, so losing the disk can lose the latest receipts",
             "set 'synchronous = true' under [publish] in node.toml, and restart the node",

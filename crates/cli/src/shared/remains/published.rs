@@ -1,6 +1,9 @@
 //! The copy that a node's `[publish]` names, as a source for its restoration.
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+};
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
@@ -27,6 +30,8 @@ pub(crate) struct Published {
     files: Result<Files, Failure>,
     /// The first error. An outage must not pass for missing files, or the log would give up what they hold.
     failure: OnceLock<Failure>,
+    /// The files that were requested and not found.
+    missing: Mutex<BTreeSet<String>>,
 }
 
 #[expect(clippy::large_enum_variant, reason = "a command has one")]
@@ -45,7 +50,12 @@ impl Published {
             None if matches!(to.try_exists(), Ok(false)) => Ok(Files::Absent),
             None => Location::new(to).map(Files::Directory),
         });
-        Some(Arc::new(Self { name: without_passwords(&names::shown(to)), files, failure: OnceLock::new() }))
+        Some(Arc::new(Self {
+            name: without_passwords(&names::shown(to)),
+            files,
+            failure: OnceLock::new(),
+            missing: Mutex::default(),
+        }))
     }
 
     /// Returns the council's history, if the copy has a valid one.
@@ -76,6 +86,15 @@ impl Published {
         Ok(withheld)
     }
 
+    /// Returns true if the copy was found to lack a tile of its own size. The node only appends, so it won't replace that.
+    pub(crate) fn is_incomplete(&self, size: TreeSize, minimum: TreeSize) -> bool {
+        let missing = self.missing.lock().unwrap_or_else(PoisonError::into_inner);
+        let bundles = TileCoord::entry_tiles(size).filter(|bundle| missing.contains(&redacted_path(*bundle)));
+        TileCoord::tree_tiles(size)
+            .chain(bundles)
+            .any(|tile| !tile.may_be_pruned(minimum) && missing.contains(&tile.path()))
+    }
+
     /// Records that the copy is unusable, unless there is an earlier reason.
     pub(crate) fn fail(&self, failure: Failure) {
         self.failure.get_or_init(|| failure);
@@ -96,6 +115,9 @@ impl Source for Published {
             Ok(Files::Bucket(bucket)) => bucket.get(path, limit).map_err(Failure::Unreachable),
             Err(failure) => Err(failure.clone()),
         };
+        if matches!(found, Ok(None)) {
+            self.missing.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
+        }
         found.map_err(|failure| self.failure.get_or_init(|| failure).clone())
     }
 }

@@ -6,7 +6,7 @@ use jurat_api::{
     internal::{RedactedEntry, RedactionList, counts},
     time::rfc3339,
 };
-use jurat_log::{BatchStamp, LeafIndex, internal::is_reason};
+use jurat_log::{BatchStamp, LeafIndex, TreeSize, internal::is_reason};
 use jurat_member::{CouncilHistory, internal::Absence};
 use jurat_server::{
     Config, NodeFiles,
@@ -83,6 +83,7 @@ impl Restoration {
 
         let mut losses = Vec::new();
         let mut in_copy = None;
+        let mut copied = TreeSize::EMPTY;
         if let Some(copy) = published {
             match redactions(&**copy) {
                 Ok(listed) => rows.extend(listed),
@@ -94,6 +95,7 @@ impl Restoration {
                 .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log)?))).transpose())
             {
                 Ok(Some((log, withheld))) => {
+                    copied = log.size();
                     if let Some(branch) = Divergence::find(config, node.files, log, &withheld)? {
                         if branch.was_served || !node.is_synchronous {
                             losses.push(FORKED.into());
@@ -132,7 +134,12 @@ impl Restoration {
         }
 
         let withheld = to_withhold(rows, &plan);
-        output.complain(&describe_found(node, copy, &plan, &withheld, remains));
+        let mut found = describe_found(node, copy, &plan, &withheld, remains);
+        let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
+        if published.is_some_and(|copy| copy.is_incomplete(copied, minimum)) {
+            found += "; the copy lacks files, so start a new one: docs/recovery.md, \"A new copy\"";
+        }
+        output.complain(&found);
         output.complain_of(describe_lost(node, copy.is_some()));
         let is_lossy = !losses.is_empty();
         output.complain_of(losses);
