@@ -40,9 +40,13 @@ impl OwnCouncil {
             }
             Outcome::Late(leaf, reason) => {
                 self.stats.timed_out.fetch_add(1, Relaxed);
-                let detail = format!(
-                    "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
-                );
+                let detail = if self.member.replication.as_ref().is_some_and(|copy| copy.is_synchronous()) {
+                    format!("{reason}. The entry is not in the copy yet: submit it again")
+                } else {
+                    format!(
+                        "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
+                    )
+                };
                 let error = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail);
                 Answer::Refused { error: error.retry_after(2) }
             }
@@ -62,6 +66,9 @@ impl OwnCouncil {
             SubmitError::NotAMember(_) => unavailable("not a member"),
             SubmitError::Overloaded if let Some(jump) = self.member.clock_jump() => {
                 Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", jump.to_string()).retry_after(2)
+            }
+            SubmitError::Overloaded if let Some(outage) = self.member.copy_outage() => {
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", outage).retry_after(2)
             }
             // Imports wait minutes for an overloaded node, but this one has no prospect of room.
             SubmitError::Overloaded if let Some(reason) = self.member.detail().lacking_quorum() => {

@@ -183,7 +183,7 @@ fn wrong(field: &str, detail: String) -> Problem {
 fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
     let Span { start, count, .. } = *span;
     let reader = &log.reader;
-    let log_size = reader.head().size.value();
+    let log_size = reader.public_size().value();
     if !(1..=MAX_RECORDS).contains(&count) {
         let detail = format!("count is 1 to {MAX_RECORDS}, not {count}");
         return Err(wrong("count", detail));
@@ -207,7 +207,7 @@ fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
     }
     // The answer may have fewer records than requested if they are long.
     let entries = reader
-        .entries_within(start..start.saturating_add(count), PAGE_BYTES)
+        .entries_within(start..start.saturating_add(count).min(log_size), PAGE_BYTES)
         .map_err(|error| Problem::internal(&error))?;
 
     let withheld = log.withheld()?;
@@ -223,7 +223,7 @@ fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
 }
 
 fn prove(reader: &LogReader, Sizes { old_size, size }: Sizes) -> Result<Growth, Problem> {
-    let head = reader.head().size;
+    let head = reader.public_size();
     let log_size = size.unwrap_or(head.value());
     if old_size == 0 {
         return Err(wrong(

@@ -10,11 +10,11 @@ use clap::Args;
 use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::KeyName;
-use jurat_server::internal::layout;
+use jurat_server::{NodeFiles, internal::layout};
 use jurat_trust::FederationId;
 use serde::Serialize;
 
-use super::{Arguments, Made, enrolment, mail, site::Site, steps, undo::Undo};
+use super::{Arguments, Made, copy, enrolment, mail, site::Site, steps, undo::Undo};
 use crate::{
     Failure,
     files::keygen,
@@ -47,7 +47,7 @@ pub(super) struct PublicArguments {
     /// Write a new spare admin key to this file; store it on another machine
     #[arg(long, value_name = "FILE")]
     spare: Option<PathBuf>,
-    /// Copy the log continuously to an empty directory on another disk, or to a folder in an S3 bucket
+    /// Copy the log to an empty directory on another disk, or to a folder in an S3 bucket. Receipts wait for that copy
     #[arg(long, value_name = "DIR|URL")]
     copy: Option<String>,
     /// The bucket's credentials file, which the node copies [default: AWS environment variables]
@@ -125,6 +125,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     let config = NodeDir::as_written(dir)?.config;
     let node = config.read_files(passphrase).map_err(Failure::unreachable)?;
     jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
+    let is_reachable = copy::try_place(&config, output)?;
     let policy = node.genesis.policy(&[site.to_string()]).map_err(Failure::unreachable)?;
     files::write_whole(&made.policy, policy.to_string().as_bytes())?;
     mail::set_price(dir, &node.genesis.rules().work)?;
@@ -140,7 +141,14 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         proxy,
         left_to_do: Vec::new(),
     };
+    let again = NodeFiles {
+        genesis: node.genesis.clone(),
+        council: None,
+        seed: node.seed.clone(),
+        member: node.member.clone(),
+    };
     enrolment::log(&config, node, &log.federation, &admin, &writer)?;
+    copy::start(&config, again, is_reachable)?;
     #[cfg(unix)]
     for further in further_dirs() {
         crate::shared::handover::give_named(further, &own_dir, &config)?;
@@ -203,6 +211,7 @@ fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result
         .explain("needs_backup", "Report a problem while no backup on another disk could restore the log.");
     settings.set("publish.to", copy)?;
     // A lost disk forks the log if it had entries that the copy lacks.
+    settings.set("publish.synchronous", true)?;
     settings.set("publish.interval", 1)?;
     if let Some(region) = &arguments.copy_region {
         settings.set("publish.region", region)?;
