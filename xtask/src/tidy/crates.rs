@@ -11,7 +11,7 @@ const LAYERS: &[&[&str]] = &[
     &["crypto"],
     &["log", "trust", "bulletin", "gates", "pbft"],
     &["api", "council", "gossip", "link", "store"],
-    &["exchange", "gossip-net"],
+    &["exchange", "gossip-net", "pbft-net"],
     &["member"],
     &["engine"],
     &["client", "http"],

@@ -1,0 +1,123 @@
+//! A member's directory: a journal, and the snapshot from which the journal continues.
+//!
+//! A snapshot counts only once a journal's header names it. A crash before that leaves a spare file, which the next
+//! start removes.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use jurat_crypto::{Digest, NetworkId, VerifyingKey};
+use jurat_pbft::{CheckpointCertificate, EpochLink, Record, Sequence};
+use jurat_store::{DataDir, DataDirError, DiskError, Journal, Vfs};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    StartError, StopReason,
+    bundle::Bundle,
+    snapshot::{Head, Snapshot},
+};
+
+const SNAPSHOT_PREFIX: &str = "snapshot-";
+
+/// A random number that is created with a directory, and lost with it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct DirectoryId(pub(crate) [u8; 16]);
+
+/// A record of the journal. New variants go at the end.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Entry {
+    /// The first record of every journal.
+    Header {
+        directory: DirectoryId,
+        /// Number of times that the node has started.
+        starts: u64,
+        snapshot: Option<(Head, Option<CheckpointCertificate>)>,
+    },
+    /// A replacement that was certified before the journal was last rewritten.
+    Link(Box<EpochLink>),
+    /// The directory with which a peer first connected.
+    Peer(VerifyingKey, DirectoryId),
+    Bundle(Bundle),
+    Consensus(Box<Record>),
+}
+
+/// A member's directory on some file system.
+#[derive(Clone, Debug)]
+pub(crate) struct Directory {
+    pub(crate) vfs: Arc<dyn Vfs>,
+    pub(crate) path: PathBuf,
+}
+
+impl Directory {
+    /// Locks the directory, and reads its journal. That must be empty for a new member, and only then.
+    pub(crate) fn open(
+        &self,
+        network: NetworkId,
+        key: &VerifyingKey,
+        is_new: bool,
+    ) -> Result<(Journal, Vec<Entry>), StartError> {
+        // The store compares this id, so it refuses the directories of other members as well as of other clusters.
+        let owner = NetworkId(Digest::of_parts(&[network.0.as_bytes(), key.as_bytes()]));
+        let opened = if is_new {
+            DataDir::open(self.vfs.clone(), &self.path, owner).map(Some)
+        } else {
+            DataDir::open_existing(self.vfs.clone(), &self.path, owner)
+        };
+        let path = self.path.clone();
+        let locked = match opened {
+            Ok(Some(locked)) => locked,
+            Ok(None) => return Err(StartError::NotFound(path)),
+            Err(DataDirError::InUse { .. }) => return Err(StartError::InUse(path)),
+            Err(DataDirError::Disk(error)) => return Err(StopReason::from(error).into()),
+            Err(DataDirError::Marker { path }) => return Err(damaged(&path).into()),
+            Err(_) => return Err(StartError::WrongDirectory(path)),
+        };
+        let found = Journal::read(&locked).map_err(StopReason::from)?;
+        match (is_new, found.records().is_empty()) {
+            (true, false) => return Err(StartError::Exists(path)),
+            (false, true) => return Err(StartError::NotFound(path)),
+            _ => {}
+        }
+        let recovered = found.resume().map_err(StopReason::from)?;
+        let entries: Result<_, _> =
+            recovered.records.into_iter().map(|record| jurat_codec::decode(&record)).collect();
+        Ok((recovered.journal, entries.map_err(|_| damaged(&path))?))
+    }
+
+    pub(crate) fn write_snapshot(&self, snapshot: &Snapshot) -> Result<(), DiskError> {
+        let file = self.vfs.create(&self.snapshot_path(snapshot.head.sequence))?;
+        file.write_at(0, &snapshot.bytes)?;
+        file.sync()?;
+        self.vfs.sync_dir(&self.path)
+    }
+
+    pub(crate) fn read_snapshot(&self, head: &Head) -> Result<Snapshot, StopReason> {
+        let path = self.snapshot_path(head.sequence);
+        if self.vfs.file_len(&path)? != Some(head.length) {
+            return Err(damaged(&path));
+        }
+        let snapshot = Snapshot::new(head.sequence, self.vfs.read(&path, head.length)?);
+        if snapshot.head == *head { Ok(snapshot) } else { Err(damaged(&path)) }
+    }
+
+    pub(crate) fn remove_snapshots(&self, is_spare: impl Fn(Sequence) -> bool) -> Result<(), DiskError> {
+        for name in self.vfs.list(&self.path)? {
+            if let Some(Ok(sequence)) = name.strip_prefix(SNAPSHOT_PREFIX).map(str::parse)
+                && is_spare(Sequence(sequence))
+            {
+                self.vfs.remove_file(&self.path.join(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn snapshot_path(&self, sequence: Sequence) -> PathBuf {
+        self.path.join(format!("{SNAPSHOT_PREFIX}{sequence}"))
+    }
+}
+
+pub(crate) fn damaged(path: &Path) -> StopReason {
+    StopReason::Damaged(path.display().to_string())
+}

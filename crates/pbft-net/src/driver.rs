@@ -1,0 +1,215 @@
+//! The thread that owns the replica and the state, and handles all events in turn.
+
+mod bundles;
+mod calls;
+mod compaction;
+mod consensus;
+mod fetches;
+mod peers;
+mod recovery;
+mod transfer;
+
+use std::{
+    collections::BTreeMap,
+    convert::Infallible,
+    sync::mpsc,
+    time::{Duration, Instant, SystemTime},
+};
+
+use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica};
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
+
+pub(crate) use self::calls::{Call, Read};
+use crate::{
+    Builder, Counter, Role, Status, StopReason, VerifyingKey,
+    disk::DirectoryId,
+    divergence::Divergence,
+    frame::Frame,
+    history::History,
+    link::{Link, LinkId},
+    pool::Pool,
+    snapshot::Snapshot,
+    state::State,
+    status::Counters,
+    writer::Writer,
+};
+
+/// Time after which a turn takes no further events, so that its votes and responses can leave.
+const MAX_TURN: Duration = Duration::from_millis(2);
+/// Time between two rounds of retries and cleanup, in milliseconds.
+const MAINTENANCE_INTERVAL: u64 = 100;
+
+/// An input of the driver. Events of peers and callers hold permits, which bound the queue.
+pub(crate) enum Event {
+    Connected(Box<Link>, OwnedSemaphorePermit),
+    Disconnected(LinkId),
+    Frame(LinkId, Frame, OwnedSemaphorePermit),
+    Call(Call),
+    Read(Read),
+    Status(oneshot::Sender<Status>, OwnedSemaphorePermit),
+    /// A snapshot's file is durable.
+    Stored(Snapshot),
+    JournalFull,
+    Stop(StopReason),
+}
+
+/// The sending end of the driver's queue.
+#[derive(Clone, Debug)]
+pub(crate) struct Events(pub(crate) mpsc::Sender<Event>);
+
+impl Events {
+    /// Queues an event, or drops it if the driver has stopped.
+    pub(crate) fn send(&self, event: Event) {
+        let _ = self.0.send(event);
+    }
+}
+
+pub(crate) struct Driver {
+    settings: Builder,
+    pub(crate) directory_id: DirectoryId,
+    starts: u64,
+    started_at: Instant,
+    replica: Replica,
+    /// The councils whose epochs have begun here.
+    chain: EpochChain,
+    state: State,
+    pool: Pool,
+    history: History,
+    calls: calls::Calls,
+    snapshots: compaction::Snapshots,
+    transfer: transfer::Transfer,
+    peers: peers::Peers,
+    divergence: Divergence,
+    evidence: BTreeMap<VerifyingKey, Evidence>,
+    pub(crate) counters: Counters,
+    writer: Writer,
+}
+
+impl Driver {
+    /// Handles events until the node stops. `ready` is told once this start is durable, before which no call may arrive.
+    pub(crate) fn run(
+        mut self,
+        events: &mpsc::Receiver<Event>,
+        ready: oneshot::Sender<()>,
+    ) -> Result<Infallible, StopReason> {
+        self.writer.when_durable(move || {
+            let _ = ready.send(());
+        });
+        let mut next_maintenance = 0;
+        loop {
+            if self.elapsed() >= self.replica.next_deadline() {
+                self.step(Input::Tick)?;
+            }
+            if self.elapsed() >= next_maintenance {
+                self.maintain()?;
+                next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
+            }
+            self.serve_calls()?;
+            self.send_fetches();
+            self.store_snapshot_if_due();
+            self.writer.flush();
+
+            let wait = self.replica.next_deadline().min(next_maintenance).saturating_sub(self.elapsed());
+            let Ok(event) = events.recv_timeout(Duration::from_millis(wait.max(1))) else { continue };
+            let turn = Instant::now();
+            self.handle(event)?;
+            while turn.elapsed() < MAX_TURN
+                && let Ok(event) = events.try_recv()
+            {
+                self.handle(event)?;
+            }
+        }
+    }
+
+    fn handle(&mut self, event: Event) -> Result<(), StopReason> {
+        match event {
+            Event::Connected(link, _permit) => self.on_connected(*link)?,
+            Event::Disconnected(link) => self.on_disconnected(link)?,
+            Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
+            Event::Call(call) => self.calls.queue.push_back(call),
+            Event::Read(read) => self.calls.reads.push(read),
+            Event::Status(reply, _permit) => drop(reply.send(self.status())),
+            Event::Stored(snapshot) => self.on_stored(snapshot)?,
+            Event::JournalFull => self.rewrite_journal(),
+            Event::Stop(reason) => return Err(reason),
+        }
+        Ok(())
+    }
+
+    fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
+        let Some(peer) = self.peers.linked.get_mut(&link) else { return Ok(()) };
+        match (frame, peer.id) {
+            (Frame::KeyReused, _) => self.on_key_reused(link)?,
+            (Frame::FetchOffer(after), _) => self.on_fetch_offer(link, after),
+            (Frame::Offer(offer), _) => self.on_offer(link, offer),
+            (Frame::FetchChunk(sequence, offset), _) => self.on_fetch_chunk(link, sequence, offset),
+            (Frame::Chunk(sequence, offset, bytes), _) => self.on_chunk(link, sequence, offset, &bytes.0),
+            (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
+            (Frame::Fetched, _) => peer.fetches.open.clear(),
+            (_, None) => {}
+            (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
+            (Frame::Bundle(bundle), Some(_)) => self.on_bundle(bundle)?,
+            (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced),
+            (Frame::Decided(batch, proof, bundles), Some(from)) => {
+                self.on_decided(from, batch, proof, bundles)?
+            }
+            (Frame::Truncated(first), Some(from)) => self.step(Input::Answered(from, Some(first)))?,
+        }
+        Ok(())
+    }
+
+    fn maintain(&mut self) -> Result<(), StopReason> {
+        let now = self.elapsed();
+        if let Some(sequence) = self.divergence.check(self.replica.id(), self.replica.council(), now) {
+            return Err(StopReason::NotDeterministic(sequence.0));
+        }
+        self.calls.drop_cancelled();
+        self.pool.sweep(self.replica.named_requests());
+        self.announce_overdue();
+        self.maintain_transfer();
+        self.introduce_peers()
+    }
+
+    fn role(&self) -> Role {
+        if self.replica.is_following() {
+            Role::Joining
+        } else if self.replica.is_retired() {
+            Role::Replaced
+        } else {
+            Role::Member
+        }
+    }
+
+    fn status(&self) -> Status {
+        let council = self.chain.last();
+        let has_primary = self.role() == Role::Member && !self.replica.is_changing_view();
+        let mut counters = self.counters.read();
+        for count in self.replica.refused().values() {
+            *counters.entry(Counter::IgnoredMessages).or_default() += count;
+        }
+        Status {
+            role: self.role(),
+            members: council.members().filter_map(|id| council.key(id).copied()).collect(),
+            connected: self.peers.linked.values().map(|peer| peer.link.key).collect(),
+            primary: if has_primary { council.key(self.replica.primary()).copied() } else { None },
+            applied: self.state.executed.sequence.0,
+            snapshot: self.snapshots.stored_sequence().0,
+            evidence: self.evidence.clone().into_iter().collect(),
+            counters,
+        }
+    }
+
+    /// Returns the time since the start, in milliseconds.
+    fn elapsed(&self) -> u64 {
+        millis(self.started_at.elapsed())
+    }
+
+    fn now(&self) -> Now {
+        let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        Now { elapsed: self.elapsed(), wall: BatchTime(millis(wall)) }
+    }
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}

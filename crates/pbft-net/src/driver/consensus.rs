@@ -1,0 +1,156 @@
+//! Steps the replica, and performs the actions that it returns.
+
+use jurat_pbft::{
+    Batch, CommitProof, Decision, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound, Ready, Record, ReplicaId,
+    Sequence, Serve,
+};
+
+use super::Driver;
+use crate::{Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame};
+
+/// Maximum number of bundles in a batch.
+pub(super) const MAX_BATCH_BUNDLES: usize = 256;
+
+impl Driver {
+    pub(super) fn step(&mut self, input: Input) -> Result<(), StopReason> {
+        self.replica.step(self.now(), input);
+        self.process_ready()
+    }
+
+    /// Processes the replica's output until there is none. Afterwards every delivered batch is executed.
+    pub(super) fn process_ready(&mut self) -> Result<(), StopReason> {
+        loop {
+            // `transfer` is unused: members offer a snapshot as soon as they lack the batches that this one needs.
+            let Ready { records, messages, sealed, wanted, decisions, serve, links, evidence, halt, .. } =
+                self.replica.take_ready();
+            for evidence in evidence {
+                if let Some(key) = self.state.roster.key(evidence.culprit()) {
+                    tracing::error!(member = ?key, "a member has equivocated: replace it");
+                    self.evidence.insert(*key, evidence);
+                }
+            }
+            if let Some(halt) = halt {
+                return Err(StopReason::of_halt(halt));
+            }
+            extend_chain(&mut self.chain, &links)
+                .map_err(|error| StopReason::Consensus(Halt::Journal(error)))?;
+            for record in records {
+                self.observe(&record);
+                self.writer.append(Entry::Consensus(Box::new(record)));
+            }
+            for Outbound { to, message } in messages {
+                let frame = Frame::Consensus(Box::new(message)).encode();
+                self.peers.links(to, self.replica.council()).for_each(|link| link.send(&frame));
+            }
+            for Outbound { to, message } in sealed {
+                let frame = Frame::Consensus(Box::new(message)).encode();
+                for link in self.peers.links(to, self.replica.council()) {
+                    self.writer.when_durable(link.prepare(&frame));
+                }
+            }
+            for range in serve {
+                self.serve(range);
+            }
+            if wanted.is_empty() && decisions.is_empty() {
+                return Ok(());
+            }
+            for wanted in wanted {
+                self.find_bundles(wanted);
+            }
+            for decision in decisions {
+                self.execute(decision)?;
+            }
+        }
+    }
+
+    /// Takes note of the checkpoints in a record of the replica.
+    pub(super) fn observe(&mut self, record: &Record) {
+        match record {
+            Record::Stable(certificate) => self.snapshots.stable = Some(certificate.clone()),
+            Record::Epoch(link) => self.snapshots.stable = Some(link.certificate.clone()),
+            Record::Checkpoint(own, _) => self.divergence.record(own.signer, &own.statement),
+            _ => {}
+        }
+    }
+
+    fn execute(&mut self, decision: Decision) -> Result<(), StopReason> {
+        let sequence = decision.sequence;
+        let bundles: Option<Vec<_>> =
+            decision.batch.requests.iter().map(|digest| self.pool.get(digest).cloned()).collect();
+        let bundles = bundles.ok_or_else(|| StopReason::Damaged(format!("a bundle of batch {sequence}")))?;
+        let applied = self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle))?;
+        let digest = self.state.digest();
+        // The replica does not compare states while it replays batches up to its stable checkpoint.
+        if let Some(stable) = &self.snapshots.stable
+            && stable.sequence() == sequence
+            && stable.checkpoint.state != digest
+        {
+            return Err(StopReason::NotDeterministic(sequence.0));
+        }
+
+        for (bundle, outputs) in applied.outputs {
+            self.respond(&decision, &bundle, outputs);
+        }
+        if let Some(snapshot) = applied.snapshot {
+            self.snapshots.add_candidate(snapshot);
+        }
+        self.history.push(decision, bundles);
+        // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
+        let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
+        self.replica.withdraw_all(&spent);
+
+        let input = match applied.change {
+            Some(change) => {
+                self.publish_contacts();
+                Input::EpochEnded(sequence, digest, change)
+            }
+            None => Input::Executed(sequence, digest),
+        };
+        self.replica.step(self.now(), input);
+        Ok(())
+    }
+
+    pub(super) fn on_message(&mut self, from: ReplicaId, message: Message) -> Result<(), StopReason> {
+        if let Message::Checkpoint(checkpoint) = &message {
+            self.divergence.record(from, &checkpoint.statement);
+        }
+        self.step(Input::Message(from, message))
+    }
+
+    pub(super) fn on_decided(
+        &mut self,
+        from: ReplicaId,
+        batch: Batch,
+        proof: CommitProof,
+        bundles: Vec<Bundle>,
+    ) -> Result<(), StopReason> {
+        self.step(Input::Message(from, Message::Decided(batch, proof)))?;
+        for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {
+            if self.replica.is_wanted_for_decision(&bundle.id.digest) {
+                self.on_bundle(bundle)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends executed batches. They wait for the journal, because their proofs may contain this member's votes.
+    fn serve(&mut self, range: Serve) {
+        let Some(link) = self.peers.link_to(range.to) else { return };
+        if link.is_congested() {
+            return self.counters.add(Counter::ThrottledResponses);
+        }
+        let mut send = |frame: Frame| self.writer.when_durable(link.prepare(&frame.encode()));
+        for epoch in self.chain.links_from(Sequence(range.from.0.saturating_sub(1))).take(MAX_LINKS_AHEAD) {
+            send(Frame::Consensus(Box::new(Message::Epoch(epoch.clone()))));
+        }
+        for decided in
+            (range.from.0..=range.through.0).map_while(|sequence| self.history.get(Sequence(sequence)))
+        {
+            if link.is_congested() {
+                self.counters.add(Counter::ThrottledResponses);
+                return send(Frame::Truncated(range.from));
+            }
+            send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), decided.bundles.clone()));
+        }
+    }
+}

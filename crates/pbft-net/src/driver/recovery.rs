@@ -1,0 +1,177 @@
+//! Resumes from a snapshot: the stored one after a start, or a downloaded one.
+
+use std::{collections::BTreeMap, io, time::Instant};
+
+use jurat_pbft::{Config, EpochChain, Executed, Record, Replica};
+
+use super::{
+    Driver, Events, calls::Calls, compaction::Snapshots, consensus::MAX_BATCH_BUNDLES, millis, peers::Peers,
+    transfer::Transfer,
+};
+use crate::{
+    Builder, Counter, StartError, StopReason,
+    builder::Mode,
+    cluster::extend_chain,
+    disk::{DirectoryId, Entry, damaged},
+    divergence::Divergence,
+    history::History,
+    machine::Machine,
+    pool::Pool,
+    snapshot::Snapshot,
+    state::{CHECKPOINT_INTERVAL, State},
+    status::Counters,
+    writer::Writer,
+};
+
+/// Maximum size of the bundles in a batch of several, in bytes.
+const MAX_BATCH_BYTES: usize = 1 << 20;
+/// Time for which a primary with a batch in flight waits for more bundles, in milliseconds.
+const BATCH_DELAY: u64 = 2;
+
+impl Driver {
+    /// Opens the directory, and replays its journal.
+    pub(crate) fn load(
+        settings: Builder,
+        mode: Mode,
+        machine: Box<dyn Machine>,
+        events: &Events,
+    ) -> Result<Self, StartError> {
+        let chain = EpochChain::new(settings.cluster.first_council().clone());
+        let key = settings.key.verifying_key();
+        let (journal, entries) = settings.directory.open(chain.last().network(), &key, mode != Mode::Open)?;
+        let mut new_id = [0; 16];
+        getrandom::fill(&mut new_id).map_err(|error| io::Error::other(error.to_string()))?;
+        let mut driver = Self {
+            directory_id: DirectoryId(new_id),
+            starts: 0,
+            started_at: Instant::now(),
+            replica: recover_replica(&settings, &chain, Executed::default(), Vec::new()),
+            chain,
+            state: State::new(machine, &settings.cluster.founders),
+            pool: Pool::default(),
+            history: History::default(),
+            calls: Calls::new(0),
+            snapshots: Snapshots::default(),
+            transfer: Transfer::default(),
+            peers: Peers::default(),
+            divergence: Divergence::default(),
+            evidence: BTreeMap::new(),
+            counters: Counters::default(),
+            writer: Writer::start(journal, &settings.directory, events)?,
+            settings,
+        };
+        driver.replay(mode, entries)?;
+        Ok(driver)
+    }
+
+    fn replay(&mut self, mode: Mode, entries: Vec<Entry>) -> Result<(), StopReason> {
+        let files = self.settings.directory.clone();
+        let mut links = Vec::new();
+        let mut records = Vec::new();
+        for entry in entries {
+            match entry {
+                Entry::Header { directory, starts, snapshot } => {
+                    self.directory_id = directory;
+                    self.starts = starts;
+                    if let Some((head, certificate)) = snapshot {
+                        self.snapshots.stored = Some(Snapshot { certificate, ..files.read_snapshot(&head)? });
+                    }
+                }
+                Entry::Link(link) => links.push(*link),
+                Entry::Peer(key, directory) => {
+                    self.peers.directories.insert(key, directory);
+                }
+                Entry::Bundle(bundle) => {
+                    self.pool.insert(bundle);
+                }
+                Entry::Consensus(record) => {
+                    if let Record::Epoch(link) = &*record {
+                        links.push(link.clone());
+                    }
+                    records.push(*record);
+                }
+            }
+        }
+        extend_chain(&mut self.chain, &links).map_err(|_| damaged(&files.path))?;
+        self.starts += 1;
+        self.calls = Calls::new(self.starts);
+
+        let stored = self.snapshots.stored.as_ref().map(|stored| stored.head.sequence);
+        files.remove_snapshots(|sequence| Some(sequence) != stored)?;
+        if mode == Mode::Create {
+            let initial = self.state.take_snapshot();
+            files.write_snapshot(&initial)?;
+            self.snapshots.stored = Some(initial);
+        }
+        if let Some(stored) = &self.snapshots.stored {
+            self.state.restore(stored)?;
+        }
+        self.resume(records)?;
+        self.rewrite_journal();
+        Ok(())
+    }
+
+    /// Continues from a downloaded snapshot, as a restart would. `Input::Installed` does not fit, because the
+    /// certificate may be for a later sequence than the snapshot.
+    pub(super) fn install(&mut self, snapshot: &Snapshot) -> Result<(), StopReason> {
+        tracing::info!(sequence = snapshot.head.sequence.0, "installing a snapshot from another member");
+        self.counters.add(Counter::InstalledSnapshots);
+        self.state.restore(snapshot)?;
+        self.history = History::default();
+        let mut records = self.replica.live_records();
+        if let Some(chain) = self.transfer.chain.take()
+            && chain.last().epoch() > self.chain.last().epoch()
+        {
+            // Votes bind only within their epoch, and this member has cast none in the snapshot's.
+            records = chain.links_from(chain.last().base()).cloned().map(Record::Epoch).collect();
+            self.chain = chain;
+        }
+        self.resume(records)
+    }
+
+    /// Replaces the replica with one that continues from the current state, and keeps the promises in `records`.
+    fn resume(&mut self, records: Vec<Record>) -> Result<(), StopReason> {
+        for record in &records {
+            self.observe(record);
+        }
+        self.replica = recover_replica(&self.settings, &self.chain, self.state.executed, records);
+        self.pool.withdraw(|_| true);
+        for peer in self.peers.linked.values_mut() {
+            peer.id = None;
+        }
+        self.process_ready()?;
+
+        let mut bundles: Vec<_> = self.pool.bundles().cloned().collect();
+        bundles.sort_by_key(|bundle| bundle.id.counter);
+        for bundle in bundles {
+            let is_awaited = self.calls.awaits(&bundle) && self.state.roster.is_fresh(&bundle.id);
+            if is_awaited || self.may_wait(&bundle.id) {
+                self.submit(bundle)?;
+            }
+        }
+        self.publish_contacts();
+        self.introduce_peers()
+    }
+}
+
+fn recover_replica(
+    settings: &Builder,
+    chain: &EpochChain,
+    executed: Executed,
+    records: Vec<Record>,
+) -> Replica {
+    let config = Config {
+        checkpoint_interval: CHECKPOINT_INTERVAL,
+        max_batch_requests: MAX_BATCH_BUNDLES,
+        max_batch_bytes: MAX_BATCH_BYTES,
+        batch_delay: BATCH_DELAY,
+        view_change_timeout: millis(settings.view_timeout),
+        ..Config::default()
+    };
+    // A replaced member resumes in its last council, and then finds its removal among the records.
+    let key = settings.key.verifying_key();
+    let council = chain.councils().rfind(|council| council.id_of(&key).is_some()).unwrap_or(chain.last());
+    let mut replica = Replica::follow(config, council.clone(), settings.key.clone(), executed, records);
+    replica.limit_proposals();
+    replica
+}

@@ -1,0 +1,50 @@
+//! Replicates any state machine over TCP, durably and with Byzantine fault tolerance.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+
+mod builder;
+mod bundle;
+mod cluster;
+mod disk;
+mod divergence;
+mod driver;
+mod error;
+mod frame;
+mod history;
+mod layout;
+mod link;
+mod machine;
+mod network;
+mod node;
+mod pool;
+mod proof;
+mod roster;
+mod snapshot;
+mod state;
+mod status;
+mod writer;
+
+pub use builder::Builder;
+pub use bundle::MAX_UPDATE_BYTES;
+pub use cluster::{Cluster, Member};
+pub use error::{BoxError, ClusterError, Error, ProofError, ReplaceError, StartError, StopReason};
+pub use machine::{Context, StateMachine};
+pub use node::{Committed, Node};
+pub use proof::{Position, Proof};
+pub use roster::Replacement;
+pub use status::{Counter, Role, Status};
+
+pub use jurat_crypto::{SigningKey, VerifyingKey};
+pub use jurat_pbft::{CouncilError, Evidence};
+
+/// Items for the tests of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        bundle::{Bundle, BundleId, Operation},
+        frame::Frame,
+        link::PROTOCOL,
+        roster::Roster,
+        snapshot::{Head, Offer},
+    };
+}

@@ -1,0 +1,197 @@
+//! The application's handle to a running member.
+
+use std::{any::Any, fmt, marker::PhantomData, panic::resume_unwind, pin::pin, sync::Arc, time::Duration};
+
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch},
+    time::sleep,
+};
+
+use crate::{
+    Error, MAX_UPDATE_BYTES, Member, Proof, ReplaceError, Replacement, StateMachine, Status, StopReason,
+    VerifyingKey,
+    bundle::Operation,
+    driver::{Call, Event, Events, Read},
+    machine::AnyOutput,
+};
+
+/// Capacity for updates that wait for a bundle, in bytes.
+const QUEUE_BYTES: usize = 16 << 20;
+/// Minimum charge for a waiting update, in bytes. It limits their number to 4096.
+const MIN_CHARGE: usize = 4 << 10;
+/// Maximum number of local reads that wait for the driver, and likewise of requests for the status.
+const MAX_READS: usize = 1024;
+
+/// The result of a committed update.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Committed<T> {
+    /// The value that [`StateMachine::apply`] returned on this node.
+    pub output: T,
+    /// Sequence number of the update's batch. Several updates may share one.
+    pub sequence: u64,
+    /// Proof that a quorum ordered the update.
+    pub proof: Proof,
+}
+
+/// A running member, started by a [`Builder`](crate::Builder). Clones share it, and dropping the last one stops it.
+pub struct Node<S> {
+    handle: Arc<Handle>,
+    machine: PhantomData<fn() -> S>,
+}
+
+impl<S: StateMachine> Node<S> {
+    pub(crate) fn new(handle: Handle) -> Self {
+        Self { handle: Arc::new(handle), machine: PhantomData }
+    }
+
+    /// Orders an update, and returns once it is durable at a quorum and applied here. Calls are linearizable, and each
+    /// applies its update at most once.
+    ///
+    /// If the future is dropped, or [`Error::is_outcome_unknown`] is true, the update may still take effect.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the update fails to serialize, as with `#[serde(flatten)]`.
+    pub async fn commit(&self, update: S::Update) -> Result<Committed<S::Output>, Error> {
+        let operation = Self::encode(&update)?;
+        drop(update);
+        let Committed { output, sequence, proof } = self.handle.commit(operation).await?;
+        Ok(Committed { output: downcast(output)?, sequence, proof })
+    }
+
+    fn encode(update: &S::Update) -> Result<Vec<u8>, Error> {
+        let bytes = jurat_codec::encode(update);
+        if bytes.len() > MAX_UPDATE_BYTES {
+            return Err(Error::TooLarge(bytes.len()));
+        }
+        // Other members validate the decoded update, and would drop its whole bundle.
+        let decoded = jurat_codec::decode(&bytes).map_err(|error| Error::Encoding(error.to_string()))?;
+        if !S::validate(&decoded) {
+            return Err(Error::Invalid);
+        }
+        Ok(Operation::Update(&bytes).encode())
+    }
+
+    /// Reads this node's state without contacting others. It includes every commit that this node has returned, but may
+    /// lack those of other nodes. The node pauses while `read` runs.
+    pub async fn read_stale<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let query = Box::new(|state: &dyn Any| -> AnyOutput { Box::new(state.downcast_ref().map(read)) });
+        let event = |reply, permit| Event::Read(Read { query, reply, permit });
+        match self.handle.request(&self.handle.reads, 1, event).await? {
+            Ok(output) => downcast::<Option<T>>(output)?.ok_or(WRONG_TYPE),
+            Err(panic) => resume_unwind(panic),
+        }
+    }
+
+    /// Requests that `new` replace the member with the key `old`. That happens once a quorum of members has requested
+    /// the same keys and address. Each member has one open request, which its next one overwrites. Retrying is safe.
+    pub async fn replace(&self, old: VerifyingKey, new: Member) -> Result<Replacement, Error> {
+        let committed = self.handle.commit(Operation::Replace(Box::new((old, new))).encode()).await?;
+        Ok(downcast::<Result<Replacement, ReplaceError>>(committed.output)??)
+    }
+
+    /// Returns this node's view of itself and the cluster.
+    pub async fn status(&self) -> Result<Status, Error> {
+        self.handle.request(&self.handle.statuses, 1, Event::Status).await
+    }
+
+    /// Waits until the node has stopped, and has released its directory and its port.
+    pub async fn stopped(&self) -> StopReason {
+        self.handle.stopped().await
+    }
+
+    /// Stops the node, and waits like [`stopped`](Self::stopped). Killing the process is just as safe.
+    pub async fn shutdown(&self) {
+        self.handle.events.send(Event::Stop(StopReason::Shutdown));
+        self.stopped().await;
+    }
+}
+
+impl<S> Clone for Node<S> {
+    fn clone(&self) -> Self {
+        Self { handle: self.handle.clone(), machine: PhantomData }
+    }
+}
+
+impl<S> fmt::Debug for Node<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node").finish_non_exhaustive()
+    }
+}
+
+/// The error for a value of another type than the node's state machine has, which only a bug here could cause.
+const WRONG_TYPE: Error = Error::Stopped(StopReason::Panicked);
+
+fn downcast<T: 'static>(output: AnyOutput) -> Result<T, Error> {
+    output.downcast().map(|output| *output).map_err(|_| WRONG_TYPE)
+}
+
+/// The part of a node that does not depend on the state machine's types.
+pub(crate) struct Handle {
+    events: Events,
+    stopped: watch::Receiver<Option<StopReason>>,
+    timeout: Duration,
+    // The queues are separate, so that a node without a quorum still serves reads and its status.
+    updates: Arc<Semaphore>,
+    reads: Arc<Semaphore>,
+    statuses: Arc<Semaphore>,
+}
+
+impl Handle {
+    pub(crate) fn new(
+        events: Events,
+        stopped: watch::Receiver<Option<StopReason>>,
+        timeout: Duration,
+    ) -> Self {
+        let [updates, reads, statuses] =
+            [QUEUE_BYTES, MAX_READS, MAX_READS].map(Semaphore::new).map(Arc::new);
+        Self { events, stopped, timeout, updates, reads, statuses }
+    }
+
+    async fn commit(&self, operation: Vec<u8>) -> Result<Committed<AnyOutput>, Error> {
+        let charge = u32::try_from(operation.len().max(MIN_CHARGE)).unwrap_or(u32::MAX);
+        let event = |reply, permit| Event::Call(Call { operation, reply, _permit: permit });
+        self.request(&self.updates, charge, event).await?
+    }
+
+    /// Waits for capacity, sends an event to the driver, and waits for the response.
+    async fn request<T>(
+        &self,
+        capacity: &Arc<Semaphore>,
+        charge: u32,
+        event: impl FnOnce(oneshot::Sender<T>, OwnedSemaphorePermit) -> Event,
+    ) -> Result<T, Error> {
+        let mut deadline = pin!(sleep(self.timeout));
+        let permit = tokio::select! {
+            biased;
+            Ok(permit) = capacity.clone().acquire_many_owned(charge) => permit,
+            () = &mut deadline => return Err(Error::Busy),
+        };
+        let (reply, response) = oneshot::channel();
+        self.events.send(event(reply, permit));
+        tokio::select! {
+            biased;
+            response = response => match response {
+                Ok(value) => Ok(value),
+                Err(_) => Err(Error::Stopped(self.stopped().await)),
+            },
+            () = deadline => Err(Error::Timeout),
+        }
+    }
+
+    async fn stopped(&self) -> StopReason {
+        let mut stopped = self.stopped.clone();
+        let reason = stopped.wait_for(Option::is_some).await;
+        reason.ok().and_then(|reason| reason.clone()).unwrap_or(StopReason::Shutdown)
+    }
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        self.events.send(Event::Stop(StopReason::Shutdown));
+    }
+}

@@ -1,0 +1,129 @@
+//! Proofs that an update was ordered, which anyone can verify offline.
+
+use std::sync::Arc;
+
+use jurat_crypto::{ByteReader, Digest, Signature};
+use jurat_pbft::{Batch, BatchTime, CommitProof, EpochLink, ReplicaId, RequestDigest, Sequence, View};
+use serde::Serialize;
+
+use crate::{
+    Cluster, ProofError,
+    bundle::{Operation, Summary},
+    cluster::extend_chain,
+    layout::{push_count, push_part, read_digest, read_list},
+};
+
+const LABEL: &[u8] = b"jurat/v1/pbft-net/proof\n";
+
+/// The place of an update in the total order. Positions compare in that order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
+pub struct Position {
+    /// Sequence number of the batch, from 1.
+    pub sequence: u64,
+    /// Index of the update's bundle in the batch. A bundle holds updates that one member submitted together.
+    pub bundle: usize,
+    /// Index of the update in its bundle.
+    pub index: usize,
+}
+
+/// Proof that a quorum ordered an update at a position.
+///
+/// It covers neither the output nor that the update was applied at that position: a faulty primary can order an update
+/// a second time, where all members skip it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Proof {
+    pub(crate) bundle: Arc<BundleProof>,
+    pub(crate) index: usize,
+}
+
+/// The part of a proof that all updates of a bundle share.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct BundleProof {
+    pub(crate) links: Vec<EpochLink>,
+    pub(crate) batch: Batch,
+    /// The votes, which always name the digest of `batch`.
+    pub(crate) commit: CommitProof,
+    pub(crate) summary: Summary,
+}
+
+impl Proof {
+    /// Verifies that the cluster ordered this update, and returns its position. `update` must have the type
+    /// [`StateMachine::Update`](crate::StateMachine::Update).
+    ///
+    /// Once a member was replaced, see [`Cluster::learn`].
+    pub fn verify<U: Serialize>(&self, cluster: &Cluster, update: &U) -> Result<Position, ProofError> {
+        let BundleProof { links, batch, commit, summary } = &*self.bundle;
+        let operation = Operation::Update(&jurat_codec::encode(update)).encode();
+        if summary.operations.get(self.index) != Some(&Digest::of(&operation)) {
+            return Err(ProofError::OtherUpdate);
+        }
+        let request = summary.digest();
+        let bundle =
+            batch.requests.iter().position(|other| *other == request).ok_or(ProofError::OtherUpdate)?;
+        let mut chain = cluster.known.clone();
+        extend_chain(&mut chain, links)?;
+        commit.verify(chain.council_at(commit.sequence))?;
+        Ok(Position { sequence: commit.sequence.0, bundle, index: self.index })
+    }
+
+    pub(crate) fn links(&self) -> &[EpochLink] {
+        &self.bundle.links
+    }
+
+    /// Encodes the proof with the layout in `docs/formats.md`.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let BundleProof { links, batch, commit, summary } = &*self.bundle;
+        let mut out = LABEL.to_vec();
+        push_count(&mut out, links.len());
+        for link in links {
+            push_part(&mut out, &link.encode());
+        }
+        out.extend(batch.time.0.to_be_bytes());
+        push_count(&mut out, batch.requests.len());
+        out.extend(batch.requests.iter().flat_map(|request| request.0.as_bytes()));
+        out.extend(commit.view.0.to_be_bytes());
+        out.extend(commit.sequence.0.to_be_bytes());
+        push_count(&mut out, commit.commits.len());
+        for (signer, signature) in &commit.commits {
+            out.extend(signer.0.to_be_bytes());
+            out.extend(signature.to_bytes());
+        }
+        out.extend(summary.origin.0.to_be_bytes());
+        out.extend(summary.counter.to_be_bytes());
+        push_count(&mut out, summary.operations.len());
+        out.extend(summary.operations.iter().flat_map(Digest::as_bytes));
+        push_count(&mut out, self.index);
+        out
+    }
+
+    /// Decodes a proof without verifying it.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, ProofError> {
+        Self::read(bytes).ok_or(ProofError::Malformed)
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let reader = &mut ByteReader(bytes.strip_prefix(LABEL)?);
+        let links = read_list(reader, |reader| EpochLink::decode(reader.part()?).ok())?;
+        let batch = Batch {
+            time: BatchTime(reader.u64()?),
+            requests: read_list(reader, |reader| read_digest(reader).map(RequestDigest))?,
+        };
+        let commit = CommitProof {
+            view: View(reader.u64()?),
+            sequence: Sequence(reader.u64()?),
+            batch: batch.digest(),
+            commits: read_list(reader, |reader| {
+                Some((ReplicaId(reader.u16()?), Signature::from_bytes(*reader.array()?)))
+            })?,
+        };
+        let summary = Summary {
+            origin: ReplicaId(reader.u16()?),
+            counter: u128::from_be_bytes(*reader.array()?),
+            operations: read_list(reader, read_digest)?,
+        };
+        let index = usize::try_from(reader.u32()?).ok()?;
+        reader.end()?;
+        Some(Self { bundle: Arc::new(BundleProof { links, batch, commit, summary }), index })
+    }
+}

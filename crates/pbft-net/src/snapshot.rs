@@ -1,0 +1,77 @@
+//! Snapshots, and the certificates that vouch for them.
+
+use std::sync::Arc;
+
+use jurat_crypto::Digest;
+use jurat_pbft::{CheckpointCertificate, EpochChain, EpochLink, Sequence, StateDigest};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::extend_chain;
+
+/// The description of a snapshot. It lets a receiver verify the length before it downloads anything.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Head {
+    /// Last sequence that the snapshot includes.
+    pub sequence: Sequence,
+    /// Size of the snapshot, in bytes.
+    pub length: u64,
+    /// Digest of the snapshot's bytes.
+    pub content: Digest,
+}
+
+impl Head {
+    pub(crate) fn of(sequence: Sequence, bytes: &[u8]) -> Self {
+        Self { sequence, length: bytes.len() as u64, content: Digest::of(bytes) }
+    }
+
+    /// Returns the digest that members sign in every checkpoint until the next snapshot.
+    pub(crate) fn digest(&self) -> StateDigest {
+        StateDigest(Digest::of_parts(&[
+            b"jurat/v1/pbft-net/snapshot\n",
+            &self.sequence.0.to_be_bytes(),
+            &self.length.to_be_bytes(),
+            self.content.as_bytes(),
+        ]))
+    }
+}
+
+/// The encoded state after a sequence. Clones share its bytes.
+#[derive(Clone)]
+pub(crate) struct Snapshot {
+    pub(crate) head: Head,
+    pub(crate) bytes: Arc<Vec<u8>>,
+    /// A stable checkpoint that names the snapshot, once there is one.
+    pub(crate) certificate: Option<CheckpointCertificate>,
+}
+
+impl Snapshot {
+    pub(crate) fn new(sequence: Sequence, mut bytes: Vec<u8>) -> Self {
+        bytes.shrink_to_fit();
+        Self { head: Head::of(sequence, &bytes), bytes: Arc::new(bytes), certificate: None }
+    }
+}
+
+/// A snapshot that a member can send, with everything that is needed to trust it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Offer {
+    /// The offered snapshot.
+    pub head: Head,
+    /// A stable checkpoint that names the snapshot.
+    pub certificate: CheckpointCertificate,
+    /// The links from the first council on.
+    pub links: Vec<EpochLink>,
+}
+
+impl Offer {
+    /// Verifies the offer, and returns `known` extended to the council that continues from the snapshot.
+    pub fn verify(&self, known: &EpochChain) -> Option<EpochChain> {
+        let checkpoint = &self.certificate.checkpoint;
+        let mut chain = known.clone();
+        extend_chain(&mut chain, self.links.iter().filter(|link| link.sequence() <= self.head.sequence))
+            .ok()?;
+        self.certificate.verify(chain.council_at(checkpoint.sequence)).ok()?;
+        // Without the link, the receiver would continue in an epoch that has ended.
+        let lacks_link = checkpoint.next.is_some() && chain.last().base() < checkpoint.sequence;
+        (checkpoint.state == self.head.digest() && !lacks_link).then_some(chain)
+    }
+}

@@ -1,0 +1,82 @@
+//! A node's view of itself and its cluster, for monitoring.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use crate::{Evidence, VerifyingKey};
+
+/// A node's view of itself and its cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Status {
+    /// The node's relation to the council.
+    pub role: Role,
+    /// Keys of the council's members.
+    pub members: Vec<VerifyingKey>,
+    /// Keys of the nodes to which a link is up.
+    pub connected: Vec<VerifyingKey>,
+    /// Key of the member that proposes batches, or `None` during a view change or if this node is not a member.
+    pub primary: Option<VerifyingKey>,
+    /// Sequence number of the last applied batch.
+    pub applied: u64,
+    /// Sequence number of the snapshot on disk.
+    pub snapshot: u64,
+    /// Proofs of equivocation seen since the start, with the key of each culprit.
+    pub evidence: Vec<(VerifyingKey, Evidence)>,
+    /// Number of times that each event has happened since the start, if at all.
+    pub counters: BTreeMap<Counter, u64>,
+}
+
+/// A node's relation to the council.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Role {
+    /// The node waits to be admitted, or for its first snapshot.
+    Joining,
+    /// The node votes.
+    Member,
+    /// The node was replaced. It only helps other members to learn that.
+    Replaced,
+}
+
+/// The drops and retries that a node counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Counter {
+    /// A connection could not be opened, or its other end was not a member.
+    FailedConnections,
+    /// A link was closed because its send queue was full.
+    OverflowedLinks,
+    /// A peer was ignored because its key has run with another directory.
+    ReusedKeys,
+    /// A frame was malformed, or had an invalid bundle or snapshot.
+    InvalidFrames,
+    /// The replica ignored a message. Late votes are the usual reason.
+    IgnoredMessages,
+    /// A bundle was dropped because it was known already, or exceeded its member's quota.
+    DroppedBundles,
+    /// Bundles were requested because they had not arrived from their origin.
+    BundleFetches,
+    /// A response was cut short or omitted because its link was congested.
+    ThrottledResponses,
+    /// The download of a snapshot was given up.
+    AbandonedDownloads,
+    /// A downloaded snapshot replaced the state.
+    InstalledSnapshots,
+}
+
+/// Counters that the driver and the links share.
+#[derive(Clone, Default)]
+pub(crate) struct Counters(Arc<Mutex<BTreeMap<Counter, u64>>>);
+
+impl Counters {
+    pub(crate) fn add(&self, counter: Counter) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(counter).or_default() += 1;
+    }
+
+    pub(crate) fn read(&self) -> BTreeMap<Counter, u64> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}

@@ -1,0 +1,176 @@
+//! The threads that write the journal and the snapshots, so that the driver does not wait for the disk.
+
+use std::{
+    io, iter, mem,
+    sync::mpsc::{Receiver, SyncSender, sync_channel},
+    thread::{self, JoinHandle},
+};
+
+use jurat_pbft::Sequence;
+use jurat_store::{Journal, JournalError};
+
+use crate::{
+    StopReason,
+    disk::{Directory, Entry},
+    driver::{Event, Events},
+    snapshot::Snapshot,
+};
+
+/// Maximum number of jobs that wait for the journal. The driver blocks at this limit, and so stops reading its links.
+const MAX_JOBS: usize = 64;
+/// Growth of the journal after which it is rewritten even without a new snapshot, in bytes.
+const MAX_GROWTH: u64 = 256 << 20;
+
+#[derive(Default)]
+struct Job {
+    /// If set, the entries replace the journal, which then continues from the snapshot at this sequence.
+    rewrite: Option<Sequence>,
+    entries: Vec<Entry>,
+    /// Actions that wait until the entries of this job and of all earlier ones are durable.
+    sealed: Vec<Box<dyn FnOnce() + Send>>,
+}
+
+/// The driver's handle to the disk. Dropping it waits until the directory is released.
+pub(crate) struct Writer {
+    job: Job,
+    // Fields are dropped in order: each queue closes before its thread is joined, and the journal holds the lock.
+    snapshots: SyncSender<Snapshot>,
+    _snapshot_thread: Worker,
+    jobs: SyncSender<Job>,
+    _journal_thread: Worker,
+}
+
+impl Writer {
+    pub(crate) fn start(mut journal: Journal, directory: &Directory, events: &Events) -> io::Result<Self> {
+        let (snapshots, queue) = sync_channel(1);
+        let files = directory.clone();
+        let snapshot_thread = Worker::start("pbft-snapshots", events, move |events| {
+            for snapshot in &queue {
+                files.write_snapshot(&snapshot)?;
+                events.send(Event::Stored(snapshot));
+            }
+            Ok(())
+        })?;
+        let (jobs, queue) = sync_channel(MAX_JOBS);
+        let files = directory.clone();
+        let started = Worker::start("pbft-journal", events, move |events| {
+            write_journal(&mut journal, &files, &queue, events)
+        });
+        match started {
+            Ok(journal_thread) => Ok(Self {
+                job: Job::default(),
+                snapshots,
+                _snapshot_thread: snapshot_thread,
+                jobs,
+                _journal_thread: journal_thread,
+            }),
+            Err(error) => {
+                // The first thread can be joined only once its queue is closed.
+                drop(snapshots);
+                Err(error)
+            }
+        }
+    }
+
+    pub(crate) fn append(&mut self, entry: Entry) {
+        self.job.entries.push(entry);
+    }
+
+    /// Runs an action once everything appended until the next flush is durable. If the disk fails, it never runs.
+    pub(crate) fn when_durable(&mut self, action: impl FnOnce() + Send + 'static) {
+        self.job.sealed.push(Box::new(action));
+    }
+
+    /// Replaces all entries so far, and then deletes the snapshots before `snapshot`.
+    pub(crate) fn rewrite(&mut self, snapshot: Sequence, entries: Vec<Entry>) {
+        self.job.rewrite = Some(snapshot);
+        self.job.entries = entries;
+    }
+
+    pub(crate) fn flush(&mut self) {
+        if !self.job.entries.is_empty() || !self.job.sealed.is_empty() {
+            // A failed thread has already told the driver to stop.
+            let _ = self.jobs.send(mem::take(&mut self.job));
+        }
+    }
+
+    /// Writes a snapshot in the background. [`Event::Stored`] follows.
+    pub(crate) fn store(&self, snapshot: Snapshot) {
+        let _ = self.snapshots.send(snapshot);
+    }
+}
+
+fn write_journal(
+    journal: &mut Journal,
+    directory: &Directory,
+    queue: &Receiver<Job>,
+    events: &Events,
+) -> Result<(), StopReason> {
+    let mut buffer = Vec::new();
+    let mut rewrite_at = u64::MAX;
+    for first in queue {
+        // All jobs that arrived during the last sync share the next one.
+        let mut sealed = Vec::new();
+        for job in iter::once(first).chain(queue.try_iter().take(MAX_JOBS)) {
+            if let Some(snapshot) = job.rewrite {
+                journal.rotate_lazily(job.entries.iter().map(jurat_codec::encode))?;
+                directory.remove_snapshots(|sequence| sequence < snapshot)?;
+                rewrite_at = journal.bytes() + MAX_GROWTH;
+            } else {
+                for entry in &job.entries {
+                    jurat_codec::encode_over(entry, &mut buffer);
+                    append(journal, &buffer)?;
+                }
+            }
+            sealed.extend(job.sealed);
+        }
+        if !sealed.is_empty() {
+            journal.sync()?;
+        }
+        for action in sealed {
+            action();
+        }
+        if journal.bytes() >= rewrite_at {
+            rewrite_at = u64::MAX;
+            events.send(Event::JournalFull);
+        }
+    }
+    Ok(())
+}
+
+fn append(journal: &mut Journal, record: &[u8]) -> Result<(), JournalError> {
+    match journal.append(record) {
+        Err(JournalError::NotSynced) => {
+            journal.sync()?;
+            journal.append(record).map(drop)
+        }
+        other => other.map(drop),
+    }
+}
+
+/// A thread that stops the driver if it fails, and is joined when dropped.
+struct Worker(Option<JoinHandle<()>>);
+
+impl Worker {
+    fn start(
+        name: &str,
+        events: &Events,
+        work: impl FnOnce(&Events) -> Result<(), StopReason> + Send + 'static,
+    ) -> io::Result<Self> {
+        let events = events.clone();
+        let thread = thread::Builder::new().name(name.into()).spawn(move || {
+            if let Err(reason) = StopReason::catch(|| work(&events)) {
+                events.send(Event::Stop(reason));
+            }
+        })?;
+        Ok(Self(Some(thread)))
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        if let Some(thread) = self.0.take() {
+            let _ = thread.join();
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! A member that lies. The proxies change its frames, and sign with its key.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use jurat_codec::EntryBytes;
+use jurat_pbft::{Batch, Council, Message, ReplicaId, Signed, Statement, Vote};
+use jurat_pbft_net::{
+    Counter,
+    internal::{Bundle, Frame, Operation},
+};
+use jurat_store::Survivors;
+
+use crate::harness::{Harness, Update, eventually, key};
+
+/// The first primary.
+const LIAR: usize = 0;
+
+fn bundle(council: &Council, origin: u16, counter: u128, update: &Update) -> Frame {
+    let operation = Operation::Update(&jurat_codec::encode(update)).encode();
+    Frame::Bundle(Bundle::sign(&key(LIAR), council.network(), ReplicaId(origin), counter, &[operation]))
+}
+
+/// Returns a proposal of another batch for the slot of `vote`.
+fn propose(council: &Council, vote: &Signed<Vote>, batch: Batch) -> Frame {
+    let statement = Vote { batch: batch.digest(), ..vote.statement };
+    let epoch = council.epoch().0.to_be_bytes();
+    let mut body = [&epoch[..], council.digest().as_bytes(), &vote.signer.0.to_be_bytes()].concat();
+    statement.layout(&mut body);
+    let signature = statement.domain().sign(&key(LIAR), council.network(), &body);
+    Frame::Consensus(Box::new(Message::PrePrepare(
+        Signed { signer: vote.signer, statement, signature },
+        batch,
+    )))
+}
+
+#[tokio::test]
+async fn an_equivocating_primary_is_exposed_and_splits_nothing() {
+    let harness = Harness::start_with_steady_primary().await;
+    let council = harness.cluster.first_council().clone();
+    harness.network.filter(move |from, to, frame| {
+        if let (LIAR, 1, Frame::Consensus(message)) = (from, to, &frame)
+            && let Message::PrePrepare(vote, batch) = &**message
+        {
+            let mut other = batch.clone();
+            other.time.0 += 1;
+            other.requests.reverse();
+            return Some(vec![propose(&council, vote, other), frame]);
+        }
+        Some(vec![frame])
+    });
+    let load = harness.load();
+    harness.progress(100).await;
+    eventually("evidence", async || !harness.status(1).await.evidence.is_empty()).await;
+    drop(load);
+    assert_eq!(harness.status(1).await.evidence[0].0, harness.members[LIAR].key());
+    harness.check().await.unwrap();
+}
+
+#[tokio::test]
+async fn bundles_that_a_primary_orders_again_are_applied_once() {
+    let harness = Harness::start_with_steady_primary().await;
+    let council = harness.cluster.first_council().clone();
+    let replays = Arc::new(AtomicU64::new(0));
+    let counted = replays.clone();
+    let mut proposed = BTreeMap::new();
+    harness.network.filter(move |from, _, frame| {
+        if let (LIAR, Frame::Consensus(message)) = (from, &frame)
+            && let Message::PrePrepare(vote, batch) = &**message
+        {
+            let sequence = vote.statement.sequence.0;
+            proposed.insert(sequence, batch.requests.clone());
+            if let Some(earlier) = proposed.get(&(sequence / 2)) {
+                counted.fetch_add(1, Ordering::Relaxed);
+                let requests = [&earlier[..], &batch.requests].concat();
+                return Some(vec![propose(&council, vote, Batch { time: batch.time, requests })]);
+            }
+        }
+        Some(vec![frame])
+    });
+    harness.append(1, 10).await;
+    assert_ne!(replays.load(Ordering::Relaxed), 0);
+    harness.check().await.unwrap();
+}
+
+#[tokio::test]
+async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
+    let mut harness = Harness::start(4).await;
+    let council = harness.cluster.first_council().clone();
+    harness.network.filter(move |from, to, frame| {
+        if from != LIAR || !matches!(frame, Frame::FetchOffer(_)) {
+            return Some(vec![frame]);
+        }
+        Some(vec![
+            // If this were applied, it would use up all counters of member 1.
+            bundle(&council, 1, u128::MAX, &Update::Length),
+            bundle(&council, 0, 1, &Update::Forbidden),
+            bundle(&council, 0, 2, &Update::Grow(to.to_string())),
+            Frame::KeyReused,
+            frame,
+        ])
+    });
+    for index in 1..4 {
+        eventually("the lies", async || harness.count(index, Counter::InvalidFrames).await >= 2).await;
+    }
+    let node = harness.nodes[&1].clone();
+    let ballast = async || node.read_stale(|list| list.ballast.len()).await.unwrap();
+    eventually("a bundle that only backups received", async || ballast().await > 0).await;
+    harness.append(1, 5).await;
+    harness.nodes.remove(&LIAR);
+    harness.check().await.unwrap();
+    assert_eq!(ballast().await, 1);
+}
+
+#[tokio::test]
+async fn false_snapshots_are_rejected() {
+    let mut harness = Harness::start(4).await;
+    harness.cut_power(&[3], Survivors::Nothing).await;
+    harness.outrun(&[0, 1, 2]).await;
+    let mut offers = 0;
+    harness.network.filter(move |from, _, frame| {
+        Some(vec![match (from, frame) {
+            (LIAR, Frame::Offer(Some(mut offer))) => {
+                offers += 1;
+                offer.head.length += offers % 2;
+                Frame::Offer(Some(offer))
+            }
+            (LIAR, Frame::Chunk(sequence, offset, bytes)) => {
+                let mut bytes = bytes.0.to_vec();
+                bytes[8] ^= 1;
+                Frame::Chunk(sequence, offset, EntryBytes(bytes.into()))
+            }
+            // The honest members hold back until the liar has told both lies.
+            (_, Frame::Offer(_)) if offers < 2 => Frame::Offer(None),
+            (_, frame) => frame,
+        }])
+    });
+    harness.open(&[3]).await;
+    harness.check().await.unwrap();
+    assert_ne!(harness.count(3, Counter::InvalidFrames).await, 0);
+}
