@@ -3,7 +3,7 @@
 //! Both survive the loss of one member, for which etcd needs three and Jurat four. All clients talk to the member that
 //! orders the writes, and each waits for its answer before it writes again.
 
-mod cluster;
+pub mod cluster;
 
 use crate::{
     attest::{CLIENTS, Envelopes, Outcome, saturate_all},

@@ -18,6 +18,7 @@ mod log;
 mod photos;
 mod plot;
 mod publish;
+mod replicated;
 mod report;
 mod scale;
 mod trust;
@@ -29,7 +30,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 12] = [
+const BENCHES: [Bench; 13] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -60,6 +61,7 @@ const BENCHES: [Bench; 12] = [
     ),
     ("photos", "scanning lists of photos, and how many altered copies are found and marked", photos::run),
     ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
+    ("replicated", "a key-value store on jurat-pbft-net, beside an etcd cluster", replicated::run),
     (
         "scale",
         "the cost of an entry, a start and catching up, in logs of up to ten million entries",
@@ -74,6 +76,9 @@ const BENCHES: [Bench; 12] = [
 
 fn main() -> ExitCode {
     let mut wanted: Vec<String> = std::env::args().skip(1).collect();
+    if wanted.first().is_some_and(|first| first == replicated::MEMBER) {
+        return replicated::member(&wanted[1..]);
+    }
     let is_quick = wanted.iter().any(|argument| argument == "--quick");
     wanted.retain(|argument| argument != "--quick");
     if let Some(unknown) = wanted.iter().find(|name| !BENCHES.iter().any(|(known, ..)| known == name)) {

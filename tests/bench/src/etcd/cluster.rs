@@ -113,7 +113,7 @@ impl Drop for Cluster {
     }
 }
 
-fn free_addresses(count: usize) -> std::io::Result<Vec<String>> {
+pub fn free_addresses(count: usize) -> std::io::Result<Vec<String>> {
     let sockets = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
     sockets.iter().map(|socket| Ok(socket.local_addr()?.to_string())).collect()
 }
