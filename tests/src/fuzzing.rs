@@ -33,6 +33,7 @@ mod receipts;
 mod reconciling;
 mod registry;
 mod replica;
+mod replicated;
 mod requests;
 mod sealed_files;
 mod sealing;
@@ -296,6 +297,7 @@ pub const TARGETS: &[Target] = &[
     },
     Target { name: "snapshot", body: registry::snapshot, seeds: registry::snapshot_seeds, memory: DECODER },
     Target { name: "replica", body: replica::replica, seeds: replica::replica_seeds, memory: MACHINE },
+    Target { name: "replicated", body: replicated::decoders, seeds: replicated::seeds, memory: DECODER },
     Target {
         name: "exchange",
         body: exchange::exchange_of_bulletins,

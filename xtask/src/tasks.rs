@@ -194,13 +194,17 @@ pub(crate) fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
             ])
         }
         [name] => {
-            let crates = ["jurat", "jurat-gossip-net", "jurat-server", "jurat-tests"].join(" --package ");
-            let programs = "--test node --test examples --test faulty_member --test suites";
+            let crates = ["jurat", "jurat-gossip-net", "jurat-pbft-net", "jurat-server", "jurat-tests"]
+                .join(" --package ");
+            let programs =
+                "--test node --test examples --test faulty_member --test replication --test suites";
             let selection = format!("{SAME_FEATURES} --package {crates} {programs}");
             Ok(vec![
                 step(
                     "examples",
-                    &format!("cargo build {SAME_FEATURES} --package jurat-gossip-net --examples"),
+                    &format!(
+                        "cargo build {SAME_FEATURES} --package jurat-gossip-net --package jurat-pbft-net --examples"
+                    ),
                 ),
                 step("build", &format!("cargo test {selection} --no-run")),
                 Step::new("integration", tests_of(&format!("integration {name} -- {selection}"))),
@@ -367,7 +371,7 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick form of `log` leaves out the growth of a tree.
             let quick = measure(&words(
-                "--quick attest bulletin clients consensus etcd folders gossip photos publish trust",
+                "--quick attest bulletin clients consensus etcd folders gossip photos publish replicated trust",
             ))?;
             [quick, measure(&words("log"))?].concat()
         }

@@ -39,6 +39,7 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("examples", "", Group::Integration),
     ("faulty_member", "", Group::Integration),
     ("node", "", Group::Integration),
+    ("replication", "", Group::Integration),
 ];
 
 impl Group {

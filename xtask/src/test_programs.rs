@@ -57,7 +57,18 @@ impl Program {
 
     /// Returns true if its tests use real sockets and clocks, so that they must not be starved.
     fn has_deadlines(&self) -> bool {
-        let packages = ["tests", "xtask", "client", "engine", "gossip-net", "http", "link", "node", "server"];
+        let packages = [
+            "tests",
+            "xtask",
+            "client",
+            "engine",
+            "gossip-net",
+            "http",
+            "link",
+            "node",
+            "pbft-net",
+            "server",
+        ];
         packages.iter().any(|package| self.package.ends_with(package))
     }
 
