@@ -43,7 +43,8 @@ impl<'a> Operation<'a> {
         }
     }
 
-    pub(crate) fn decode(bytes: &'a [u8]) -> Option<Self> {
+    /// Decodes an operation's layout.
+    pub fn decode(bytes: &'a [u8]) -> Option<Self> {
         let mut reader = ByteReader(bytes);
         match reader.u8()? {
             0 => Some(Self::Update(reader.0)),
@@ -86,7 +87,7 @@ pub struct BundleId {
     pub(crate) digest: RequestDigest,
 }
 
-/// A well-formed bundle, whose signature may be invalid. Clones share its bytes.
+/// A bundle, whose signature and operations may be invalid. Clones share its bytes.
 #[derive(Clone, Debug)]
 pub struct Bundle {
     pub(crate) id: BundleId,
@@ -123,9 +124,7 @@ impl Bundle {
         let signature = Signature::from_bytes(*reader.array()?);
         let mut operations = Vec::new();
         while !reader.0.is_empty() && operations.len() < MAX_OPERATIONS {
-            let operation = reader.part()?;
-            Operation::decode(operation)?;
-            operations.push(Digest::of(operation));
+            operations.push(Digest::of(reader.part()?));
         }
         reader.end()?;
         let digest = Summary { origin, counter, operations }.digest();
@@ -141,8 +140,9 @@ impl Bundle {
         self.bytes.len()
     }
 
-    pub(crate) fn operations(&self) -> impl Iterator<Item = Operation<'_>> {
-        self.parts().filter_map(Operation::decode)
+    /// Decodes the operations. Parsing keys is expensive, so that waits until the signature is verified.
+    pub(crate) fn operations(&self) -> impl Iterator<Item = Option<Operation<'_>>> {
+        self.parts().map(Operation::decode)
     }
 
     pub(crate) fn summary(&self) -> Summary {

@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica};
+use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 pub(crate) use self::calls::{Call, Read};
@@ -138,7 +138,11 @@ impl Driver {
 
     fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
         let Some(peer) = self.peers.linked.get_mut(&link) else { return Ok(()) };
+        let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
+            // A replaced key may be compromised. It learns of its replacement, and nothing that came later.
+            (Frame::FetchOffer(_) | Frame::FetchBundles(_) | Frame::Bundle(_) | Frame::Waiting(_), _)
+                if is_former => {}
             (Frame::KeyReused, _) => self.on_key_reused(link)?,
             (Frame::FetchOffer(after), _) => self.on_fetch_offer(link, after),
             (Frame::Offer(offer), _) => self.on_offer(link, offer),
@@ -148,7 +152,7 @@ impl Driver {
             (Frame::Fetched, _) => peer.fetches.open.clear(),
             (_, None) => {}
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
-            (Frame::Bundle(bundle), Some(_)) => self.on_bundle(bundle)?,
+            (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
             (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced),
             (Frame::Decided(batch, proof, bundles), Some(from)) => {
                 self.on_decided(from, batch, proof, bundles)?
@@ -208,6 +212,11 @@ impl Driver {
         let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         Now { elapsed: self.elapsed(), wall: BatchTime(millis(wall)) }
     }
+}
+
+/// Returns true if a member's last epoch has ended.
+fn is_former(chain: &EpochChain, member: ReplicaId) -> bool {
+    chain.last().knew(member) && !chain.last().contains(member)
 }
 
 fn millis(duration: Duration) -> u64 {

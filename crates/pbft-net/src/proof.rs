@@ -29,8 +29,8 @@ pub struct Position {
 
 /// Proof that a quorum ordered an update at a position.
 ///
-/// It covers neither the output nor that the update was applied at that position: a faulty primary can order an update
-/// a second time, where all members skip it.
+/// It covers neither the output nor that the update was applied. A faulty primary can order an update a second time, or
+/// one of its own under a used counter. All members skip those.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proof {
     pub(crate) bundle: Arc<BundleProof>,

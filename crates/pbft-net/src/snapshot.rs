@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_pbft::{CheckpointCertificate, EpochChain, EpochLink, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
-
-use crate::cluster::extend_chain;
 
 /// The description of a snapshot. It lets a receiver verify the length before it downloads anything.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -58,8 +57,8 @@ pub struct Offer {
     pub head: Head,
     /// A stable checkpoint that names the snapshot.
     pub certificate: CheckpointCertificate,
-    /// The links from the first council on.
-    pub links: Vec<EpochLink>,
+    /// The encoded links from the first council on. Parsing keys is expensive, so only a requested offer's are decoded.
+    pub links: Vec<EntryBytes>,
 }
 
 impl Offer {
@@ -67,8 +66,13 @@ impl Offer {
     pub fn verify(&self, known: &EpochChain) -> Option<EpochChain> {
         let checkpoint = &self.certificate.checkpoint;
         let mut chain = known.clone();
-        extend_chain(&mut chain, self.links.iter().filter(|link| link.sequence() <= self.head.sequence))
-            .ok()?;
+        for bytes in self.links.iter().skip(known.councils().count() - 1) {
+            let link = EpochLink::decode(&bytes.0).ok()?;
+            if link.sequence() > self.head.sequence {
+                break;
+            }
+            chain.push(link).ok()?;
+        }
         self.certificate.verify(chain.council_at(checkpoint.sequence)).ok()?;
         // Without the link, the receiver would continue in an epoch that has ended.
         let lacks_link = checkpoint.next.is_some() && chain.last().base() < checkpoint.sequence;

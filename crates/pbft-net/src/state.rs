@@ -66,8 +66,8 @@ impl State {
 
     pub(crate) fn is_valid(&self, bundle: &Bundle) -> bool {
         bundle.operations().all(|operation| match operation {
-            Operation::Update(update) => self.machine.is_valid(update),
-            Operation::Replace(_) => true,
+            Some(Operation::Update(update)) => self.machine.is_valid(update),
+            other => other.is_some(),
         })
     }
 
@@ -87,6 +87,8 @@ impl State {
             let is_awaited = is_awaited(bundle);
             let mut outputs = Vec::new();
             for operation in bundle.operations() {
+                let operation =
+                    operation.ok_or_else(|| StopReason::Incompatible("unknown operation".into()))?;
                 let output = match operation {
                     Operation::Update(update) => {
                         self.machine.apply(update, &context).map_err(|error| incompatible(&error))?

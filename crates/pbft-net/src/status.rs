@@ -55,7 +55,7 @@ pub enum Counter {
     InvalidFrames,
     /// The replica ignored a message. Late votes are the usual reason.
     IgnoredMessages,
-    /// A bundle was dropped because it was known already, or exceeded its member's quota.
+    /// A bundle was dropped because it was known already, exceeded its member's quota, or followed an invalid one.
     DroppedBundles,
     /// Bundles were requested because they had not arrived from their origin.
     BundleFetches,

@@ -28,6 +28,9 @@ fn cluster() -> Cluster {
 }
 
 pub(super) fn decoders(input: &[u8]) -> Option<()> {
+    if let Some(operation) = Operation::decode(input) {
+        assert_eq!(operation.encode(), input);
+    }
     if let Ok(proof) = Proof::from_bytes(input) {
         assert_eq!(proof.to_bytes(), input);
         let position = proof.verify(&cluster(), &UPDATE).ok()?;

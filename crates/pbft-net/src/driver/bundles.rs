@@ -1,6 +1,6 @@
 //! Checks and journals bundles, and passes them to the replica.
 
-use jurat_pbft::{RequestDigest, Wanted, internal::Source};
+use jurat_pbft::{ReplicaId, RequestDigest, Wanted, internal::Source};
 
 use super::{Driver, millis};
 use crate::{
@@ -9,29 +9,34 @@ use crate::{
     disk::Entry,
 };
 
+/// Time for which a member's bundles are dropped after an invalid one, in milliseconds. Validation may be expensive.
+const PENALTY: u64 = 1_000;
+
 impl Driver {
-    pub(super) fn on_bundle(&mut self, bundle: Bundle) -> Result<(), StopReason> {
+    pub(super) fn on_bundle(&mut self, from: ReplicaId, bundle: Bundle) -> Result<(), StopReason> {
+        let BundleId { origin, digest, .. } = bundle.id;
         let may_wait = self.may_wait(&bundle.id);
-        let is_needed = may_wait || self.replica.is_wanted(&bundle.id.digest);
-        if !is_needed || self.pool.get(&bundle.id.digest).is_some() {
-            self.counters.add(Counter::DroppedBundles);
-            return Ok(());
-        }
-        let network = self.replica.council().network();
-        let is_signed =
-            self.state.roster.key(bundle.id.origin).is_some_and(|key| bundle.is_signed_by(key, network));
+        let is_needed = (may_wait || self.replica.is_wanted(&digest)) && self.pool.get(&digest).is_none();
+        let is_penalised = self.peers.penalised_until.get(&from).is_some_and(|until| self.elapsed() < *until);
+        let key = match self.state.roster.key(origin) {
+            Some(key) if is_needed && !is_penalised => key,
+            _ => {
+                self.counters.add(Counter::DroppedBundles);
+                return Ok(());
+            }
+        };
         // A quorum's verdict stands, even if this member runs a version with a stricter `validate`.
-        let is_acceptable = is_signed
-            && (self.replica.is_wanted_by_quorum(&bundle.id.digest) || self.state.is_valid(&bundle));
+        let is_acceptable = bundle.is_signed_by(key, self.replica.council().network())
+            && (self.replica.is_wanted_by_quorum(&digest) || self.state.is_valid(&bundle));
         if !is_acceptable {
             self.counters.add(Counter::InvalidFrames);
+            self.peers.penalised_until.insert(from, self.elapsed() + PENALTY);
             return Ok(());
         }
         if may_wait {
             return self.submit(bundle);
         }
-        self.hold(&bundle);
-        self.replica.supply_bodies(self.now(), &[(bundle.id.digest, bundle.size())]);
+        self.supply(&bundle);
         self.process_ready()
     }
 
@@ -64,18 +69,21 @@ impl Driver {
 
     /// Gives the replica those of the wanted bundles that are here, and plans to fetch the others.
     pub(super) fn find_bundles(&mut self, wanted: Wanted) {
-        let mut found = Vec::new();
         for digest in wanted.requests {
+            // The replica stops wanting a proposal's bundles once they exceed a batch, which bounds the journal's growth.
+            if !self.replica.is_wanted(&digest) {
+                continue;
+            }
             match self.bundle(&digest).cloned() {
-                Some(bundle) => {
-                    self.hold(&bundle);
-                    found.push((digest, bundle.size()));
-                }
+                Some(bundle) => self.supply(&bundle),
                 None => self.plan_fetch(wanted.ask, digest),
             }
         }
-        if !found.is_empty() {
-            self.replica.supply_bodies(self.now(), &found);
-        }
+    }
+
+    /// Gives the replica a bundle for a batch, without making it wait to be ordered.
+    fn supply(&mut self, bundle: &Bundle) {
+        self.hold(bundle);
+        self.replica.supply_bodies(self.now(), &[(bundle.id.digest, bundle.size())]);
     }
 }

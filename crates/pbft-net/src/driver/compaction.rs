@@ -79,10 +79,10 @@ impl Driver {
         self.snapshots.candidates.retain(|candidate| candidate.head.sequence > sequence);
         // The batches since the previous snapshot stay in memory, for members that are still loading that one.
         self.history.forget_through(self.snapshots.stored_sequence());
-        self.snapshots.stored = Some(snapshot.clone());
         if sequence > self.state.executed.sequence {
             self.install(&snapshot)?;
         }
+        self.snapshots.stored = Some(snapshot);
         self.rewrite_journal();
         Ok(())
     }

@@ -127,7 +127,7 @@ impl Driver {
         self.step(Input::Message(from, Message::Decided(batch, proof)))?;
         for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {
             if self.replica.is_wanted_for_decision(&bundle.id.digest) {
-                self.on_bundle(bundle)?;
+                self.on_bundle(from, bundle)?;
             }
         }
         Ok(())
@@ -146,6 +146,9 @@ impl Driver {
         for decided in
             (range.from.0..=range.through.0).map_while(|sequence| self.history.get(Sequence(sequence)))
         {
+            if !self.chain.council_at(decided.proof.sequence).contains(range.to) {
+                return;
+            }
             if link.is_congested() {
                 self.counters.add(Counter::ThrottledResponses);
                 return send(Frame::Truncated(range.from));

@@ -30,6 +30,8 @@ pub(super) struct Peers {
     ignored: BTreeMap<LinkId, Link>,
     /// Members that know this node's key with another directory.
     accusers: BTreeSet<ReplicaId>,
+    /// The time until which each member's bundles are dropped.
+    pub(super) penalised_until: BTreeMap<ReplicaId, u64>,
     contacts: watch::Sender<Addresses>,
 }
 
@@ -97,6 +99,9 @@ impl Driver {
             let Some(id) = self.state.roster.id_of(&peer.link.key) else { continue };
             peer.id = Some(id);
             introduced.push(id);
+            if !self.state.roster.is_member(id) {
+                continue;
+            }
             for bundle in self.pool.waiting_of(self.replica.id()) {
                 peer.link.send(&Frame::Bundle(bundle.clone()).encode());
             }

@@ -126,6 +126,13 @@ impl Driver {
             records = chain.links_from(chain.last().base()).cloned().map(Record::Epoch).collect();
             self.chain = chain;
         }
+        // This member never signs the checkpoints that it skips, so the others may need the certificate from it.
+        if let Some(certificate) = &snapshot.certificate
+            && certificate.sequence() == snapshot.head.sequence
+            && certificate.checkpoint.next.is_none()
+        {
+            records.push(Record::Stable(certificate.clone()));
+        }
         self.resume(records)
     }
 

@@ -2,7 +2,10 @@
 //!
 //! A node polls its peers in turn, and downloads from one at a time. A faulty peer can waste only its own turn.
 
-use std::{collections::BTreeMap, mem};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 use jurat_codec::EntryBytes;
 use jurat_pbft::{EpochChain, Sequence};
@@ -45,8 +48,9 @@ pub(super) struct Transfer {
     download: Option<Download>,
     /// The councils up to the snapshot of the latest download.
     pub(super) chain: Option<EpochChain>,
-    /// Number of polls and downloads that have timed out since this node was last up to date.
-    failures: usize,
+    /// The peers that have timed out since the timeouts last changed.
+    late: BTreeSet<VerifyingKey>,
+    doublings: usize,
     next_poll: u64,
     last_polled: Option<VerifyingKey>,
     /// The peer whose turn it is. Others can't make an offer, or a fast liar could take every turn.
@@ -58,6 +62,23 @@ pub(super) struct Transfer {
 impl Transfer {
     pub(super) fn forget(&mut self, link: LinkId) {
         self.offered.remove(&link);
+        if self.polled.take_if(|polled| *polled == link).is_some() {
+            self.next_poll = 0;
+        }
+    }
+
+    /// Records that the peer whose turn it is has timed out. Faulty peers alone can't lengthen the timeouts.
+    fn record_timeout(&mut self, max_faulty: usize) {
+        self.late.extend(self.last_polled);
+        if self.late.len() > max_faulty {
+            self.late.clear();
+            self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
+        }
+    }
+
+    fn reset_timeouts(&mut self) {
+        self.late.clear();
+        self.doublings = 0;
     }
 }
 
@@ -83,8 +104,8 @@ impl Driver {
     pub(super) fn maintain_transfer(&mut self) {
         let now = self.elapsed();
         self.transfer.offered.retain(|_, (_, requested_at)| now < *requested_at + OFFER_LIFETIME);
-        // Timeouts double only after f + 1 failures, so faulty peers alone can't lengthen them.
-        let doublings = (self.transfer.failures / (self.chain.last().max_faulty() + 1)).min(MAX_DOUBLINGS);
+        let max_faulty = self.chain.last().max_faulty();
+        let doublings = self.transfer.doublings;
         if let Some(download) = &self.transfer.download {
             let allowed = STALL_TIMEOUT + download.bytes.len() as u64 / MIN_RATE;
             let is_slow = now - download.advanced_at > STALL_TIMEOUT << doublings
@@ -92,7 +113,9 @@ impl Driver {
             let is_useless = Some(download.offer.head.sequence) <= self.useful_after();
             if is_slow || is_useless || !self.peers.linked.contains_key(&download.source) {
                 self.counters.add(Counter::AbandonedDownloads);
-                self.transfer.failures += usize::from(is_slow);
+                if is_slow {
+                    self.transfer.record_timeout(max_faulty);
+                }
                 self.transfer.download = None;
             }
         }
@@ -102,8 +125,9 @@ impl Driver {
             let next = links.min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
             let Some(link) = next else { return };
             link.send(&Frame::FetchOffer(self.useful_after()).encode());
-            // A poll that is still open has timed out.
-            self.transfer.failures += usize::from(self.transfer.polled.replace(link.id).is_some());
+            if self.transfer.polled.replace(link.id).is_some() {
+                self.transfer.record_timeout(max_faulty);
+            }
             self.transfer.last_polled = Some(link.key);
             self.transfer.next_poll = now + (STALL_TIMEOUT << doublings);
         }
@@ -118,7 +142,7 @@ impl Driver {
         let Some(offer) = offer else {
             let is_current = self.role() == Role::Member && self.replica.reached() <= self.replica.executed();
             if is_current {
-                self.transfer.failures = 0;
+                self.transfer.reset_timeouts();
             }
             return;
         };
@@ -166,7 +190,7 @@ impl Driver {
         let snapshot = Snapshot::new(sequence, mem::take(&mut download.bytes));
         let certificate = self.transfer.download.take().map(|download| download.offer.certificate);
         if snapshot.head == head {
-            self.transfer.failures = 0;
+            self.transfer.reset_timeouts();
             self.snapshots.downloaded = Some(Snapshot { certificate, ..snapshot });
         } else {
             self.counters.add(Counter::InvalidFrames);
@@ -186,7 +210,7 @@ impl Driver {
         let Some(stored @ Snapshot { head, certificate: Some(certificate), .. }) = stored else {
             return peer.link.send(&Frame::Offer(None).encode());
         };
-        let links = self.chain.links_from(Sequence(0)).cloned().collect();
+        let links = self.chain.links_from(Sequence(0)).map(|link| EntryBytes(link.encode().into())).collect();
         let offer = Offer { head: *head, certificate: certificate.clone(), links };
         // The certificates may contain this member's signature.
         self.writer.when_durable(peer.link.prepare(&Frame::Offer(Some(Box::new(offer))).encode()));

@@ -2,8 +2,9 @@
 
 use std::{path::Path, time::Duration};
 
+use jurat_pbft::Message;
 use jurat_pbft_net::{Counter, Error, MAX_UPDATE_BYTES, StopReason, internal::Frame};
-use jurat_store::{Fault, Survivors, Vfs};
+use jurat_store::{Fault, Operation, Survivors, Vfs};
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::harness::{Harness, List, TIMEOUT, Update, eventually};
@@ -17,6 +18,9 @@ async fn power_cuts_under_load_lose_no_acknowledged_update() {
     for (victims, seed) in victims.into_iter().zip(0..) {
         let _load = harness.load();
         harness.progress(100).await;
+        for index in ALL {
+            assert!(harness.status(index).await.evidence.is_empty());
+        }
         let survivors = if seed % 4 == 0 { Survivors::Nothing } else { Survivors::Scattered { seed } };
         harness.cut_power(victims, survivors).await;
         if victims.len() == 1 {
@@ -42,17 +46,24 @@ async fn the_check_notices_disks_that_only_pretend_to_sync() {
 /// A single member has nobody to repair what it forgets.
 #[tokio::test]
 async fn a_power_cut_at_each_step_of_storing_a_snapshot_loses_nothing() {
-    for seed in 0..30 {
+    for seed in 0.. {
+        assert!(seed < 500, "no snapshot is ever stored");
         let mut harness = Harness::start(1).await;
         harness.append(0, 31).await;
         let mut steps = 0..seed;
         harness.disks[0].set_faults(move |_| steps.next().is_none().then_some(Fault::PowerCut));
         harness.load().join_all().await;
         assert!(matches!(harness.nodes[&0].stopped().await, StopReason::Disk(_)));
+        // Deleting the old snapshot is the last step.
+        let is_complete =
+            harness.disks[0].after_kill().file_len(Path::new("/data/snapshot-0")).unwrap().is_none();
         let survivors = if seed % 2 == 0 { Survivors::Nothing } else { Survivors::Scattered { seed } };
         harness.cut_power(&[0], survivors).await;
         harness.open(&[0]).await;
         harness.check().await.unwrap();
+        if is_complete {
+            break;
+        }
     }
 }
 
@@ -116,6 +127,67 @@ async fn a_stalled_bundle_is_announced_again_but_not_sent_again() {
     assert_eq!(copies, 1);
     harness.network.heal();
     commit.await.unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn no_vote_leaves_before_it_is_durable() {
+    let harness = Harness::start_with_steady_primary().await;
+    // A read waits for the journal, so the next write is that of a vote.
+    harness.nodes[&3].read_stale(|_| ()).await.unwrap();
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    harness.disks[3].set_faults(move |_| released.recv().ok().map(|()| Fault::NoEffect));
+    let (report, votes) = std::sync::mpsc::channel();
+    harness.network.filter(move |from, _, frame| {
+        if from == 3 && matches!(&frame, Frame::Consensus(message) if matches!(**message, Message::Vote(_))) {
+            report.send(()).ok()?;
+        }
+        Some(vec![frame])
+    });
+    harness.append(0, 3).await;
+    eventually("the member with the hanging disk", async || harness.status(3).await.applied >= 3).await;
+    release.send(()).unwrap();
+    assert!(matches!(harness.nodes[&3].stopped().await, StopReason::Disk(_)));
+    assert_eq!(votes.try_iter().count(), 0);
+}
+
+#[tokio::test]
+async fn a_member_that_sees_no_stable_checkpoint_still_compacts_its_journal() {
+    let mut harness = Harness::start_with_steady_primary().await;
+    harness.network.filter(|_, to, frame| {
+        let is_checkpoint =
+            |message: &Message| matches!(message, Message::Checkpoint(_) | Message::Stable(_));
+        let is_lost = to == 3 && matches!(&frame, Frame::Consensus(message) if is_checkpoint(message));
+        Some(if is_lost { vec![] } else { vec![frame] })
+    });
+    harness.append(3, 70).await;
+    eventually("a stored snapshot", async || harness.status(3).await.snapshot == 64).await;
+    harness.cut_power(&[3], Survivors::Nothing).await;
+    harness.open(&[3]).await;
+    harness.check().await.unwrap();
+}
+
+#[tokio::test]
+async fn power_cuts_while_a_snapshot_is_installed_lose_nothing() {
+    let mut harness = Harness::start(4).await;
+    harness.cut_power(&[3], Survivors::Nothing).await;
+    harness.outrun(&[0, 1, 2]).await;
+    // The power fails at the first sync or rename after the download, then at the second, and so on.
+    for seed in 0..5 {
+        let mut has_begun = false;
+        let mut steps = 0..seed;
+        harness.disks[3].set_faults(move |step| {
+            has_begun |=
+                step.operation == Operation::Create && step.path.to_string_lossy().contains("snapshot");
+            let counts = has_begun && !matches!(step.operation, Operation::Create | Operation::Write);
+            (counts && steps.next().is_none()).then_some(Fault::PowerCut)
+        });
+        harness.open(&[3]).await;
+        let stopped = timeout(TIMEOUT, harness.nodes[&3].stopped()).await;
+        assert!(matches!(stopped, Ok(StopReason::Disk(_))));
+        harness.cut_power(&[3], Survivors::Nothing).await;
+    }
+    harness.open(&[3]).await;
+    harness.check().await.unwrap();
 }
 
 #[tokio::test]

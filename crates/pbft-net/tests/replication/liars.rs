@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_codec::EntryBytes;
-use jurat_pbft::{Batch, Council, Message, ReplicaId, Signed, Statement, Vote};
+use jurat_pbft::{Batch, Council, Message, ReplicaId, Sequence, Signed, Statement, Vote};
 use jurat_pbft_net::{
     Counter,
     internal::{Bundle, Frame, Operation},
@@ -92,18 +92,19 @@ async fn bundles_that_a_primary_orders_again_are_applied_once() {
 async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
     let mut harness = Harness::start(4).await;
     let council = harness.cluster.first_council().clone();
+    let mut turns = [0; 4];
     harness.network.filter(move |from, to, frame| {
         if from != LIAR || !matches!(frame, Frame::FetchOffer(_)) {
             return Some(vec![frame]);
         }
-        Some(vec![
+        // A bundle that follows an invalid one is dropped unchecked, so the two invalid ones take turns.
+        turns[to] += 1;
+        let invalid = match turns[to] % 4 {
             // If this were applied, it would use up all counters of member 1.
-            bundle(&council, 1, u128::MAX, &Update::Length),
-            bundle(&council, 0, 1, &Update::Forbidden),
-            bundle(&council, 0, 2, &Update::Grow(to.to_string())),
-            Frame::KeyReused,
-            frame,
-        ])
+            0 | 1 => bundle(&council, 1, u128::MAX, &Update::Length),
+            _ => bundle(&council, 0, 1, &Update::Forbidden),
+        };
+        Some(vec![bundle(&council, 0, 2, &Update::Grow(to.to_string())), invalid, Frame::KeyReused, frame])
     });
     for index in 1..4 {
         eventually("the lies", async || harness.count(index, Counter::InvalidFrames).await >= 2).await;
@@ -143,4 +144,53 @@ async fn false_snapshots_are_rejected() {
     harness.open(&[3]).await;
     harness.check().await.unwrap();
     assert_ne!(harness.count(3, Counter::InvalidFrames).await, 0);
+}
+
+#[tokio::test]
+async fn a_certificate_that_only_the_liar_had_spreads_with_its_snapshot() {
+    let mut harness = Harness::start_with_steady_primary().await;
+    harness.cut_power(&[2], Survivors::Nothing).await;
+    // Member 3 lies here: it withholds its checkpoints, so 0 and 1 fill their window. Member 2 reaches only the liar.
+    harness.network.filter(|from, to, frame| match (from, to, &frame) {
+        (0 | 1, 2, _) | (2, 0 | 1, _) => None,
+        (3, _, Frame::Consensus(message))
+            if matches!(**message, Message::Checkpoint(_) | Message::Stable(_)) =>
+        {
+            Some(vec![])
+        }
+        _ => Some(vec![frame]),
+    });
+    harness.append(0, 128).await;
+    eventually("the liar's snapshot", async || harness.status(3).await.snapshot == 128).await;
+    harness.open(&[2]).await;
+    eventually("its installation", async || harness.status(2).await.applied == 128).await;
+    harness.cut_power(&[3], Survivors::Nothing).await;
+    harness.network.heal();
+    harness.check().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_replaced_key_is_served_nothing_new() {
+    let mut harness = Harness::start(1).await;
+    harness.replace(&[0], 0, 1).await;
+    harness.append(1, 3).await;
+    harness.cut_power(&[0], Survivors::Nothing).await;
+    let (report, mut responses) = tokio::sync::mpsc::unbounded_channel();
+    harness.network.filter(move |from, _, frame| {
+        if from != LIAR {
+            report.send(frame.clone()).ok()?;
+            return Some(vec![frame]);
+        }
+        let batches = Frame::Consensus(Box::new(Message::FetchDecided(Sequence(2), Sequence(4))));
+        Some(vec![frame, Frame::FetchOffer(None), batches])
+    });
+    harness.open(&[0]).await;
+    // Each response to the request for batches begins with the link.
+    let mut links = 0;
+    while links < 4 {
+        match responses.recv().await.unwrap() {
+            Frame::Consensus(message) => links += usize::from(matches!(*message, Message::Epoch(_))),
+            other => assert!(matches!(other, Frame::FetchOffer(_)), "{other:?}"),
+        }
+    }
 }

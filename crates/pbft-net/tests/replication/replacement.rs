@@ -16,7 +16,7 @@ impl Harness {
         }
     }
 
-    async fn replace(&mut self, requesters: &[usize], old: usize, new: usize) {
+    pub(crate) async fn replace(&mut self, requesters: &[usize], old: usize, new: usize) {
         let builder = self.builder(new).peer(self.members[requesters[0]].clone());
         self.nodes.insert(new, builder.join().await.unwrap());
         for &requester in requesters {
@@ -115,6 +115,7 @@ async fn a_verifier_that_knows_a_replacement_rejects_later_proofs_of_the_old_cou
     harness.open(&[0]).await;
     harness.append(0, 1).await;
     let void = harness.nodes[&0].commit(Update::Length).await.unwrap().proof;
+    assert!(void.verify(&harness.cluster, &Update::Length).is_ok());
     harness.cluster.learn(&genuine).unwrap();
     assert!(void.verify(&harness.cluster, &Update::Length).is_err());
 }
