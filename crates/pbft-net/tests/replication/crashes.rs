@@ -118,7 +118,7 @@ async fn a_stalled_bundle_is_announced_again_but_not_sent_again() {
     let mut copies = 0;
     let mut announcements = 0;
     while announcements < 4 {
-        match frames.recv().await.unwrap() {
+        match timeout(TIMEOUT, frames.recv()).await.unwrap().unwrap() {
             Frame::Bundle(_) => copies += 1,
             Frame::Waiting(_) => announcements += 1,
             _ => {}
@@ -145,8 +145,9 @@ async fn no_vote_leaves_before_it_is_durable() {
     });
     harness.append(0, 3).await;
     eventually("the member with the hanging disk", async || harness.status(3).await.applied >= 3).await;
+    assert_eq!(votes.try_iter().count(), 0);
     release.send(()).unwrap();
-    assert!(matches!(harness.nodes[&3].stopped().await, StopReason::Disk(_)));
+    assert!(matches!(timeout(TIMEOUT, harness.nodes[&3].stopped()).await, Ok(StopReason::Disk(_))));
     assert_eq!(votes.try_iter().count(), 0);
 }
 

@@ -15,8 +15,9 @@ use jurat_pbft_net::{
     internal::{Bundle, Frame, Operation},
 };
 use jurat_store::Survivors;
+use tokio::time::timeout;
 
-use crate::harness::{Harness, Update, eventually, key};
+use crate::harness::{Harness, TIMEOUT, Update, eventually, key};
 
 /// The first primary.
 const LIAR: usize = 0;
@@ -188,7 +189,7 @@ async fn a_replaced_key_is_served_nothing_new() {
     // Each response to the request for batches begins with the link.
     let mut links = 0;
     while links < 4 {
-        match responses.recv().await.unwrap() {
+        match timeout(TIMEOUT, responses.recv()).await.unwrap().unwrap() {
             Frame::Consensus(message) => links += usize::from(matches!(*message, Message::Epoch(_))),
             other => assert!(matches!(other, Frame::FetchOffer(_)), "{other:?}"),
         }
