@@ -3,7 +3,7 @@
 //! To survive the loss of one member, etcd needs three and Jurat four. All clients talk to the member that
 //! orders the writes, and each waits for its answer before it writes again.
 
-mod cluster;
+pub mod cluster;
 
 use std::{thread::sleep, time::Duration};
 

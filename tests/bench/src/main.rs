@@ -18,6 +18,7 @@ mod log;
 mod photos;
 mod plot;
 mod publish;
+mod replicated;
 mod replication;
 mod report;
 mod scale;
@@ -30,7 +31,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 13] = [
+const BENCHES: [Bench; 14] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -61,6 +62,7 @@ const BENCHES: [Bench; 13] = [
     ),
     ("photos", "scanning lists of photos, and how many altered copies are found and marked", photos::run),
     ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
+    ("replicated", "a key-value store on jurat-pbft-net, beside an etcd cluster", replicated::run),
     ("replication", "a solo log with a synchronous copy, beside an asynchronous one", replication::run),
     (
         "scale",
@@ -76,6 +78,9 @@ const BENCHES: [Bench; 13] = [
 
 fn main() -> ExitCode {
     let mut wanted: Vec<String> = std::env::args().skip(1).collect();
+    if wanted.first().is_some_and(|first| first == replicated::MEMBER) {
+        return replicated::member(&wanted[1..]);
+    }
     let is_quick = wanted.iter().any(|argument| argument == "--quick");
     wanted.retain(|argument| argument != "--quick");
     if let Some(unknown) = wanted.iter().find(|name| !BENCHES.iter().any(|(known, ..)| known == name)) {

@@ -88,7 +88,7 @@ async fn submit(
     let (stop, stopped) = watch::channel(false);
     let (ready, listening) = oneshot::channel();
     let node = run_with(config, LaterSettings::default(), None, files, stopped, |listening| {
-        _ = ready.send(listening.http)
+        _ = ready.send(listening.http);
     });
     let requests = async {
         let address = listening.await.map_err(Failure::unreachable)?;
