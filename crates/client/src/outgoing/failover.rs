@@ -113,7 +113,7 @@ pub struct Servers {
     is_chosen: bool,
     /// Number of servers at the start that have the same checkpoint, and the time in which each has to begin an answer.
     equals: (usize, Duration),
-    /// Index of the server that answered last, and is asked first. Clones share it.
+    /// Index of the server that answered last, and is asked first. Clones share it while their lists are equal.
     preferred: Arc<AtomicUsize>,
     /// The servers that are asked last.
     lapses: Lapses,
@@ -202,6 +202,8 @@ impl Servers {
         } else {
             self.urls.push(url.into());
             self.roles.push(role);
+            // Clones keep the shorter list, in which the new server's index would be out of bounds.
+            self.preferred = Arc::new(self.preferred.load(Ordering::Relaxed).into());
         }
         Ok(())
     }
@@ -542,6 +544,15 @@ mod tests {
         servers.add("http://b", Role::Spare).unwrap();
         assert_eq!(asked(&servers, Next::Missing, Next::Done).await, "a a");
         assert_eq!(asked(&servers, Next::Elsewhere, Next::Done).await, "ab b");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_server_that_is_added_to_a_clone_does_not_affect_the_original() {
+        let original = Servers::parse("http://a").unwrap();
+        let mut extended = original.clone();
+        extended.add("http://b", Role::Spare).unwrap();
+        assert_eq!(asked(&extended, Next::Down, Next::Done).await, "ab b");
+        assert_eq!(asked(&original, Next::Down, Next::Done).await, "a a");
     }
 
     #[tokio::test(start_paused = true)]
