@@ -5,12 +5,15 @@ import { concat, fromBase64, hash, hex, readU64, u64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { holds } from "./ed25519.js";
 import { Unreadable } from "./failure.js";
+import { cached } from "./signature-cache.js";
 import { COSIGNER, LOG, isKeyName } from "./vkey.js";
 
 const MAX_NOTE_BYTES = 512 * 1024;
 const MAX_TEXT_BYTES = 64 * 1024;
 const MAX_LINE_BYTES = 8 * 1024;
 const MAX_SIGNATURES = 100;
+
+const mlDsaHolds = cached((signature, message, key) => ml_dsa44.verify(signature, message, key));
 
 const malformed = (reason) => new Unreadable("receipt", reason);
 
@@ -74,7 +77,7 @@ function lineHolds(bytes, text, { type, name, key }) {
   if (bytes.length < 8 || readU64(bytes) >> 63n !== 0n) return false;
   const [time, signature] = [readU64(bytes), bytes.subarray(8)];
   if (type === COSIGNER) return holds(signature, utf8(`cosignature/v1\ntime ${time}\n${text}`), key);
-  return signature.length === 2420 && ml_dsa44.verify(signature, subtreeMessage(text, name, time), key);
+  return signature.length === 2420 && mlDsaHolds(signature, subtreeMessage(text, name, time), key);
 }
 
 /** What an ML-DSA cosigner signs: the whole tree, without the checkpoint's extension lines. */

@@ -9,6 +9,8 @@ import hashlib
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
+from ._signature_cache import cached
+
 P = 2**255 - 19
 ORDER = 2**252 + 27742317777372353535851937790883648493
 D = -121665 * pow(121666, -1, P) % P
@@ -73,6 +75,7 @@ def is_key(data: bytes) -> bool:
     return point is not None and not _is_small(point)
 
 
+@cached
 def holds(signature: bytes, message: bytes, key: bytes) -> bool:
     """Whether a signature holds for a message under a key for which `is_key` is true."""
     r = _decompress(signature[:32]) if len(signature) == 64 else None

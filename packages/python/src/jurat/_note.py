@@ -9,6 +9,7 @@ from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
 
 from ._checkpoint import parse_checkpoint
 from ._ed25519 import holds
+from ._signature_cache import cached
 from ._text import Failure, Unreadable, from_base64, sha256
 from ._vkey import COSIGNER, LOG, Vkey, is_key_name
 
@@ -99,8 +100,13 @@ def _line_holds(data: bytes, text: str, vkey: Vkey) -> bool:
         return False
     if vkey.type == COSIGNER:
         return holds(signature, f"cosignature/v1\ntime {time}\n{text}".encode(), vkey.key)
+    return _ml_dsa_holds(signature, _subtree_message(text, vkey.name, time), vkey.key)
+
+
+@cached
+def _ml_dsa_holds(signature: bytes, message: bytes, key: bytes) -> bool:
     try:
-        MLDSA44PublicKey.from_public_bytes(vkey.key).verify(signature, _subtree_message(text, vkey.name, time))
+        MLDSA44PublicKey.from_public_bytes(key).verify(signature, message)
         return True
     except InvalidSignature:
         return False
