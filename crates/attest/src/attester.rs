@@ -13,7 +13,7 @@ use crate::{
     manifests,
     photo::inheritance::Lineage,
     place::{Fresh, Place},
-    standing::{LogView, Repetition, Repetitions, retractions::forewarnings},
+    standing::{Reader, Repetition, Repetitions, retractions::forewarnings},
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -51,11 +51,12 @@ impl Attester {
     /// Asks the log which federation has enrolled the key as an attestor. Its readers count only what a key logs after
     /// its enrolment, so check this before a new editor's first statement.
     pub fn federation(&self) -> Result<Option<FederationId>, Failure> {
-        let log = self.council.check(Some(&self.signer))?;
+        let council = self.council.for_one_call();
+        let log = council.check(Some(&self.signer))?;
         if !log.had(0) {
             return Ok(None);
         }
-        LogView::open(&self.council, log.anchor.as_ref())?.enrolment_of(self.signer.vkey()?)
+        Reader::of(&council).enrolment_of(self.signer.vkey()?)
     }
 
     /// Attests a file, or a folder if the claim has a manifest, and saves the evidence beside it. No other receipt or
@@ -107,14 +108,15 @@ impl Attester {
             None => claim.sign(&self.signer, file, digest)?,
         };
 
-        let log = self.council.check(Some(&self.signer))?;
+        let council = self.council.for_one_call();
+        let log = council.check(Some(&self.signer))?;
         // An empty log can't be opened, and has no earlier statement.
         if claim.vouches_in_public() && log.had(0) {
-            let view = LogView::open(&self.council, log.anchor.as_ref());
+            let reader = Reader::of(&council);
             if claim.keeps_photo()
-                && let Ok(view) = &view
+                && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, file, digest)
             {
-                let inherited = Lineage::of(view, self.signer.vkey()?, file, digest).inherit(claim);
+                let inherited = lineage.inherit(claim);
                 if let Some(subjects) = inherited.subjects() {
                     attestation = self.signer.sign_subjects(
                         &subjects,
@@ -124,9 +126,9 @@ impl Attester {
                 }
                 warnings.extend(inherited.warnings);
             }
-            warnings.extend(forewarnings(view.as_ref(), file, &attestation));
+            warnings.extend(forewarnings(&reader, file, &attestation));
         }
-        let logged = self.council.submit(&attestation, &log)?;
+        let logged = council.submit(&attestation, &log)?;
 
         let mut repetitions = Repetitions::default();
         if log.had(logged.index) {
@@ -136,7 +138,7 @@ impl Attester {
                 attestation: attestation.clone(),
             });
         }
-        warnings.extend(repetitions.look_up(&self.council, log.anchor.as_ref()));
+        warnings.extend(repetitions.look_up(&council));
         Ok(Attested {
             logged,
             manifest,

@@ -134,6 +134,7 @@ impl<'a> Batch<'a> {
         agree: impl FnOnce(&[Warning]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
+        let council = &council.for_one_call();
 
         // No node is asked until there is something to send, or a photo whose earlier statement matters.
         rounds.may_ask(council);

@@ -2,7 +2,6 @@
 
 pub(crate) mod checked_log;
 mod checks;
-pub(crate) mod workers;
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -12,10 +11,12 @@ use std::{
 use jurat_client::{Client, ClientError, LoggedReceipt};
 use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Policy};
-use jurat_verify::{Location, Source, internal::Choice};
+use jurat_verify::{
+    Location,
+    internal::{Candidate, View},
+};
 
 pub(crate) use self::checked_log::CheckedLog;
-use self::workers::Workers;
 use crate::{Anchor, Failure, Signer};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
@@ -26,9 +27,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 /// Requests block the calling thread. Asynchronous programs should make them in a task that may block.
 #[derive(Debug, Clone)]
 pub struct Council {
-    pub(crate) client: Client,
+    pub(crate) location: Location,
     anchor: Arc<Mutex<Option<Anchor>>>,
-    pub(crate) workers: Arc<Workers>,
 }
 
 impl Council {
@@ -39,54 +39,51 @@ impl Council {
     /// If the nodes fail or are stale, those whose URLs are in the anchor are asked. A fresh receipt has no outside witnesses, so those
     /// that were [required](Anchor::require_witnesses) on top of a history are not checked.
     pub fn new(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
-        let mut client = Client::new(nodes, TIMEOUT)?;
-        for spare in nodes_in(&anchor.present_policy()?) {
-            client.add_spare(spare);
-        }
-        Self::of(client, Some(anchor.without_witnesses()))
+        let client = with_spares(Client::new(nodes, TIMEOUT)?, &anchor)?;
+        Ok(Self::at(Location::of_client(&client)?, Some(anchor)))
     }
 
     /// Like [`new`](Self::new), with only the nodes whose URLs are in the anchor. A history lacks those of the founders.
     pub fn listed_in(anchor: Anchor) -> Result<Self, Failure> {
-        let policy = anchor.present_policy()?;
-        let Some(first) = nodes_in(&policy).next() else {
-            return Err(Failure::Usage("the history or policy does not name the nodes of one log".into()));
-        };
-        Self::new(anchor, first)
-    }
-
-    /// Like [`new`](Self::new), for an anchor that the user may not have meant for these nodes. Its members get nothing.
-    #[doc(hidden)]
-    pub fn without_spares(anchor: Anchor, nodes: &str) -> Result<Self, Failure> {
-        Self::of(Client::new(nodes, TIMEOUT)?, Some(anchor.without_witnesses()))
+        let first = first_node_in(&anchor)?;
+        Self::new(anchor, &first)
     }
 
     /// Takes any log that these nodes serve. Receipts are checked, except for the signatures of their checkpoints.
     pub fn unpinned(nodes: &str) -> Result<Self, Failure> {
-        Self::of(Client::new(nodes, TIMEOUT)?, None)
+        Ok(Self::at(Location::of_client(&Client::new(nodes, TIMEOUT)?)?, None))
     }
 
-    fn of(client: Client, anchor: Option<Anchor>) -> Result<Self, Failure> {
-        Ok(Self { client, anchor: Arc::new(Mutex::new(anchor)), workers: Arc::new(Workers::start()?) })
+    /// Names the council at a command's location, whose view it then shares.
+    #[doc(hidden)]
+    pub fn at(location: Location, anchor: Option<Anchor>) -> Self {
+        Self { location, anchor: Arc::new(Mutex::new(anchor.map(Anchor::without_witnesses))) }
+    }
+
+    /// Returns a clone whose steps share one view. Each public call makes its own, and so sees all earlier withdrawals.
+    pub(crate) fn for_one_call(&self) -> Self {
+        Self { location: self.location.keeping_view(), ..self.clone() }
+    }
+
+    /// Returns the view of the log, which is polled again if it is old or has failed.
+    #[doc(hidden)]
+    pub fn view(&self) -> Result<View, Failure> {
+        let anchor = self.anchor().clone();
+        self.location.view(anchor.as_ref())
     }
 
     /// Asks a node for its council's history. Each step is verified, but the genesis is only the node's word.
     pub fn history(&self) -> Result<CouncilHistory, Failure> {
-        self.history_at(&self.client)
-    }
-
-    fn history_at(&self, node: &Client) -> Result<CouncilHistory, Failure> {
-        let client = node.clone();
-        self.workers.spawn(async move { checks::fetch_history(&client).await }).wait()
+        let client = self.location.client()?.with_timeout(TIMEOUT);
+        self.location.spawn(async move { checks::fetch_history(&client).await }).wait()?
     }
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
-    pub(crate) fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
-        let client = self.client.clone();
-        let anchor = self.anchor().clone();
-        let log = self.workers.spawn(async move { CheckedLog::open(&client, anchor).await }).wait()?;
+    #[doc(hidden)]
+    pub fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
+        let log = CheckedLog::open(self.location.clone(), self.view()?)?;
         if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
-            signer.check_network(self.history_at(log.node())?.genesis().network())?;
+            signer.check_network(log.history()?.genesis().network())?;
         }
 
         // Another thread may have learnt of a later epoch meanwhile.
@@ -106,16 +103,11 @@ impl Council {
         log.submit(|node| {
             let node = node.clone();
             let attestation = attestation.clone();
-            match self.workers.spawn(async move { Ok(node.attest(&attestation).await) }).wait()? {
+            match self.location.spawn(async move { node.attest(&attestation).await }).wait()? {
                 Err(wrong @ (ClientError::Receipt(_) | ClientError::Nonsense(_))) => Ok(Err(wrong.into())),
                 answer => Ok(Ok(answer?)),
             }
         })
-    }
-
-    /// Chooses the nodes for a question about the log.
-    pub(crate) fn sources(&self, anchor: Option<&Anchor>) -> Result<Choice<Arc<dyn Source>>, Failure> {
-        Choice::among(source_at(&self.client)?, anchor)
     }
 
     fn anchor(&self) -> MutexGuard<'_, Option<Anchor>> {
@@ -123,8 +115,25 @@ impl Council {
     }
 }
 
-fn source_at(node: &Client) -> Result<Arc<dyn Source>, Failure> {
-    Ok(Arc::new(Location::new(node.nodes())?.among(node.servers())))
+/// Returns the client for submissions to a node.
+fn client_of(node: &Candidate) -> Result<Client, Failure> {
+    let client =
+        node.client.as_ref().ok_or_else(|| Failure::Usage("a directory takes no submissions".into()))?;
+    Ok(client.with_timeout(TIMEOUT))
+}
+
+/// Adds the nodes whose URLs are in an anchor, which are asked if the client's own fail.
+pub fn with_spares(mut client: Client, anchor: &Anchor) -> Result<Client, Failure> {
+    for spare in nodes_in(&anchor.present_policy()?) {
+        client.add_spare(spare);
+    }
+    Ok(client)
+}
+
+/// Returns the first URL in an anchor.
+pub fn first_node_in(anchor: &Anchor) -> Result<String, Failure> {
+    let first = nodes_in(&anchor.present_policy()?).next().map(String::from);
+    first.ok_or_else(|| Failure::Usage("the history or policy does not name the nodes of one log".into()))
 }
 
 /// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.

@@ -42,7 +42,7 @@ use crate::{
 };
 
 /// The place for the receipt of a file.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Place {
     first: PathBuf,
     /// True if the user named the place. Then a receipt does not avoid other files of that name.
@@ -51,6 +51,7 @@ pub(crate) struct Place {
     is_vacant: bool,
     /// The file's content, if its statement is about other files too.
     content: Option<Digest>,
+    statements: Vec<Attestation>,
 }
 
 /// A receipt that was written.
@@ -77,12 +78,18 @@ enum Occupant {
 impl Place {
     /// Returns the place beside the file.
     pub(crate) fn beside(file: &Path) -> Self {
-        Self { first: receipt_path(file), is_named: false, is_vacant: false, content: None }
+        Self {
+            first: receipt_path(file),
+            is_named: false,
+            is_vacant: false,
+            content: None,
+            statements: Vec::new(),
+        }
     }
 
     /// Returns a place that the user named.
     pub(crate) fn named(path: &Path) -> Self {
-        Self { first: path.into(), is_named: true, is_vacant: false, content: None }
+        Self { first: path.into(), is_named: true, is_vacant: false, content: None, statements: Vec::new() }
     }
 
     /// Returns the place for another file in the same directory. One that the user named has none.
@@ -96,22 +103,26 @@ impl Place {
         Self { content: Some(content), ..self }
     }
 
-    /// Returns a key's statements in the usual receipts at this place, oldest first.
-    pub(crate) fn statements_by(&self, attestor: &Vkey) -> Vec<Attestation> {
+    /// Reads a key's statements in the usual receipts at this place, once for all later steps.
+    pub(crate) fn with_statements_by(self, attestor: &Vkey) -> Self {
         if self.is_vacant {
-            return Vec::new();
+            return self;
         }
         let known = |path: PathBuf| {
             let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
             let known = Attestation::from_envelope(receipt.extra()).ok()?;
-            (known.attestor() == attestor && known.verify_signature().is_ok())
-                .then_some((receipt.index(), known))
+            (known.attestor() == attestor).then_some((receipt.index(), known))
         };
         // The name of the third place depends on the log, which is not known yet.
         let places = [self.first.clone(), self.with_id(&attestor.id().to_string())];
         let mut found: Vec<_> = places.into_iter().filter_map(known).collect();
         found.sort_by_key(|(index, _)| *index);
-        found.into_iter().map(|(_, known)| known).collect()
+        Self { statements: found.into_iter().map(|(_, known)| known).collect(), ..self }
+    }
+
+    /// The statements that were [read](Self::with_statements_by), oldest first. Their signatures are not verified.
+    pub(crate) fn statements(&self) -> &[Attestation] {
+        &self.statements
     }
 
     /// Returns the path that is tried first.
@@ -141,7 +152,10 @@ impl Place {
     /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
     /// gives the same entry, and its receipts can be joined.
     pub(crate) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
-        self.statements_by(wanted.attestor()).into_iter().find(|known| says_the_same(known, wanted))
+        let is_same = |known: &&Attestation| {
+            *known == wanted || (says_the_same(known, wanted) && known.verify_signature().is_ok())
+        };
+        self.statements.iter().find(is_same).cloned()
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
@@ -182,6 +196,9 @@ impl Place {
                 if is_new {
                     return Ok(Kept { path, earlier: None });
                 }
+            }
+            if read(&path).is_ok_and(|known| known.as_deref() == Some(receipt)) {
+                return Ok(Kept { path, earlier: None });
             }
             // Another thread or process may want the same place, so the file is read and replaced under a lock.
             let _lock = files::lock_directory_of(&path);
@@ -270,16 +287,18 @@ fn cant_write(path: &Path, error: &io::Error) -> Failure {
 /// Reads a file as text. Returns `None` if there is no file. One that is too long or is not text can't be a
 /// receipt.
 fn read(path: &Path) -> io::Result<Option<String>> {
-    // Opening a pipe would wait for its writer.
-    if path.metadata().is_ok_and(|there| !there.is_file()) {
-        return Ok(Some("not a file".into()));
-    }
+    let length = match path.metadata() {
+        // Opening a pipe would wait for its writer.
+        Ok(there) if !there.is_file() => return Ok(Some("not a file".into())),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        there => there.map_or(0, |there| usize::try_from(there.len()).unwrap_or(0)),
+    };
     let file = match fs::File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
-    let mut bytes = Vec::new();
+    let mut bytes = Vec::with_capacity(length.min(MAX_RECEIPT_BYTES) + 1);
     io::Read::read_to_end(&mut io::Read::take(file, MAX_RECEIPT_BYTES as u64 + 1), &mut bytes)?;
     Ok(Some(String::from_utf8_lossy(&files::restore_signed(bytes, files::is_receipt)).into_owned()))
 }

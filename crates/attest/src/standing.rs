@@ -2,27 +2,30 @@
 
 pub(crate) mod authorship;
 mod look_alikes;
+mod reader;
 pub(crate) mod retractions;
+mod suspects;
 
-use std::{collections::BTreeSet, iter::once_with, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
 use jurat_verify::{
     Source,
-    internal::{EntryList, Lookup, Status, statement::Nature},
+    internal::{EntryList, Lookup, Need, Status, statement::Nature},
 };
 use serde::Deserialize;
 
+pub(crate) use self::reader::Reader;
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.
 const MAX_LOOKUPS: usize = 32;
 
-/// A log at its latest checkpoint.
-pub(crate) struct LogView {
-    pub(crate) source: Arc<dyn Source>,
-    lookup: Lookup,
+/// The log as one node shows it.
+pub(crate) struct NodeLog {
+    source: Arc<dyn Source>,
+    pub(crate) lookup: Lookup,
     /// The anchor under which the log proves keys and dates.
     anchor: Option<Anchor>,
 }
@@ -73,36 +76,7 @@ pub(crate) fn caption_in(predicate: &str) -> Option<String> {
     serde_json::from_str::<Predicate>(predicate).ok().map(|predicate| predicate.caption)
 }
 
-impl LogView {
-    pub(crate) fn open(council: &Council, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let choice = council.sources(anchor)?;
-        let mut view = choice
-            .ask(|node| Self::at(council, node, anchor, choice.target), |view| view.lookup.lag().is_none())?;
-        view.lookup.node.fall_back_on(&choice.others);
-        Ok(view)
-    }
-
-    /// Opens the log at one node, whose answers are incomplete below the `target` size.
-    pub(crate) fn at(
-        council: &Council,
-        source: &Arc<dyn Source>,
-        anchor: Option<&Anchor>,
-        target: u64,
-    ) -> Result<Self, Failure> {
-        let open = |anchor: Option<Anchor>| {
-            Ok(Self {
-                lookup: Lookup::open(source.clone(), anchor.as_ref())?.with_target(target),
-                source: source.clone(),
-                anchor,
-            })
-        };
-        // Only an anchor proves whose a key is, so the node's history stands in for one that is missing. It also does for a
-        // policy that demands outside witnesses, and so refuses the latest checkpoint.
-        let mut anchors =
-            anchor.cloned().into_iter().chain(once_with(|| council.history().map(Anchor::from)).flatten());
-        anchors.find_map(|anchor| open(Some(anchor)).ok()).map_or_else(|| open(None), Ok)
-    }
-
+impl NodeLog {
     pub(crate) fn origin(&self) -> &Origin {
         self.lookup.log.checkpoint.origin()
     }
@@ -123,7 +97,12 @@ impl LogView {
         found.retain(|it| {
             it.attestation.attestor().key() == signer.key() && Plain::of(&it.attestation).is_some()
         });
+        self.prefetch_withdrawals(found.iter().map(|it| &it.attestation));
         (found, gap)
+    }
+
+    fn prefetch_withdrawals<'a>(&self, statements: impl Iterator<Item = &'a Attestation>) {
+        self.lookup.prefetch(statements.map(withdrawal_subject).map(Need::List));
     }
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
@@ -145,10 +124,14 @@ impl LogView {
 
         let mut gap = (!list.is_complete).then(|| Failure::unreachable("the node's list is incomplete"));
         let mut found = Vec::new();
-        for index in BTreeSet::from_iter(list.indexes) {
-            match self.statement_at(index, digest) {
-                Ok(statement) => found.extend(statement),
-                Err(failure) => gap = Some(failure),
+        for some in Vec::from_iter(BTreeSet::from_iter(list.indexes)).chunks(Need::ENTRIES_AT_ONCE) {
+            self.lookup
+                .prefetch(some.iter().copied().map(Need::Entry).chain([Need::Key(preferred.key().into())]));
+            for index in some {
+                match self.statement_at(*index, digest) {
+                    Ok(statement) => found.extend(statement),
+                    Err(failure) => gap = Some(failure),
+                }
             }
         }
         let mut seen = BTreeSet::new();
@@ -172,18 +155,19 @@ impl LogView {
     /// Returns the reason why a repeated statement doesn't count as a new one would.
     fn flaw_of(
         &self,
-        Repetition { file, index, attestation }: Repetition,
+        Repetition { file, index, attestation }: &Repetition,
     ) -> Result<Option<Warning>, Failure> {
-        let withdrawal = self.lookup.withdrawal(&attestation);
+        let file = file.clone();
+        let withdrawal = self.lookup.withdrawal(attestation);
         match withdrawal.status {
             Status::Withdrawn => return Ok(Some(Warning::Withdrawn { file })),
             Status::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
             Status::NotWithdrawn => {}
         }
-        if let Some(by) = self.correction_of(index, &attestation)? {
+        if let Some(by) = self.correction_of(*index, attestation)? {
             return Ok(Some(Warning::Corrected { file, by }));
         }
-        let key = self.lookup.standing(attestation.attestor().key(), index, None);
+        let key = self.lookup.standing(attestation.attestor().key(), *index, None);
         let was_enrolled_later = key.is_some_and(|key| key.enrolled_later);
         Ok(was_enrolled_later.then_some(Warning::BeforeEnrolment { file }))
     }
@@ -224,18 +208,27 @@ impl Repetitions {
     }
 
     /// Asks the log what has become of the statements.
-    pub(crate) fn look_up(self, council: &Council, anchor: Option<&Anchor>) -> Vec<Warning> {
+    pub(crate) fn look_up(self, council: &Council) -> Vec<Warning> {
         if self.first.is_empty() {
             return Vec::new();
         }
-        let Ok(log) = LogView::open(council, anchor) else {
-            return vec![Warning::NotLookedUp(self.first.len() + self.others)];
-        };
+        let reader = Reader::of(council);
+        let needs = self.first.iter().flat_map(|Repetition { index, attestation, .. }| {
+            let file = Plain::of(attestation).and_then(|plain| plain.digests.first().copied());
+            [Need::Entry(*index), Need::List(withdrawal_subject(attestation))]
+                .into_iter()
+                .chain(file.map(Need::Proof))
+        });
+        let mut needs: Vec<_> = needs.collect();
 
         let mut warnings = Vec::new();
         let mut unknown = self.others;
-        for repetition in self.first {
-            match log.flaw_of(repetition) {
+        for repetition in &self.first {
+            let ask = |log: &NodeLog| {
+                log.lookup.prefetch(std::mem::take(&mut needs));
+                log.flaw_of(repetition)
+            };
+            match reader.read(ask, |_| true) {
                 Ok(flaw) => warnings.extend(flaw),
                 Err(_) => unknown += 1,
             }

@@ -18,7 +18,7 @@ use self::{
 use crate::{
     Attester, Council, Digest, Failure, LoggedReceipt, Warning, checksums,
     council::CheckedLog,
-    standing::{Found, LogView},
+    standing::{Found, NodeLog, Reader},
 };
 
 /// Withdrawals that are signed, but not yet sent.
@@ -120,21 +120,18 @@ impl Attester {
         choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
-        let log = self.council.check(Some(&self.signer))?;
-        let anchor = log.anchor.as_ref();
-        let nodes = self.council.sources(anchor)?;
+        let council = self.council.for_one_call();
+        let log = council.check(Some(&self.signer))?;
         // Another node may prove a whole list, but would come to the same refusal.
         let is_final = |chosen: &Result<Choice, Failure>| match chosen {
             Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),
             Err(failure) => !matches!(failure, Failure::Unreachable(_)),
         };
-        let choose_in = |log| {
+        let choose_in = |log: &NodeLog| {
             let chooser = Chooser { log, own };
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
-        let chosen = nodes
-            .ask(|node| LogView::at(&self.council, node, anchor, nodes.target).map(choose_in), is_final)
-            .flatten();
+        let chosen = Reader::of(&council).read(|log| Ok(choose_in(log)), is_final).flatten();
         let Choice { statements, warnings, receipts } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 

@@ -30,6 +30,7 @@ use jurat_verify::{
 
 use shared::{
     confirmation,
+    context::Context,
     defaults::{Defaults, Typed},
     history::anchor::Refresh,
     keys::secrets,
@@ -123,47 +124,48 @@ pub fn main() -> ExitCode {
         }
     }));
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no owners there"))]
-    let (arguments, matches, refresh) = match read_arguments() {
+    let (arguments, matches, refresh, context) = match read_arguments() {
         Ok(read) => read,
         Err(error) => return explain(&error),
     };
     #[cfg(unix)]
     let _handover = shared::handover::Handover::begin(&matches);
+    let context = &context;
     let output = Output::new(arguments.json);
-    let outcome =
-        refresh.map_or(Ok(()), |refresh| refresh.run(output)).and_then(|()| match &arguments.command {
-            Command::Use(arguments) => files::r#use::run(arguments, output),
+    let outcome = refresh.map_or(Ok(()), |refresh| refresh.run(context, output)).and_then(|()| {
+        match &arguments.command {
+            Command::Use(arguments) => files::r#use::run(context, arguments, output),
             Command::Demo(arguments) => node::demo::run(arguments, output),
             Command::Keygen(arguments) => files::keygen::run(arguments, output),
             Command::Vkey(arguments) => files::vkey::run(arguments, output),
             Command::Passphrase(arguments) => files::passphrase::run(arguments, output),
             Command::Init(arguments) => node::init::run(arguments, output),
-            Command::Council(command) => node::council::run(command, output),
+            Command::Council(command) => node::council::run(context, command, output),
             Command::Run(arguments) => node::run::run(arguments),
-            Command::Attest(arguments) => files::attest::run(arguments, output),
-            Command::Verify(arguments) => files::verify::run(arguments, output),
-            Command::Withdraw(arguments) => files::withdraw::run(arguments, output),
-            Command::Find(arguments) => files::find::run(arguments, output),
-            Command::Pack(arguments) => files::pack::run(arguments, output),
-            Command::Page(arguments) => files::page::run(arguments, output),
-            Command::Status(arguments) => node::status::run(arguments, output),
+            Command::Attest(arguments) => files::attest::run(context, arguments, output),
+            Command::Verify(arguments) => files::verify::run(context, arguments, output),
+            Command::Withdraw(arguments) => files::withdraw::run(context, arguments, output),
+            Command::Find(arguments) => files::find::run(context, arguments, output),
+            Command::Pack(arguments) => files::pack::run(context, arguments, output),
+            Command::Page(arguments) => files::page::run(context, arguments, output),
+            Command::Status(arguments) => node::status::run(context, arguments, output),
             Command::Doctor(arguments) => node::doctor::run(arguments, output),
             Command::Backup(arguments) => node::backup::run(arguments, output),
-            Command::Log(command) => logs::log::run(command, output),
+            Command::Log(command) => logs::log::run(context, command, output),
             Command::Hashcash(command) => mail::hashcash::run(command, output),
-            Command::Witness(command) => logs::witness::run(command, output),
+            Command::Witness(command) => logs::witness::run(context, command, output),
             Command::Mirror(command) => logs::mirror::run(command, output),
             Command::Peer(command) => logs::peer::run(command, output),
-            Command::Evidence(command) => logs::evidence::run(command, output),
-            Command::Federation(command) => registry::federation::run(command, output),
-            Command::Trust(command) => registry::trust::run(command, output),
-            Command::Revoke(arguments) => files::revoke::run(arguments, output),
-            Command::Pending(arguments) => registry::pending::run(arguments, output),
-            Command::Proposal(command) => registry::proposal::run(command, output),
-            Command::Collusion(command) => registry::collusion::run(command, output),
-            Command::Registry(command) => registry::registry::run(command, output),
-            Command::Operation(command) => registry::operation::run(command, output),
-            Command::Topic(command) => mail::topic::run(command, output),
+            Command::Evidence(command) => logs::evidence::run(context, command, output),
+            Command::Federation(command) => registry::federation::run(context, command, output),
+            Command::Trust(command) => registry::trust::run(context, command, output),
+            Command::Revoke(arguments) => files::revoke::run(context, arguments, output),
+            Command::Pending(arguments) => registry::pending::run(context, arguments, output),
+            Command::Proposal(command) => registry::proposal::run(context, command, output),
+            Command::Collusion(command) => registry::collusion::run(context, command, output),
+            Command::Registry(command) => registry::registry::run(context, command, output),
+            Command::Operation(command) => registry::operation::run(context, command, output),
+            Command::Topic(command) => mail::topic::run(context, command, output),
             Command::Dm(command) => mail::dm::run(command, output),
             Command::Gate(command) => mail::gate::run(command, output),
             Command::Completions(arguments) => {
@@ -171,7 +173,8 @@ pub fn main() -> ExitCode {
                 Ok(())
             }
             Command::Manual(arguments) => program::manual::run(arguments, output),
-        });
+        }
+    });
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
             if failure.message() != unwritten.message() {
@@ -194,7 +197,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Reads the typed arguments, and adds the defaults of the environment and the user.
-fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), clap::Error> {
+fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>, Context), clap::Error> {
     let command = without_empty_variables(command());
     let mut typed = Typed::new(&command, std::env::args_os().collect());
     if cfg!(windows) {
@@ -216,7 +219,7 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
         error
     })?;
     network::use_proxy(&matches)?;
-    network::use_known_nodes(&matches, &defaults, asker);
+    let context = Context::new(network::other_nodes(&matches, &defaults, asker));
     confirmation::use_flag(&matches);
 
     let mut arguments = Arguments::from_arg_matches(&matches)?;
@@ -225,7 +228,7 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>), cl
         Command::Find(find) => find.use_settings(defaults, &added),
         _ => {}
     }
-    Ok((arguments, matches, refresh))
+    Ok((arguments, matches, refresh, context))
 }
 
 /// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the

@@ -3,6 +3,7 @@
 pub(crate) mod advice;
 pub(crate) mod client;
 pub(crate) mod confirmation;
+pub(crate) mod context;
 pub(crate) mod defaults;
 pub(crate) mod files;
 #[cfg(unix)]
@@ -10,6 +11,7 @@ pub(crate) mod handover;
 pub(crate) mod history;
 pub(crate) mod keys;
 pub(crate) mod log_source;
+pub(crate) mod needs;
 pub(crate) mod network;
 pub(crate) mod node_data;
 pub(crate) mod node_dir;

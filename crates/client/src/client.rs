@@ -10,13 +10,15 @@ use std::{fmt, net::SocketAddr, time::Duration};
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request, Response, StatusCode, body::Bytes, body::Incoming, header};
 use jurat_log::Attestation;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use crate::{
     internal::{Line, Next, Role, SendError, Servers, without_passwords},
     outgoing::{
         Outgoing, OutgoingConfig,
+        failover::Kind,
         impostor::{is_foreign_content, is_web_page},
+        progress::Progress,
     },
 };
 
@@ -28,14 +30,13 @@ pub use receipt::{LoggedReceipt, ReceiptChecker};
 const MAX_ANSWER: usize = 256 << 20;
 /// Number of bytes of a long answer that must arrive within each further time limit.
 const LEAST_PROGRESS: usize = 64 << 10;
-/// Bytes per second below which an answer is given up, as long as an equal node is left.
-const LEAST_SPEED: usize = 256;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of a node over HTTP. Clones share their connections.
 ///
 /// It follows redirects, and repeats requests while the node is busy. If it knows several nodes, it turns to the next when
-/// one is down, is silent for two seconds, or answers like no node. It pays the hashcash that a node asks for a submission.
+/// one is down, is silent for two seconds, stalls in mid-response, or answers like no node.
+/// It pays the hashcash that a node asks for a submission.
 #[derive(Debug, Clone)]
 pub struct Client {
     outgoing: Outgoing,
@@ -51,10 +52,6 @@ pub struct Answer {
     /// The whole body.
     pub body: Bytes,
 }
-
-/// Marks an answer that another node could give too, with the time that it may take on top of the [`LEAST_SPEED`].
-#[derive(Clone, Copy)]
-struct Hurried(Duration);
 
 /// A request that can be sent to any node.
 #[derive(Clone)]
@@ -101,8 +98,21 @@ impl<'a> Question<'a> {
         } else if answer.price().is_some() || self.path == "/readyz" {
             // A higher price, or "not ready", is the news that the caller asked for.
             Next::Done
+        } else if by_status == Next::Done
+            && answer.status.is_client_error()
+            && matches!(self.kind(), Kind::Submission(_))
+        {
+            Next::Refused
         } else {
             self.after_failure(by_status)
+        }
+    }
+
+    fn kind(&self) -> Kind {
+        match &self.body {
+            None => Kind::Read,
+            Some((_, body)) if self.may_be_repeated() => Kind::Submission(body.len()),
+            Some(_) => Kind::Exclusive,
         }
     }
 
@@ -166,6 +176,19 @@ impl Client {
     #[must_use]
     pub fn among(&self, nodes: Servers) -> Self {
         Self { nodes, outgoing: self.outgoing.clone(), timeout: self.timeout }
+    }
+
+    /// Returns a client with the same nodes and connections, and another time limit for responses.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        Self { timeout, ..self.clone() }
+    }
+
+    /// Returns the connections, so that downloads need no handshakes of their own.
+    #[doc(hidden)]
+    pub const fn outgoing(&self) -> &Outgoing {
+        &self.outgoing
     }
 
     /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
@@ -239,44 +262,13 @@ impl Client {
 
     async fn ask(&self, question: Question<'_>) -> Result<Answer, ClientError> {
         let question = &question;
-        let request = Box::pin(self.ask_in_turn(question));
-        let bytes = match &question.body {
-            Some((_, body)) if question.may_be_repeated() => body.len(),
-            _ => return request.await,
-        };
-        let submit = |node| async move {
-            let answer = Box::pin(self.among(node).ask_in_turn(question)).await.ok()?;
-            let is_taken = answer.status.is_success() && (question.is_complete)(&answer.body);
-            (is_taken || answer.price().is_some()).then_some(answer)
-        };
-        let patience = self.nodes.overdue_after(bytes);
-        let elsewhere = self.nodes.hand_over(patience, submit);
-        let when_overdue = async {
-            sleep(patience).await;
-            elsewhere.await
-        };
-
-        // The first request stays open, since a busy council looks like a node that holds the entry back.
-        let answer = tokio::select! {
-            biased;
-            answer = request => answer?,
-            Some(answer) = when_overdue => answer,
-        };
-        // Nothing proves a refusal, so one member could otherwise block a withdrawal.
-        if answer.status.is_client_error() && answer.price().is_none() {
-            return Ok(self.nodes.hand_over(patience, submit).await.unwrap_or(answer));
-        }
-        Ok(answer)
-    }
-
-    async fn ask_in_turn(&self, question: &Question<'_>) -> Result<Answer, ClientError> {
         let read = |answer: Response<Incoming>, start| async move {
             let by_status = Next::after(&answer);
             let answer = self.whole(answer, start, question.is_patient).await?;
             let next = question.next(&answer, by_status);
             Ok((answer, next))
         };
-        self.ask_nodes(question, read).await
+        Box::pin(self.ask_nodes(question, read)).await
     }
 
     /// Sends a request until a node's answer stands. `read` gets each answer, and the time at which its request began.
@@ -288,7 +280,7 @@ impl Client {
     where
         F: Future<Output = Result<(T, Next), SendError>>,
     {
-        let attempt = |node: String| async move {
+        let attempt = |node: String, progress: Progress| async move {
             let request = match question.to(&node) {
                 Ok(request) => request,
                 Err(error) => return (Err(error), Next::Down),
@@ -296,16 +288,13 @@ impl Client {
             let exchange = async {
                 let start = Instant::now();
                 let line = Line::to(&node);
-                let limit = match &question.body {
-                    Some((_, body)) => line.extend(self.timeout, body.len()),
-                    None => line.extend(self.nodes.time_limit(&node, self.timeout), 0),
-                };
+                let limit =
+                    line.extend(self.timeout, question.body.as_ref().map_or(0, |(_, body)| body.len()));
                 let mut answer =
                     timeout(limit, self.outgoing.send(request)).await.map_err(|_| late(limit))??;
                 answer.extensions_mut().insert(line);
-                if limit < self.timeout {
-                    answer.extensions_mut().insert(Hurried(start.elapsed() + limit));
-                }
+                progress.advance(0);
+                answer.extensions_mut().insert(progress);
                 read(answer, start).await
             };
             match Box::pin(exchange).await {
@@ -318,7 +307,7 @@ impl Client {
         let awaited =
             if question.path.contains("wait=receipt") { "the council's receipt" } else { "an answer" };
         let probe = question.may_be_repeated().then_some(&self.outgoing);
-        self.nodes.ask_for(awaited, self.timeout, probe, attempt).await
+        self.nodes.ask_for(awaited, question.kind(), self.timeout, probe, attempt).await
     }
 
     async fn whole(
@@ -329,16 +318,12 @@ impl Client {
     ) -> Result<Answer, SendError> {
         let line = answer.extensions().get().copied().unwrap_or(Line::Internet);
         let is_patient = is_patient || line == Line::Radio;
-        let hurried: Option<Hurried> = answer.extensions().get().copied();
+        let progress: Progress = answer.extensions_mut().remove().unwrap_or_default();
         let left = |since: Instant, received: usize| {
-            let mut limit = line.extend(self.timeout, received % LEAST_PROGRESS);
-            if let Some(Hurried(patience)) = hurried {
-                limit = limit.min(patience + Duration::from_secs((received / LEAST_SPEED) as u64));
-            }
-            limit.saturating_sub(since.elapsed())
+            line.extend(self.timeout, received % LEAST_PROGRESS).saturating_sub(since.elapsed())
         };
         let late = |_| {
-            if is_patient || hurried.is_some() {
+            if is_patient {
                 SendError::down("its answer began, but then came too slowly")
             } else {
                 late(self.timeout)
@@ -356,6 +341,7 @@ impl Client {
             if is_patient && length / LEAST_PROGRESS > body.len() / LEAST_PROGRESS {
                 since = Instant::now();
             }
+            progress.advance(bytes.len());
             body.extend_from_slice(&bytes);
         }
         Ok(Answer { status: answer.status(), body: body.into() })

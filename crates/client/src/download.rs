@@ -26,7 +26,7 @@ use tokio::{
 
 use crate::{
     internal::{Line, Next, Servers, base_url, is_url, without_passwords},
-    outgoing::{Outgoing, impostor::is_foreign_content, root_cause},
+    outgoing::{Outgoing, failover::Kind, impostor::is_foreign_content, progress::Progress, root_cause},
 };
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
@@ -163,12 +163,15 @@ impl Getter {
         let _room = self.room.acquire().await.map_err(|error| failure(&error))?;
         match source {
             Source::Http(prefix) => {
-                let attempt = |prefix: String| Box::pin(self.get_http(prefix, path, limit));
+                let attempt =
+                    |prefix: String, progress| Box::pin(self.get_http(prefix, path, limit, progress));
                 match &self.servers {
                     Some(servers) => {
-                        servers.ask_for("an answer", self.timeout, Some(&self.outgoing), attempt).await
+                        servers
+                            .ask_for("an answer", Kind::Read, self.timeout, Some(&self.outgoing), attempt)
+                            .await
                     }
-                    None => attempt(prefix.clone()).await.0,
+                    None => attempt(prefix.clone(), Progress::default()).await.0,
                 }
             }
             Source::Directory(dir) => {
@@ -188,6 +191,7 @@ impl Getter {
         prefix: String,
         path: &str,
         limit: usize,
+        progress: Progress,
     ) -> (Result<Option<Vec<u8>>, GetFailure>, Next) {
         let url = format!("{prefix}/{path}");
         let request = Request::get(&url).header(header::ACCEPT_ENCODING, "gzip, identity");
@@ -197,14 +201,13 @@ impl Getter {
         };
 
         let url = without_passwords(&url);
-        let patience =
-            self.servers.as_ref().map_or(self.timeout, |servers| servers.time_limit(&prefix, self.timeout));
-        let answer = match timeout(Line::to(&url).extend(patience, 0), self.outgoing.send(request)).await {
+        let answer = match timeout(self.timeout_of(&url), self.outgoing.send(request)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return (Err(failure(&error)), error.next),
             Err(_) => return (Err(self.silent(&url)), Next::Down),
         };
-        match (Next::after(&answer), self.content(&url, answer, limit).await) {
+        progress.advance(0);
+        match (Next::after(&answer), self.content(&url, answer, limit, &progress).await) {
             (Next::Done, Ok(Some(body))) if is_foreign_content(path, &body) => (Ok(Some(body)), Next::Down),
             // A server that lags behind lacks tiles that another one has.
             (Next::Done, Ok(None)) => (Ok(None), Next::Missing),
@@ -218,6 +221,7 @@ impl Getter {
         url: &str,
         answer: Response<Incoming>,
         limit: usize,
+        progress: &Progress,
     ) -> Result<Option<Vec<u8>>, GetFailure> {
         match answer.status() {
             StatusCode::OK => {}
@@ -234,10 +238,13 @@ impl Getter {
         }
         let coding = answer.headers().get(header::CONTENT_ENCODING).map(|coding| coding.as_bytes().to_vec());
         match coding.as_deref() {
-            None | Some(b"identity") => self.read_body(url, answer.into_body(), limit).await.map(Some),
+            None | Some(b"identity") => {
+                self.read_body(url, answer.into_body(), limit, progress).await.map(Some)
+            }
             Some(b"gzip") => {
                 // Data that can't be compressed gets slightly larger.
-                let body = self.read_body(url, answer.into_body(), limit + limit / 512 + 1024).await?;
+                let body =
+                    self.read_body(url, answer.into_body(), limit + limit / 512 + 1024, progress).await?;
                 // A few kilobytes can unpack to the whole limit, which must not hold up the node's other tasks.
                 let unpacked = tokio::task::spawn_blocking(move || {
                     let mut content = Vec::new();
@@ -257,7 +264,13 @@ impl Getter {
     }
 
     /// Reads a body, which has to keep up a minimum speed.
-    async fn read_body(&self, url: &str, mut body: Incoming, limit: usize) -> Result<Vec<u8>, GetFailure> {
+    async fn read_body(
+        &self,
+        url: &str,
+        mut body: Incoming,
+        limit: usize,
+        progress: &Progress,
+    ) -> Result<Vec<u8>, GetFailure> {
         let period = self.timeout_of(url);
         let speed = match Line::to(url) {
             Line::Internet => LEAST_BYTES_PER_SECOND,
@@ -277,6 +290,7 @@ impl Getter {
                     if content.len() + bytes.len() > limit {
                         return Err(too_long(url, limit));
                     }
+                    progress.advance(bytes.len());
                     content.extend_from_slice(bytes);
                 }
                 Err(_) => {}

@@ -19,12 +19,12 @@ pub mod internal {
     pub use crate::outgoing::{
         confined::{NotFetched, origin_of},
         failover::{Next, Role, Servers, retry_after},
+        known_nodes::{KnownNodes, LONG_WAIT, Notice},
         password::without_passwords,
         proxy::Proxy,
         redirect::SendError,
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
         silence::Lapse,
-        surroundings::{LONG_WAIT, Surroundings},
     };
     pub use jurat_api::url::escape;
     pub use jurat_link::internal::{check_private, check_reachable, keep_private};

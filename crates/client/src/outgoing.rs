@@ -5,12 +5,13 @@ pub(crate) mod confined;
 mod connector;
 pub(crate) mod failover;
 pub(crate) mod impostor;
+pub(crate) mod known_nodes;
 pub(crate) mod password;
+pub(crate) mod progress;
 pub(crate) mod proxy;
 pub(crate) mod redirect;
 pub(crate) mod reticulum;
 pub(crate) mod silence;
-pub(crate) mod surroundings;
 mod tls;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};

@@ -89,6 +89,7 @@ pub mod internal {
         },
         standing_entry::StandingEntry,
         tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable},
+        verify::{verify_leaf_with, verify_receipt_with},
         witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
     };
 }

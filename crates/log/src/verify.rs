@@ -145,6 +145,16 @@ pub enum Failed {
 /// Verifies that the attestation in a receipt is about the file with this SHA-256 digest and is in a log that
 /// the policy trusts. The result depends only on the arguments; no network or clock is needed.
 pub fn verify_receipt(receipt: &[u8], sha256: &Digest, policy: &Policy) -> Result<Verified, Failed> {
+    verify_receipt_with(receipt, sha256, policy, &|note| policy.check(note))
+}
+
+/// Like [`verify_receipt`], for a caller that caches verified notes. `check` must return the result of [`Policy::check`].
+pub fn verify_receipt_with(
+    receipt: &[u8],
+    sha256: &Digest,
+    policy: &Policy,
+    check: &dyn Fn(&Note) -> Result<Endorsement, EndorsementError>,
+) -> Result<Verified, Failed> {
     let receipt = Receipt::parse(receipt)?;
     let note = Note::parse(receipt.checkpoint().as_bytes())?;
     let checkpoint = Checkpoint::parse(note.text()).map_err(EndorsementError::Checkpoint)?;
@@ -163,7 +173,8 @@ pub fn verify_receipt(receipt: &[u8], sha256: &Digest, policy: &Policy) -> Resul
     let leaf_hash = Entry::Attestation(attestation).leaf_hash();
     let index = receipt.index();
     receipt.proof().verify(index, checkpoint.size(), &leaf_hash, checkpoint.root())?;
-    let endorsement = endorse(&note, policy)?;
+    let endorsement = check(&note)?;
+    check_strength(policy)?;
     let batch = batch.filter(|_| endorsement.extensions_agreed);
     Ok(Verified { attestor, statement, subject, index, leaf_hash, endorsement, batch })
 }
@@ -172,13 +183,24 @@ pub fn verify_receipt(receipt: &[u8], sha256: &Digest, policy: &Policy) -> Resul
 /// log that the policy trusts. A leaf hash reveals the content only to someone who already has the entry. The
 /// result depends only on the arguments.
 pub fn verify_leaf(receipt: &[u8], leaf_hash: &Digest, policy: &Policy) -> Result<VerifiedLeaf, Failed> {
+    verify_leaf_with(receipt, leaf_hash, policy, &|note| policy.check(note))
+}
+
+/// Like [`verify_leaf`], for a caller that caches verified notes. `check` must return the result of [`Policy::check`].
+pub fn verify_leaf_with(
+    receipt: &[u8],
+    leaf_hash: &Digest,
+    policy: &Policy,
+    check: &dyn Fn(&Note) -> Result<Endorsement, EndorsementError>,
+) -> Result<VerifiedLeaf, Failed> {
     let receipt = Receipt::parse(receipt)?;
     let note = Note::parse(receipt.checkpoint().as_bytes())?;
     let checkpoint = Checkpoint::parse(note.text()).map_err(EndorsementError::Checkpoint)?;
     let batch = BatchStamp::of(&checkpoint)?;
     let index = receipt.index();
     receipt.proof().verify(index, checkpoint.size(), leaf_hash, checkpoint.root())?;
-    let endorsement = endorse(&note, policy)?;
+    let endorsement = check(&note)?;
+    check_strength(policy)?;
     let batch = batch.filter(|_| endorsement.extensions_agreed);
     Ok(VerifiedLeaf { index, endorsement, batch })
 }
@@ -195,21 +217,21 @@ pub fn verify_subject(proof: &[u8], sha256: &Digest, policy: &Policy) -> Result<
         return Err(Failed::OtherSubject { sha256: *sha256, proven: *proof.subject() });
     }
     let entries = proof.verify(&root)?;
-    let endorsement = endorse(&note, policy)?;
+    let endorsement = policy.check(&note)?;
+    check_strength(policy)?;
     if !endorsement.extensions_agreed {
         return Err(Failed::NotAgreed);
     }
     Ok(VerifiedSubject { entries, endorsement, batch })
 }
 
-fn endorse(note: &Note, policy: &Policy) -> Result<Endorsement, Failed> {
-    let endorsement = policy.check(note)?;
+fn check_strength(policy: &Policy) -> Result<(), Failed> {
     if policy.fewest_cosignatures() == 0 {
         return Err(Failed::NoQuorumRule);
     }
     match policy.council_weakness() {
         Some(weakness) => Err(weakness.into()),
-        None => Ok(endorsement),
+        None => Ok(()),
     }
 }
 

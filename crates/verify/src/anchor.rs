@@ -1,6 +1,11 @@
 //! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
-use std::sync::Arc;
+mod verified_notes;
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use jurat_council::{CouncilHistory, EpochStep, Genesis, MAX_HISTORY_BYTES};
 use jurat_log::{
@@ -9,6 +14,7 @@ use jurat_log::{
 };
 use jurat_pbft::Epoch;
 
+use self::verified_notes::VerifiedNotes;
 use crate::{Failure, Source, advice::Advice, secrets::without_values, witnesses::Witnesses};
 
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
@@ -22,6 +28,8 @@ pub struct Anchor {
     signers: Arc<Signers>,
     /// The reader's demand on top of a history.
     witnesses: Option<Arc<Witnesses>>,
+    /// The rule of each epoch so far. Clones share them while their witnesses are the same, and their histories too.
+    rules: Arc<Mutex<BTreeMap<Epoch, Arc<Rule>>>>,
 }
 
 /// The signers that a receipt must have.
@@ -34,7 +42,7 @@ pub enum Signers {
 }
 
 /// The rule by which one checkpoint is checked.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 #[doc(hidden)]
 pub struct Rule {
     /// A checkpoint that this accepts must also pass [`check_witnesses`](Self::check_witnesses).
@@ -43,15 +51,45 @@ pub struct Rule {
     pub witnesses: Option<Policy>,
     /// The epoch and the network's id, if the council's history is known.
     pub council: Option<(Epoch, String)>,
+    endorsed: VerifiedNotes,
+    witnessed: VerifiedNotes,
 }
 
 impl Rule {
+    fn new(policy: Policy, witnesses: Option<Policy>, council: Option<(Epoch, String)>) -> Self {
+        Self {
+            policy,
+            witnesses,
+            council,
+            endorsed: VerifiedNotes::default(),
+            witnessed: VerifiedNotes::default(),
+        }
+    }
+
+    /// Checks a note against the policy. The signatures of equal notes are verified once.
+    pub fn check(&self, note: &Note) -> Result<Endorsement, EndorsementError> {
+        self.endorsed.get_or_check(note, || self.policy.check(note))
+    }
+
+    /// Like [`check`](Self::check), for the reader's witnesses, if there are any.
+    pub(crate) fn witnessed(&self, note: &Note) -> Option<Result<Endorsement, EndorsementError>> {
+        let witnesses = self.witnesses.as_ref()?;
+        Some(self.witnessed.get_or_check(note, || witnesses.check(note)))
+    }
+
+    #[cfg(test)]
+    pub(crate) fn checked_bytes(&self) -> usize {
+        self.endorsed.checked_bytes()
+    }
+
     /// Checks the reader's witnesses on a note that the policy has accepted, and adds them to its cosigners.
     pub fn check_witnesses(&self, note: &str, endorsement: &mut Endorsement) -> Result<(), FailedCheck> {
-        let Some(witnesses) = &self.witnesses else { return Ok(()) };
+        if self.witnesses.is_none() {
+            return Ok(());
+        }
         let refusal = |reason: String| FailedCheck { check: Check::Quorum.as_str(), reason, checked: true };
         let note = Note::parse(note.as_bytes()).map_err(|error| refusal(error.to_string()))?;
-        let witnessed = witnesses.check(&note).map_err(|error| match error {
+        let witnessed = self.witnessed(&note).transpose().map_err(|error| match error {
             EndorsementError::NoQuorum { .. } => refusal(format!(
                 "the council has signed, but your witnesses have given {error}; {}",
                 Advice::AskWitnesses
@@ -59,7 +97,7 @@ impl Rule {
             _ => refusal(error.to_string()),
         })?;
 
-        for cosigner in witnessed.cosigners {
+        for cosigner in witnessed.into_iter().flat_map(|witnessed| witnessed.cosigners) {
             if !endorsement.cosigners.contains(&cosigner) {
                 endorsement.cosigners.push(cosigner);
             }
@@ -80,13 +118,17 @@ pub struct FailedCheck {
 
 impl From<Policy> for Anchor {
     fn from(policy: Policy) -> Self {
-        Self { signers: Arc::new(Signers::Policy(policy)), witnesses: None }
+        Self { signers: Arc::new(Signers::Policy(policy)), witnesses: None, rules: Arc::default() }
     }
 }
 
 impl From<CouncilHistory> for Anchor {
     fn from(history: CouncilHistory) -> Self {
-        Self { signers: Arc::new(Signers::Council(Box::new(history))), witnesses: None }
+        Self {
+            signers: Arc::new(Signers::Council(Box::new(history))),
+            witnesses: None,
+            rules: Arc::default(),
+        }
     }
 }
 
@@ -122,7 +164,11 @@ impl Anchor {
         else {
             return Err(Failure::Usage("requiring witnesses takes one history and one policy".into()));
         };
-        Ok(Self { witnesses: Some(Arc::new(Witnesses::of(policy, history)?)), ..self.clone() })
+        Ok(Self {
+            witnesses: Some(Arc::new(Witnesses::of(policy, history)?)),
+            rules: Arc::default(),
+            ..self.clone()
+        })
     }
 
     /// The network's id in hex. A policy names none.
@@ -163,7 +209,7 @@ impl Anchor {
     /// Drops the demand for witnesses, whom a node doesn't ask before it gives a receipt.
     #[must_use]
     pub fn without_witnesses(self) -> Self {
-        Self { witnesses: None, ..self }
+        Self { witnesses: None, rules: Arc::default(), ..self }
     }
 
     /// Returns the policy itself, or that of a history's last epoch.
@@ -182,6 +228,21 @@ impl Anchor {
         self.history().map(CouncilHistory::epoch)
     }
 
+    /// Returns true if both are known to accept the same checkpoints.
+    #[cfg(feature = "online")]
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        let has_same_signers = match self.history().zip(other.history()) {
+            Some((ours, theirs)) => {
+                ours.genesis() == theirs.genesis()
+                    && ours.epoch() == theirs.epoch()
+                    && first_conflict(ours, theirs).is_none()
+            }
+            None => Arc::ptr_eq(&self.signers, &other.signers),
+        };
+        has_same_signers
+            && self.witnesses.as_ref().map(Arc::as_ptr) == other.witnesses.as_ref().map(Arc::as_ptr)
+    }
+
     /// Replaces the history by a longer one, unless they conflict. A policy stays as it is.
     pub fn extend(&mut self, offered: CouncilHistory) -> Result<(), Failure> {
         let Some(known) = self.history() else { return Ok(()) };
@@ -198,6 +259,7 @@ impl Anchor {
 
         if offered.epoch() > known.epoch() {
             self.signers = Self::from(offered).signers;
+            self.rules = Arc::default();
         }
         Ok(())
     }
@@ -207,12 +269,14 @@ impl Anchor {
         let about = |reason: String| format!("the checkpoint: {reason}");
         let checkpoint = Checkpoint::parse(note.text()).ok();
         let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
-        let mut endorsement = rule.policy.check(note).map_err(|error| {
+        let mut endorsement = rule.check(note).map_err(|error| {
             let FailedCheck { reason, checked, .. } = self.explain(&error.into(), checkpoint.as_ref());
             if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
         })?;
-        rule.check_witnesses(&note.to_string(), &mut endorsement)
-            .map_err(|failed| Failure::False(about(failed.reason)))?;
+        if rule.witnesses.is_some() {
+            rule.check_witnesses(&note.to_string(), &mut endorsement)
+                .map_err(|failed| Failure::False(about(failed.reason)))?;
+        }
         let times = CosignedTimes::of(&endorsement, &rule.policy);
         Ok((endorsement, times))
     }
@@ -227,10 +291,13 @@ impl Anchor {
 
     /// Returns the rule for a checkpoint; the inner error is the reason why there is none. Without a checkpoint
     /// another check fails, whatever the policy.
-    pub fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
+    pub fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Arc<Rule>, String>, Failure> {
+        let mut rules = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
         let history = match self.signers() {
             Signers::Policy(policy) => {
-                return Ok(Ok(Rule { policy: policy.clone(), witnesses: None, council: None }));
+                let only =
+                    rules.entry(Epoch(0)).or_insert_with(|| Rule::new(policy.clone(), None, None).into());
+                return Ok(Ok(only.clone()));
             }
             Signers::Council(history) => history,
         };
@@ -240,11 +307,16 @@ impl Anchor {
             Err(_) if self.later_epoch(checkpoint).is_some() => history.epoch(),
             Err(error) => return Ok(Err(error.to_string())),
         };
+        if let Some(known) = rules.get(&epoch) {
+            return Ok(Ok(known.clone()));
+        }
         let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
         let council = Some((epoch, history.genesis().network().to_string()));
         let Some(policy) = policy else { return Ok(Err(format!("no policy of epoch {epoch}"))) };
         let witnesses = self.witnesses.as_ref().map(|witnesses| witnesses.policy(&policy)).transpose()?;
-        Ok(Ok(Rule { policy, witnesses, council }))
+        let rule = Arc::new(Rule::new(policy, witnesses, council));
+        rules.insert(epoch, rule.clone());
+        Ok(Ok(rule))
     }
 
     /// Explains a failed check, and mentions possible faults of the policy.

@@ -14,7 +14,7 @@ use crate::{anchor::Rule, manifest, matching::states::States, report::Report, st
 #[derive(Debug, Clone)]
 pub struct Holds {
     pub verified: Verified,
-    pub rule: Rule,
+    pub rule: Arc<Rule>,
     pub attestation: Attestation,
     /// The meaning of its statement, or of the manifest that it endorses.
     pub claim: Nature,

@@ -48,8 +48,6 @@ mod lookup;
 #[doc(hidden)]
 mod manifest;
 #[doc(hidden)]
-mod nodes;
-#[doc(hidden)]
 mod omissions;
 #[doc(hidden)]
 mod replay;
@@ -61,6 +59,8 @@ mod search;
 mod targets;
 #[doc(hidden)]
 mod tiles;
+#[doc(hidden)]
+mod view;
 #[doc(hidden)]
 mod withdrawal;
 
@@ -102,8 +102,7 @@ pub mod internal {
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
         dated_by::dated_by,
-        lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Node, by_attestor, describe_federation},
-        nodes::Choice,
+        lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Need, Node, by_attestor, describe_federation},
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
         search::{Matches, What},
@@ -113,12 +112,13 @@ pub mod internal {
             scan::{each_entry, signed_by},
         },
         verifier::is_proof,
+        view::{Candidate, View},
         withdrawal::{Seen, Status, Withdrawal, check_withdrawable},
     };
 
     pub use crate::internal_files::*;
     #[cfg(feature = "online")]
-    pub use crate::online::poll::{GRACE, choose};
+    pub use crate::online::{Pending, poll::GRACE};
     #[cfg(feature = "photos")]
     pub use crate::photos::{lists::scan_photos_of, originals::read_picture};
     pub use jurat_api::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};

@@ -1,13 +1,12 @@
 //! A log that a reader has asked.
 
-mod fallback;
+mod opinion;
 
 use std::{fmt, sync::Arc, time::SystemTime};
 
-use self::fallback::Fallback;
 use crate::{
     Anchor, Failure, Source, Verifier, Warning, advice::Advice, anchor::history_at, lookup::Lookup,
-    nodes::Choice, source::SharedSource, statement::unix_millis,
+    source::SharedSource, statement::unix_millis, view::View,
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -18,14 +17,14 @@ pub struct Log {
     pub(crate) lookup: Result<Lookup, Failure>,
     pub(crate) is_replay: bool,
     is_in_conflict: bool,
-    /// The nodes to ask about a file if the chosen one leaves a gap.
-    fallbacks: Option<Arc<[Fallback]>>,
+    /// The view whose other nodes are asked if this one leaves a gap, and the rank of this one.
+    view: Option<(View, usize)>,
 }
 
 impl Log {
     #[doc(hidden)]
     pub const fn new(lookup: Result<Lookup, Failure>, is_replay: bool) -> Self {
-        Self { lookup, is_replay, is_in_conflict: false, fallbacks: None }
+        Self { lookup, is_replay, is_in_conflict: false, view: None }
     }
 
     /// The reason why the log could not be opened, for a caller who wants to try another source.
@@ -58,8 +57,8 @@ impl<S: Source + ?Sized> Source for Arc<S> {
         (**self).ask(path)
     }
 
-    fn choose_nodes(&self, anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
-        (**self).choose_nodes(anchor)
+    fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
+        (**self).polled_view(anchor)
     }
 }
 
@@ -74,13 +73,17 @@ impl Verifier {
     ///
     /// The verifier learns the council's later epochs from it, so call this before you verify files.
     pub fn replay(&mut self, source: impl Source) -> Log {
-        self.open(Arc::new(source), true, |source, anchor| {
-            let advice = |message| format!("{message}; {}", Advice::UseHistory);
-            let history = match anchor.history() {
-                Some(history) => history.clone(),
-                None => history_at(&*source).map_err(|failure| failure.map(advice))?,
-            };
-            Lookup::replay(source, anchor, &history)
+        self.open(Arc::new(source), true, |view, anchor| {
+            let replayed = view.open_files(|source| {
+                let advice = |message| format!("{message}; {}", Advice::UseHistory);
+                let history = match anchor.history() {
+                    Some(history) => history.clone(),
+                    None => history_at(&*source).map_err(|failure| failure.map(advice))?,
+                };
+                Lookup::replay(source, anchor, &history)
+            });
+            // A reader who replays the log tells no node about a file, so the view is not kept.
+            Ok(Log::new(replayed, true))
         })
     }
 
@@ -90,28 +93,25 @@ impl Verifier {
     /// can't prove that a key was *not* reported stolen, so a file without bad news is unchecked, with
     /// [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
     pub fn ask(&mut self, source: impl Source) -> Log {
-        self.open(Arc::new(source), false, |source, anchor| Lookup::open(source, Some(anchor)))
+        self.open(Arc::new(source), false, |view, _| {
+            let (lookup, rank) =
+                view.read(|node| Ok((view.open(node)?, node.rank)), |(lookup, _)| lookup.lag().is_none())?;
+            Ok(Log { view: Some((view, rank)), ..Log::new(Ok(lookup), false) })
+        })
     }
 
     fn open(
         &mut self,
         source: SharedSource,
         is_replay: bool,
-        open: impl Fn(SharedSource, &Anchor) -> Result<Lookup, Failure>,
+        open: impl FnOnce(View, &Anchor) -> Result<Log, Failure>,
     ) -> Log {
-        let choice = match Choice::among(source, Some(&self.anchor)) {
-            Ok(choice) => choice,
-            Err(failure) => return Log::new(Err(failure), is_replay),
-        };
-        if let Err(conflict) = choice.update(&mut self.anchor) {
-            return Log { is_in_conflict: true, ..Log::new(Err(conflict), is_replay) };
-        }
-
-        let mut log = Log::new(choice.open(|node| open(node, &self.anchor)), is_replay);
-        // A reader who replays the log tells no node about a file.
-        if !is_replay && log.lookup.is_ok() {
-            log.fallbacks = Some(Fallback::all_in(choice));
-        }
-        log
+        let failed = |failure| Log::new(Err(failure), is_replay);
+        let opened =
+            View::of(source, Some(&self.anchor)).and_then(|view| match view.update(&mut self.anchor) {
+                Ok(()) => open(view, &self.anchor),
+                Err(conflict) => Ok(Log { is_in_conflict: true, ..failed(conflict) }),
+            });
+        opened.unwrap_or_else(failed)
     }
 }

@@ -5,13 +5,14 @@ mod attestor_key;
 mod cache;
 mod keys;
 mod node;
+mod prefetch;
 mod record_proof;
 mod records;
 mod snapshot;
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::Arc,
     time::Duration,
 };
@@ -25,7 +26,7 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
     Attestation, Checkpoint, Entry, Note, ReadError, Receipt, TILE_WIDTH, UnixMillis, Verified,
-    internal::Redaction, verify_leaf,
+    internal::{Redaction, verify_leaf_with},
 };
 use jurat_trust::FederationId;
 
@@ -38,14 +39,17 @@ use crate::{
     search::Search,
     source::SharedSource,
     tiles::{OpenedLog, Tiles, redactions::withheld_warning},
+    verdict::copies::CopyCache,
     withdrawal::{Seen, Withdrawal},
 };
 
 pub(crate) use answers::Answers;
 pub use attestor_key::{AttestorKey, describe_federation};
+pub(crate) use cache::Cache;
 pub(crate) use keys::{Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, by_attestor};
+pub use prefetch::Need;
 pub(crate) use record_proof::{Prover, RecordProof};
 pub(crate) use records::Records;
 pub(crate) use snapshot::Snapshot;
@@ -77,6 +81,9 @@ pub struct Lookup {
     erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
     /// The time since which a council vouches for the solo log, once a receipt has needed it.
     takeover: OnceCell<Option<UnixMillis>>,
+    copies: Arc<CopyCache>,
+    /// True once a request ahead of time has failed. Each failure would otherwise be awaited twice.
+    has_prefetch_failed: Cell<bool>,
 }
 
 /// The source of the entries about a subject.
@@ -92,13 +99,18 @@ pub enum Claims {
 impl Lookup {
     /// Opens the latest checkpoint of a source. Without an anchor, its signatures are not checked.
     pub fn of_log(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let is_trusted = |note: &Note| anchor.is_none_or(|anchor| anchor.endorse(note).is_ok());
-        let log = Tiles::new(source.clone()).open_newest(is_trusted)?;
+        let mut tiles = Tiles::new(source.clone());
+        let note = tiles.newest(|note| is_trusted(note, anchor))?;
+        Self::at(tiles, Node::new(source), &note, anchor)
+    }
+
+    fn at(tiles: Tiles, node: Node, note: &Note, anchor: Option<&Anchor>) -> Result<Self, Failure> {
+        let log = OpenedLog::new(tiles, note, note.clone())?;
         let endorsed = anchor.map(|anchor| anchor.endorse(&log.note)).transpose()?;
         // A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
         let is_outgrown = anchor.is_some_and(|anchor| anchor.sole_operator(&log.checkpoint).is_some());
         let as_of = if is_outgrown { None } else { endorsed.and_then(|(_, times)| Some(times?.as_of)) };
-        Ok(Self::new(log, Node::new(source), as_of))
+        Ok(Self::new(log, node, as_of))
     }
 
     fn new(log: OpenedLog, node: Node, as_of: Option<UnixMillis>) -> Self {
@@ -113,20 +125,34 @@ impl Lookup {
             erasures: RefCell::default(),
             takeover: OnceCell::new(),
             target: 0,
+            copies: Arc::default(),
+            has_prefetch_failed: Cell::new(false),
             gaps: Cell::new(0),
         }
     }
 
-    /// Opens the latest checkpoint of a node, which is asked for proofs.
-    pub fn open(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
-        let mut lookup = Self::of_log(Arc::new(cache::Cache::new(source)), anchor)?;
+    /// Opens the log of a node, which is asked for proofs: at the checkpoint that it has just `shown`, or else its latest.
+    pub(crate) fn open(
+        source: Arc<Cache>,
+        anchor: Option<&Anchor>,
+        shown: Option<&Note>,
+    ) -> Result<Self, Failure> {
+        let mut tiles = Tiles::new(source.clone());
+        let node = Node::new(source);
+        let note = match shown {
+            Some(note) if is_trusted(note, anchor) => note.clone(),
+            _ => tiles.newest(|note| is_trusted(note, anchor))?,
+        };
+        if is_trusted(&note, anchor) {
+            prefetch::for_opening(&tiles, &node, &note)?;
+        }
+        let mut lookup = Self::at(tiles, node, &note, anchor)?;
         if let Some(anchor) = anchor
             && !anchor.endorse(&lookup.log.note)?.0.extensions_agreed
         {
             return Err(Failure::unreachable(jurat_log::Failed::NotAgreed));
         }
 
-        lookup.node.announce(lookup.size());
         // Records prove something only if the members vouch for the checkpoint.
         if anchor.is_some() {
             lookup.prove_keys();
@@ -340,10 +366,15 @@ impl Lookup {
         }
 
         // The reader's witnesses have cosigned the log that extends this checkpoint, so it needs none of its own.
-        let policy = anchor.rule(Some(&checkpoint)).ok()?.ok()?.policy;
-        let verified = verify_leaf(receipt.as_bytes(), leaf, &policy).ok()?;
-        Some((checkpoint, Date::of(&verified.endorsement, &policy)?))
+        let rule = anchor.rule(Some(&checkpoint)).ok()?.ok()?;
+        let verified =
+            verify_leaf_with(receipt.as_bytes(), leaf, &rule.policy, &|note| rule.check(note)).ok()?;
+        Some((checkpoint, Date::of(&verified.endorsement, &rule.policy)?))
     }
+}
+
+fn is_trusted(note: &Note, anchor: Option<&Anchor>) -> bool {
+    anchor.is_none_or(|anchor| anchor.endorse(note).is_ok())
 }
 
 impl Answers for Lookup {
@@ -391,8 +422,12 @@ impl Answers for Lookup {
         self.node.only_entry(subject, &self.log.checkpoint)
     }
 
-    fn prefetch(&self, subjects: &[Digest], at_hand: &BTreeSet<u64>) {
-        Self::prefetch(self, subjects, at_hand);
+    fn prefetch(&self, needs: Vec<Need>) {
+        Self::prefetch(self, needs);
+    }
+
+    fn copies(&self) -> Option<&CopyCache> {
+        Some(&self.copies)
     }
 
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {

@@ -2,6 +2,7 @@
 //! above it that list its path. Only a file without any is matched by content.
 
 mod folders;
+mod read_ahead;
 pub(crate) mod states;
 pub(crate) mod survey;
 

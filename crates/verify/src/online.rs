@@ -4,8 +4,8 @@ pub(crate) mod poll;
 
 use std::{
     ffi::OsStr,
-    sync::{Arc, mpsc},
-    time::Duration,
+    sync::{Arc, Mutex, PoisonError, mpsc},
+    time::{Duration, Instant},
 };
 
 use jurat_client::{
@@ -19,9 +19,15 @@ use tokio::{
     sync::Semaphore,
 };
 
-use crate::{Anchor, Failure, Source, nodes::Choice, source::SharedSource, threads::OPEN_REQUESTS};
+use crate::{
+    Anchor, Failure, Source,
+    threads::OPEN_REQUESTS,
+    view::{Candidate, View},
+};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Age from which a kept view is polled again, as after a prompt or a large file.
+const MAX_VIEW_AGE: Duration = Duration::from_secs(5);
 
 /// A log at a URL or in a directory. Clones share their connections.
 ///
@@ -38,6 +44,26 @@ pub struct Location {
     /// Limits the questions that are under way.
     room: Arc<Semaphore>,
     workers: Arc<Workers>,
+    /// The place of the last view, if this location serves one command or call.
+    kept: Option<Arc<Mutex<Option<KeptView>>>>,
+}
+
+#[derive(Debug)]
+struct KeptView {
+    view: View,
+    polled_with: Option<Anchor>,
+    polled_at: Instant,
+}
+
+/// A request that is under way.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Pending<T>(mpsc::Receiver<T>);
+
+impl<T> Pending<T> {
+    pub fn wait(self) -> Result<T, Failure> {
+        self.0.recv().map_err(Failure::unreachable)
+    }
 }
 
 /// The threads that make requests. Unlike a bare runtime, they can be used and dropped inside another one.
@@ -52,35 +78,113 @@ impl Location {
     /// separated by commas. Nothing is read yet.
     pub fn new(url_or_directory: impl AsRef<OsStr>) -> Result<Self, Failure> {
         let log = url_or_directory.as_ref();
-        let servers = log.to_str().and_then(|log| Servers::parse(log).ok());
-        let place = match servers.as_ref().map(Servers::preferred).or(log.to_str()) {
-            Some(log) => download::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
+        let place = match log.to_str() {
+            Some(urls) if Servers::parse(urls).is_ok() => {
+                return Self::of_client(&Client::new(urls, TIMEOUT)?);
+            }
+            Some(log) => parse_place(log)?,
             None => download::Source::Directory(log.into()),
         };
-        let url = log.to_str().filter(|_| servers.is_some());
-
         let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
-        Ok(Self {
-            place,
-            client: url.map(|url| Client::new(url, TIMEOUT)).transpose()?,
-            getter: Getter::new(outgoing, TIMEOUT).among(servers),
-            room: Arc::new(Semaphore::new(OPEN_REQUESTS)),
-            workers: Arc::new(Workers::start()?),
-        })
+        Self::start(place, Getter::new(outgoing, TIMEOUT), None)
     }
 
-    /// Returns the same log at other servers.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn among(&self, servers: &Servers) -> Self {
-        Self {
+    fn start(place: download::Source, getter: Getter, client: Option<Client>) -> Result<Self, Failure> {
+        let room = Arc::new(Semaphore::new(OPEN_REQUESTS));
+        Ok(Self { place, getter, client, room, workers: Arc::new(Workers::start()?), kept: None })
+    }
+
+    /// Returns the node of a view that is reached through a client.
+    fn candidate(&self, rank: usize, client: Client) -> Candidate {
+        let servers = client.servers();
+        let location = Self {
             place: download::Source::Http(servers.preferred().into()),
             // A tile that comes from another server must not draw the questions there.
             getter: self.getter.clone().among(Some(servers.detached())),
-            client: self.client.as_ref().map(|client| client.among(servers.clone())),
+            client: Some(client.clone()),
+            kept: None,
             ..self.clone()
+        };
+        let mut candidate = Candidate::new(rank, Arc::new(location));
+        candidate.client = Some(client);
+        candidate
+    }
+
+    fn poll(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
+        let client = self.client()?.clone();
+        let location = self.clone();
+        let given = anchor.cloned();
+        let ranking =
+            self.workers.run(async move { poll::rank(&location, &client, given.as_ref()).await })??;
+        Ok(View::new(ranking, anchor))
+    }
+}
+
+#[doc(hidden)]
+impl Location {
+    /// Names the log at a client's nodes, and shares its connections.
+    pub fn of_client(client: &Client) -> Result<Self, Failure> {
+        let servers = client.servers();
+        let getter = Getter::new(client.outgoing().clone(), TIMEOUT).among(Some(servers.detached()));
+        Self::start(parse_place(servers.preferred())?, getter, Some(client.with_timeout(TIMEOUT)))
+    }
+
+    /// Returns a location whose clones share one view, for the steps of one command or call. Without this, every use
+    /// polls, so that an object that lives long misses no withdrawal.
+    #[must_use]
+    pub fn keeping_view(&self) -> Self {
+        Self { kept: Some(self.kept.clone().unwrap_or_default()), ..self.clone() }
+    }
+
+    /// Returns the kept view if it is recent and suits the anchor, and otherwise polls the nodes.
+    pub fn view(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
+        let Some(kept) = &self.kept else { return self.poll(anchor) };
+        // The lock is held during the poll, so that other threads wait for it instead of repeating it.
+        let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(last) = &mut *kept
+            && last.polled_at.elapsed() < MAX_VIEW_AGE
+            && let Some(view) = last.view.reused_for(anchor, last.polled_with.as_ref())
+        {
+            last.view = view.clone();
+            return Ok(view);
+        }
+
+        let view = self.poll(anchor)?;
+        // A reader who requires witnesses, or relies on another log, can't be held to the last target.
+        if let Some(last) = &*kept
+            && let (Some(anchor), Ok(Some(known))) = (anchor, last.view.anchor())
+            && anchor.is_same(known)
+        {
+            view.raise_target(last.view.target());
+        }
+        *kept =
+            Some(KeptView { view: view.clone(), polled_with: anchor.cloned(), polled_at: Instant::now() });
+        Ok(view)
+    }
+
+    /// Makes the next step poll again, because the log may have grown. `size` is that of a verified receipt, or 0.
+    pub fn expire_view(&self, size: u64) {
+        if let Some(kept) = &self.kept
+            && let Some(last) = &*kept.lock().unwrap_or_else(PoisonError::into_inner)
+        {
+            last.view.raise_target(size);
+            last.view.expire();
         }
     }
+
+    /// Returns the client of all nodes, in the user's order.
+    pub fn client(&self) -> Result<&Client, Failure> {
+        self.client.as_ref().ok_or_else(|| Failure::unreachable("a directory answers no questions"))
+    }
+
+    /// Starts a request on the threads that own this location's connections.
+    pub fn spawn<T: Send + 'static>(&self, request: impl Future<Output = T> + Send + 'static) -> Pending<T> {
+        self.workers.spawn(request)
+    }
+}
+
+fn parse_place(text: &str) -> Result<download::Source, Failure> {
+    download::Source::new(text).map_err(|error| Failure::Usage(error.to_string()))
 }
 
 impl Source for Location {
@@ -97,8 +201,7 @@ impl Source for Location {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        let client =
-            self.client.clone().ok_or_else(|| Failure::unreachable("a directory answers no questions"))?;
+        let client = self.client()?.clone();
         let path = format!("/{path}");
         let room = self.room.clone();
         let answer = self.workers.run(async move {
@@ -108,11 +211,8 @@ impl Source for Location {
         Ok(answer??.success()?.into())
     }
 
-    fn choose_nodes(&self, anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
-        let Some(client) = self.client.clone() else { return Ok(None) };
-        let anchor = anchor.cloned();
-        let choice = self.workers.run(async move { poll::choose(&client, anchor.as_ref()).await })??;
-        Ok(Some(choice.map(|node| Arc::new(self.among(node.servers())) as SharedSource)))
+    fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
+        self.client.is_some().then(|| self.view(anchor))
     }
 }
 
@@ -126,9 +226,13 @@ impl Workers {
         &self,
         request: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Failure> {
+        self.spawn(request).wait()
+    }
+
+    fn spawn<T: Send + 'static>(&self, request: impl Future<Output = T> + Send + 'static) -> Pending<T> {
         let (sender, receiver) = mpsc::channel();
         self.handle.spawn(async move { sender.send(request.await).is_ok() });
-        receiver.recv().map_err(Failure::unreachable)
+        Pending(receiver)
     }
 }
 

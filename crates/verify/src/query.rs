@@ -9,10 +9,7 @@ use std::{fmt, sync::Arc, time::SystemTime};
 use jurat_crypto::{Digest, Vkey};
 
 pub use self::{listing::Listing, missing::Missing};
-use crate::{
-    Anchor, Failure, Source, lookup::Lookup, nodes::Choice, search::What, source::SharedSource,
-    statement::unix_millis,
-};
+use crate::{Anchor, Failure, Source, lookup::Lookup, search::What, statement::unix_millis, view::View};
 
 /// Number of results at which a search stops, unless it has another limit.
 const DEFAULT_LIMIT: usize = 100;
@@ -103,7 +100,7 @@ impl Query {
 
     /// Asks a node's index, and compares each result with the log's entry. This tells the node what you look for.
     pub fn at_node(&self, node: impl Source, mut report: impl FnMut(Found)) -> Result<Extent, Failure> {
-        at_node::search(self, &Choice::among(Arc::new(node), self.anchor.as_ref())?, &mut report)
+        at_node::search(self, &View::of(Arc::new(node), self.anchor.as_ref())?, &mut report)
     }
 
     /// Reads the files of a log, which needs no node.
@@ -111,9 +108,9 @@ impl Query {
         if self.has_range() {
             return Err(Failure::Usage("only a node knows when an entry was ordered".into()));
         }
-        let choice = Choice::among(Arc::new(log), self.anchor.as_ref())?;
-        let anchor = self.updated_anchor(&choice)?;
-        let mut lookup = choice.open(|node| Lookup::of_log(node, anchor.as_ref()))?;
+        let view = View::of(Arc::new(log), self.anchor.as_ref())?;
+        let anchor = view.anchor()?;
+        let mut lookup = view.open_files(|node| Lookup::of_log(node, anchor))?;
         warn_if_stale(&lookup, &mut report);
 
         let matches = self.what.search(&mut lookup, self.limit)?;
@@ -137,14 +134,6 @@ impl Query {
 
     const fn has_range(&self) -> bool {
         self.since.is_some() || self.until.is_some()
-    }
-
-    fn updated_anchor(&self, choice: &Choice<SharedSource>) -> Result<Option<Anchor>, Failure> {
-        let mut anchor = self.anchor.clone();
-        if let Some(anchor) = &mut anchor {
-            choice.update(anchor)?;
-        }
-        Ok(anchor)
     }
 }
 

@@ -193,7 +193,7 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 
 impl Report {
     pub fn good(file: &Path, Holds { verified, rule, .. }: &Holds) -> Self {
-        let Rule { policy, council, .. } = rule;
+        let Rule { policy, council, .. } = &**rule;
         let checkpoint = &verified.endorsement.checkpoint;
         let signed_name =
             verified.subject.sha256().and_then(|sha256| signed_name(&verified.statement, &sha256, file));

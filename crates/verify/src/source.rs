@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::{Anchor, Failure, nodes::Choice};
+use crate::{Anchor, Failure, view::View};
 
 /// Maximum size of a node's answer to a question, in bytes.
 const MAX_ANSWER_BYTES: usize = 256 << 20;
@@ -28,10 +28,10 @@ pub trait Source: Send + Sync + 'static {
             .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
     }
 
-    /// Compares the checkpoints of the nodes behind this source, if it has any.
+    /// Returns the view of the nodes behind this source, if it has any.
     #[doc(hidden)]
-    fn choose_nodes(&self, _anchor: Option<&Anchor>) -> Result<Option<Choice<SharedSource>>, Failure> {
-        Ok(None)
+    fn polled_view(&self, _anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
+        None
     }
 }
 

@@ -100,6 +100,10 @@ pub fn signed_name<'a>(statement: &'a jurat_log::Statement, sha256: &Digest, fil
 
 /// Returns true if a file's name differs from the signed one. Folders and Unicode normal forms don't count.
 pub fn is_renamed(signed: &str, file: &Path) -> bool {
-    let signed = signed.rsplit('/').next().unwrap_or(signed);
-    file.file_name().is_some_and(|name| name.to_string_lossy().nfc().ne(signed.nfc()))
+    file.file_name().is_some_and(|name| comparable_name(&name.to_string_lossy()) != comparable_name(signed))
+}
+
+/// Returns the part of a name that [`is_renamed`] compares.
+pub(crate) fn comparable_name(name: &str) -> String {
+    name.rsplit('/').next().unwrap_or(name).nfc().collect()
 }

@@ -179,19 +179,15 @@ impl Tiles {
         OpenedLog::new(self, &note, note.clone())
     }
 
-    /// Opens the latest checkpoint. If the source waits for witnesses that the reader doesn't require, that is the
+    /// Returns the latest checkpoint. If the source waits for witnesses that the reader doesn't require, that is the
     /// council's own one.
-    pub(crate) fn open_newest(
-        mut self,
-        is_trusted: impl FnOnce(&Note) -> bool,
-    ) -> Result<OpenedLog, Failure> {
+    pub(crate) fn newest(&mut self, is_trusted: impl FnOnce(&Note) -> bool) -> Result<Note, Failure> {
         let served = self.fetch("checkpoint", MAX_NOTE_BYTES)?;
         let served = served.as_deref().map(with_entries).transpose()?;
 
         let may_lag = served.as_ref().is_none_or(is_witnessed);
         let certified = if may_lag { self.certified().filter(is_trusted) } else { None };
-        let note = certified.or(served).map_or_else(|| self.latest(), Ok)?;
-        OpenedLog::new(self, &note, note.clone())
+        certified.or(served).map_or_else(|| self.latest(), Ok)
     }
 
     /// Returns the latest checkpoint of the source.

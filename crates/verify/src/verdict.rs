@@ -1,5 +1,6 @@
 //! The verdict on one file or folder.
 
+pub(crate) mod copies;
 mod inquiry;
 mod lines;
 #[cfg(test)]
@@ -17,14 +18,14 @@ use std::{
 
 use jurat_api::{internal::counts, time::rfc3339_seconds};
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, UnixMillis};
+use jurat_log::{Checkpoint, UnixMillis, internal::withdrawal_subject};
 
 use crate::{
     Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
     growth::{BEFORE_COUNCIL, Early},
-    lookup::{Answers, Keys, Lookup},
+    lookup::{Answers, Keys, Lookup, Need},
     names,
     outcome::{Decision, Facts, Fate},
     report::{Conclusion, Report},
@@ -115,10 +116,16 @@ impl Verifier {
     /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
     #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        log.best_verdict(&self.anchor, now, |log| self.confirm_at_one_node(verdict.clone(), log, now))
+        if let Ok(lookup) = &log.lookup
+            && verdict.outcome() != Outcome::Invalid
+            && self.anchor.endorse(&lookup.log.note).is_ok()
+        {
+            lookup.prefetch(verdict.case.first_needs(lookup));
+        }
+        self.confirm_in_view(&verdict, log, now)
     }
 
-    fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+    pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let mut dated_by = DatedBy::default();
         let lookup = lookup.and_then(|lookup| {
@@ -213,6 +220,26 @@ impl Verifier {
 }
 
 impl Case {
+    /// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
+    fn first_needs(&self, lookup: &Lookup) -> Vec<Need> {
+        let mut needs = Vec::new();
+        for holds in
+            self.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.holds.as_ref())
+        {
+            let receipt = &holds.verified;
+            if lookup.reaches(&receipt.endorsement.checkpoint) {
+                needs.extend(receipt.subject.sha256().map(Need::Proof));
+                needs.extend([
+                    Need::Key(receipt.attestor.key().into()),
+                    Need::List(withdrawal_subject(&holds.attestation)),
+                    Need::Entry(receipt.index.value()),
+                    Need::Tree(receipt.endorsement.checkpoint.size().value()),
+                ]);
+            }
+        }
+        needs
+    }
+
     fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
         let keys = asked.and_then(Asked::keys);
         let unproven_before = keys.map(Keys::unproven);

@@ -4,7 +4,8 @@ use std::{path::Path, sync::Arc};
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof, verify_receipt,
+    Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
+    internal::verify_receipt_with,
 };
 use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Term};
 
@@ -104,7 +105,7 @@ impl Verifier {
             Err(failure) => return unchecked(failure.message()),
         };
 
-        let mut verified = match verify_receipt(bytes, sha256, &rule.policy) {
+        let mut verified = match verify_receipt_with(bytes, sha256, &rule.policy, &|note| rule.check(note)) {
             Ok(verified) => verified,
             Err(failed) => {
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));

@@ -18,7 +18,7 @@ use jurat_trust::{KeyBytes, OrderedTime, Revoker, internal::Standing};
 use self::position::Position;
 use crate::{
     Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning, lookup::Lookup, names::printable,
-    nodes::Choice, query::warn_if_stale, source::SharedSource, statement::system_time, tiles::scan,
+    query::warn_if_stale, source::SharedSource, statement::system_time, tiles::scan, view::View,
 };
 
 /// Number of entries after which a long pass saves its position.
@@ -118,9 +118,9 @@ impl Watch {
         mut report: impl FnMut(Found),
         mut flush: impl FnMut(&Path) -> Result<(), Failure>,
     ) -> Result<Option<SystemTime>, Failure> {
-        let choice = Choice::among(self.source.clone(), Some(&self.anchor))?;
-        choice.update(&mut self.anchor)?;
-        let mut lookup = choice.open(|node| Lookup::of_log(node, Some(&self.anchor)))?;
+        let view = View::of(self.source.clone(), Some(&self.anchor))?;
+        view.update(&mut self.anchor)?;
+        let mut lookup = view.open_files(|node| Lookup::of_log(node, Some(&self.anchor)))?;
         self.restore(&lookup)?;
         let is_news = self.position.advance(&lookup, self.anchor.network(), self.file.as_deref())?;
 

@@ -13,9 +13,7 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{
-    Failure, advice::Advice, anchor::checkpoint, lookup::Lookup, source::SharedSource, statement::shortened,
-};
+use crate::{Failure, advice::Advice, anchor::checkpoint, lookup::Lookup, statement::shortened};
 
 /// The mark of a fact that a lying node could have invented.
 pub(crate) const NODES_WORD: &str = " (the node's word)";
@@ -201,7 +199,7 @@ pub fn check_withdrawable(
     receipt: &Receipt,
     statement: &Attestation,
     by: &Vkey,
-    node: SharedSource,
+    lookup: &Lookup,
 ) -> Result<(), Failure> {
     if Claim::of(receipt.index().value(), statement).is_some() {
         return Err(Failure::False(
@@ -214,7 +212,6 @@ pub fn check_withdrawable(
         ));
     }
 
-    let lookup = Lookup::open(node, None)?;
     let origin = lookup.log.checkpoint.origin();
     if checkpoint(receipt.checkpoint()).is_none_or(|checkpoint| checkpoint.origin() != origin) {
         return Err(Failure::False(format!("the receipt does not belong to this node's log, {origin}")));

@@ -20,6 +20,7 @@ use std::{
 
 use jurat_client::Client;
 use jurat_log::Attestation;
+use jurat_verify::internal::Pending;
 
 use super::{
     Pause, Prepared, Saved,
@@ -29,7 +30,7 @@ use super::{
 };
 use crate::{
     Council, Event, Failure,
-    council::{CheckedLog, workers::Pending},
+    council::CheckedLog,
     event::Reporter,
     place::Sent,
     standing::{Repetition, Repetitions, retractions::Sieve},
@@ -57,7 +58,7 @@ struct Request {
 /// A request that a node has yet to answer.
 struct OpenRequest {
     files: Vec<Prepared>,
-    answer: Pending<String>,
+    answer: Pending<Result<String, Failure>>,
 }
 
 /// A node's answer, with one line for each file.
@@ -118,7 +119,7 @@ impl<'a> Pipeline<'a> {
 
         match pipeline.failure.into_inner() {
             None => {
-                reporter.warn_of(repetitions.look_up(council, log.anchor.as_ref()));
+                reporter.warn_of(repetitions.look_up(council));
                 Ok(())
             }
             Some(failure) if all == 1 => Err(failure),
@@ -132,10 +133,10 @@ impl<'a> Pipeline<'a> {
     }
 
     fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, next: &SyncSender<Request>) {
-        let sieve = Sieve::new(self.council, self.log, rounds.revival(), first.len() + rounds.left());
+        let mut sieve = Sieve::new(self.council, self.log, rounds.revival());
         let mut round = first;
         loop {
-            for request in into_requests(sieve.sift(round, self.reporter)) {
+            for request in into_requests(sieve.sift(round, rounds.left(), self.reporter)) {
                 if next.send(request).is_err() {
                     return;
                 }
@@ -143,6 +144,8 @@ impl<'a> Pipeline<'a> {
             if rounds.left() == 0 {
                 return;
             }
+            // Each round must see the withdrawals that were logged during the one before.
+            self.council.location.expire_view(0);
             round = match rounds.prepare_writable(Sent::OtherFiles, self.pause, self.reporter) {
                 Ok(round) => round,
                 Err(failure) => return self.fail(failure),
@@ -155,8 +158,11 @@ impl<'a> Pipeline<'a> {
             if self.failure.get().is_some() {
                 return;
             }
-            let client = self.log.node().clone();
-            let answer = self.council.workers.spawn(post(client, files.len(), body, patience));
+            let client = match self.log.node() {
+                Ok(client) => client,
+                Err(failure) => return self.fail(failure),
+            };
+            let answer = self.council.location.spawn(post(client, files.len(), body, patience));
             let _ = next.send(OpenRequest { files, answer });
         }
     }
@@ -164,7 +170,7 @@ impl<'a> Pipeline<'a> {
     /// Awaits the answers in the order of their requests. It goes on after a failure, since what is logged needs its receipt.
     fn await_answers(&self, requests: Receiver<OpenRequest>, next: &SyncSender<Answer>) {
         for OpenRequest { files, answer } in requests {
-            match answer.wait() {
+            match answer.wait().flatten() {
                 Ok(lines) => drop(next.send(Answer { files, lines })),
                 Err(failure) => self.fail(failure),
             }

@@ -10,7 +10,7 @@ use tempfile::TempPath;
 use super::Prepared;
 use crate::{
     Council, Failure, Warning,
-    council::checked_log::{CheckedLog, SignatureChecker},
+    council::CheckedLog,
     files::{self, directory_of},
     place::{Fresh, Kept, Place},
     threads::{busy_threads, in_parallel},
@@ -60,10 +60,10 @@ pub(super) fn draft_all(
     log: &CheckedLog,
 ) -> Vec<Result<Draft, Failure>> {
     in_parallel(busy_threads(), chunk.into_iter().zip(lines).collect(), |answers| {
-        let (mut checker, mut signatures) = (ReceiptChecker::new(None), SignatureChecker::new(log));
+        let mut checker = ReceiptChecker::new(None);
         answers
             .into_iter()
-            .map(|(prepared, line)| draft(prepared, line, &mut checker, &mut signatures, council, log))
+            .map(|(prepared, line)| draft(prepared, line, &mut checker, council, log))
             .collect()
     })
 }
@@ -89,7 +89,7 @@ fn draft(
     prepared: Prepared,
     line: &str,
     checker: &mut ReceiptChecker<'_>,
-    signatures: &mut SignatureChecker<'_>,
+
     council: &Council,
     log: &CheckedLog,
 ) -> Result<Draft, Failure> {
@@ -105,7 +105,7 @@ fn draft(
     };
     let mut check = |line: LoggedReceipt| {
         let origin = checker.check(&line, &prepared.attestation).map_err(Failure::False)?.origin().clone();
-        signatures.check(&line).map(|()| (line, origin))
+        log.check_receipt(&line).map(|()| (line, origin))
     };
     let mut accepted = answer.and_then(&mut check);
     if accepted.is_err() && log.has_other_nodes() {

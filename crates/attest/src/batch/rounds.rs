@@ -195,6 +195,7 @@ impl<'a> Rounds<'a> {
 
 impl Unsigned<'_> {
     fn sign_round(&mut self, reporter: &Reporter<'_>) -> Result<Vec<Prepared>, Failure> {
+        self.photos.earlier.refresh();
         let has_photos = self.claim.photo.is_some();
         let size = self.claim.photo.as_ref().map_or(FILES_AT_ONCE, photos::round_size);
         let threads = if has_photos { photos::decoders() } else { busy_threads() };
@@ -235,6 +236,7 @@ impl Unsigned<'_> {
     ) -> Result<Option<Prepared>, Failure> {
         let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
         let Self { signer, claim, guard, photos, .. } = self;
+        let place = place.with_statements_by(signer.vkey()?);
         if let Some(photo) = photos.describe(signer, claim, guard, (&selected, &digest), &place, reporter)? {
             return photos.sign(signer, claim, photo, &place, reporter).map(Some);
         }

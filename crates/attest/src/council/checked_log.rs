@@ -2,17 +2,19 @@
 
 use std::{
     fmt::Display,
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering},
-    },
+    ops::ControlFlow,
+    sync::{Mutex, PoisonError},
 };
 
 use jurat_client::{Client, LoggedReceipt};
+use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note, Receipt};
-use jurat_verify::internal::{Choice, Lookup, choose};
+use jurat_verify::{
+    Location,
+    internal::{Candidate, Lookup, View},
+};
 
-use super::{checks, source_at};
+use super::{checks, client_of};
 use crate::{Anchor, Failure};
 
 const WRONG: &str = "the node's receipt is wrong";
@@ -22,9 +24,8 @@ pub struct CheckedLog {
     /// The anchor with the council's latest epoch.
     pub(crate) anchor: Option<Anchor>,
     size: u64,
-    choice: Choice<Client>,
-    /// Number of nodes at the start of the choice that have given a wrong receipt.
-    discredited: AtomicUsize,
+    location: Location,
+    view: View,
     /// The council's tree, once a receipt from the days of a sole operator has needed it.
     tree: Mutex<Option<Result<Lookup, Failure>>>,
     /// The node's tree, once an earlier receipt has been compared with it.
@@ -32,21 +33,23 @@ pub struct CheckedLog {
 }
 
 impl CheckedLog {
-    /// Chooses the node, and checks that its log satisfies the anchor. Nothing becomes public.
-    pub async fn open(client: &Client, mut anchor: Option<Anchor>) -> Result<Self, Failure> {
-        let choice = choose(client, anchor.as_ref()).await?;
-        let size = match &mut anchor {
-            Some(anchor) => checks::check_log(&choice, anchor).await?,
-            None => checks::size_of_log(&choice.first).await?,
-        };
+    /// Checks that the log in a view satisfies its anchor. Nothing becomes public.
+    pub(super) fn open(location: Location, view: View) -> Result<Self, Failure> {
+        let checked = view.clone();
+        let size = location.spawn(async move { checks::check_log(&checked).await }).wait()??;
         Ok(Self {
-            anchor,
+            anchor: view.anchor()?.cloned(),
             size,
-            choice,
-            discredited: AtomicUsize::new(0),
+            location,
+            view,
             tree: Mutex::default(),
             present: Mutex::default(),
         })
+    }
+
+    /// Returns the history of the node that gets the next submission.
+    pub fn history(&self) -> Result<CouncilHistory, Failure> {
+        self.view.first().history()
     }
 
     /// Returns true if an entry was logged before the submission. A log takes a statement only once, and answers a
@@ -56,13 +59,13 @@ impl CheckedLog {
     }
 
     /// Returns the node that gets the next submission.
-    pub fn node(&self) -> &Client {
-        self.choice.nodes().nth(self.discredited.load(Ordering::Relaxed)).unwrap_or(&self.choice.first)
+    pub fn node(&self) -> Result<Client, Failure> {
+        client_of(self.view.first())
     }
 
     /// Returns true if a wrong receipt is a reason to submit the entry again.
     pub(crate) fn has_other_nodes(&self) -> bool {
-        !self.choice.others.is_empty() && self.discredited.load(Ordering::Relaxed) <= self.choice.others.len()
+        self.view.count() > 1 && self.view.nodes().next().is_some()
     }
 
     /// Submits an entry to one node after the other, until a receipt holds. The outer error of `send` is a refusal, which
@@ -71,26 +74,49 @@ impl CheckedLog {
         &self,
         send: impl Fn(&Client) -> Result<Result<LoggedReceipt, Failure>, Failure>,
     ) -> Result<LoggedReceipt, Failure> {
-        loop {
-            let discredited = self.discredited.load(Ordering::Relaxed);
-            let checked = send(self.node())?
-                .and_then(|logged| SignatureChecker::new(self).check(&logged).map(|()| logged));
-            if checked.is_err() {
-                self.discredited.fetch_max(discredited + 1, Ordering::Relaxed);
+        self.view.fail_over(|node, _| {
+            let response = match client_of(node).and_then(|client| send(&client)) {
+                Ok(response) => response,
+                Err(refusal) => return ControlFlow::Break(Err(refusal)),
+            };
+            let checked = response.and_then(|logged| self.check_receipt(&logged).map(|()| logged));
+            if checked.is_ok() {
+                return ControlFlow::Break(checked);
             }
-            if checked.is_ok() || !self.has_other_nodes() {
-                return checked;
-            }
+            node.discredit();
+            ControlFlow::Continue(checked)
+        })
+    }
+
+    /// Fails unless the council stands behind a receipt's checkpoint, by that checkpoint's own epoch: a repeated statement
+    /// gets its old receipt. Without an anchor, every receipt passes.
+    pub(crate) fn check_receipt(&self, line: &LoggedReceipt) -> Result<(), Failure> {
+        let mut proven_size = 0;
+        if let Some(anchor) = &self.anchor {
+            let wrong = |error: &dyn Display| Failure::False(format!("{WRONG}: {error}"));
+            let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
+            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
+            let (endorsement, _) = anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
+            self.check_taken_over(anchor, &endorsement.checkpoint)
+                .map_err(|failure| failure.about(&"only the log's founder has signed the receipt"))?;
+            proven_size = endorsement.checkpoint.size().value();
         }
+        if !self.had(line.index) {
+            self.location.expire_view(proven_size);
+        }
+        Ok(())
     }
 
     /// Returns true if the node proves that a checkpoint is not in its log's history.
     pub(crate) fn disowns(&self, checkpoint: &Checkpoint) -> bool {
         let mut present = self.present.lock().unwrap_or_else(PoisonError::into_inner);
+        let node = self.view.first();
+        if present.is_none() {
+            *present = self.view.open(node).ok().map(Ok);
+        }
         // The log grows during a batch. A node that has failed is not asked again.
         present.take_if(|tree| tree.as_ref().is_ok_and(|tree| tree.mismatch(checkpoint).is_some()));
-        let tree =
-            present.get_or_insert_with(|| Lookup::of_log(source_at(self.node())?, self.anchor.as_ref()));
+        let tree = present.get_or_insert_with(|| Lookup::of_log(node.source.clone(), self.anchor.as_ref()));
         tree.as_ref().is_ok_and(|tree| tree.has_in_history(checkpoint) == Ok(false))
     }
 
@@ -104,45 +130,15 @@ impl CheckedLog {
 
         let mut tree = self.tree.lock().unwrap_or_else(PoisonError::into_inner);
         let tree = tree.get_or_insert_with(|| {
-            let open = |node: &Client| {
-                let tree = Lookup::of_log(source_at(node)?, Some(anchor))?.with_target(solo);
+            let open = |node: &Candidate| {
+                let tree = Lookup::of_log(node.source.clone(), Some(anchor))?.with_target(solo);
                 tree.lag().map_or(Ok(tree), Err)
             };
-            self.choice.ask(open, |_| true)
+            self.view.read(open, |_| true)
         });
         if tree.as_ref().map_err(Failure::clone)?.has_in_history(checkpoint).map_err(Failure::Unreachable)? {
             return Ok(());
         }
         Err(Failure::False("the council's log doesn't have it; ask another member".into()))
-    }
-}
-
-/// Checks the signatures of receipts, each by its own epoch: a repeated statement gets its old receipt.
-pub(crate) struct SignatureChecker<'a> {
-    log: &'a CheckedLog,
-    /// The last note that passed. The receipts of a batch share it.
-    passed: Option<String>,
-}
-
-impl<'a> SignatureChecker<'a> {
-    pub(crate) const fn new(log: &'a CheckedLog) -> Self {
-        Self { log, passed: None }
-    }
-
-    /// Fails unless the council stands behind the receipt's checkpoint. Without an anchor, every receipt passes.
-    pub(crate) fn check(&mut self, line: &LoggedReceipt) -> Result<(), Failure> {
-        let Some(anchor) = &self.log.anchor else { return Ok(()) };
-        let wrong = |error: &dyn Display| Failure::False(format!("{WRONG}: {error}"));
-
-        let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
-        if self.passed.as_deref() != Some(receipt.checkpoint()) {
-            let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
-            let (endorsement, _) = anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
-            self.log
-                .check_taken_over(anchor, &endorsement.checkpoint)
-                .map_err(|failure| failure.about(&"only the log's founder has signed the receipt"))?;
-            self.passed = Some(receipt.checkpoint().into());
-        }
-        Ok(())
     }
 }

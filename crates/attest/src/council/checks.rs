@@ -5,8 +5,9 @@ use std::fmt::Display;
 use jurat_client::Client;
 use jurat_council::{CouncilHistory, internal::policy_for_epoch};
 use jurat_log::{Checkpoint, EndorsementError, Note, Policy, TreeSize};
-use jurat_verify::internal::Choice;
+use jurat_verify::internal::{Candidate, View};
 
+use super::client_of;
 use crate::{Anchor, Failure};
 
 /// The path of the council's latest checkpoint. `/checkpoint` lags behind it at a node that waits for outside witnesses.
@@ -16,23 +17,28 @@ const CERTIFIED: &str = "/checkpoint?certified";
 const OTHER_EPOCH_ADVICE: &str = "if the council has changed, the policy may be of another epoch: 'jurat council policy URL' \
     prints the present one, and council.json is right for all";
 
-/// Checks that the node's log satisfies the anchor, since its receipts would be worth nothing otherwise. A history learns
-/// the later epochs. Returns the size of the log.
-pub(super) async fn check_log(choice: &Choice<Client>, anchor: &mut Anchor) -> Result<u64, Failure> {
-    let client = &choice.first;
-    let mut histories = choice.histories.clone();
-    if anchor.history().is_some() && histories.is_empty() {
-        histories.extend(fetch_history(client).await);
-    }
-    for offered in histories {
-        anchor
-            .extend(offered)
-            .map_err(|failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent")))?;
+/// Checks that the node's log satisfies the view's anchor, since its receipts would be worth nothing otherwise. Returns
+/// the size of the log.
+pub(super) async fn check_log(view: &View) -> Result<u64, Failure> {
+    let node = view.first();
+    let client = &client_of(node)?;
+    let refused = |failure: Failure| failure.map(|reason| format!("{client}: {reason}; nothing was sent"));
+    let Some(anchor) = view.anchor().map_err(refused)? else {
+        return match node.note.get() {
+            Some(note) => Ok(size_in(note)),
+            None => size_of_log(client, node).await,
+        };
+    };
+    // A view ignores the history of another network, but a writer must stop at it.
+    if let Some(offered) = view.histories().first() {
+        anchor.clone().extend(offered.clone()).map_err(refused)?;
     }
 
-    // A target has passed the anchor already. Under a policy with outside witnesses, the log may be ahead of it.
-    let is_checked = choice.target > 0 && anchor.history().is_some();
-    let size = if is_checked { choice.target } else { checked_size(client, anchor).await? };
+    // A polled checkpoint has passed the anchor already. Under a policy with outside witnesses, the log may be ahead of it.
+    let size = match node.note.get() {
+        Some(note) if anchor.history().is_some() => size_in(note),
+        _ => checked_size(client, node, anchor).await?,
+    };
     if solo_size(anchor).is_some_and(|solo| size < solo) {
         return Err(Failure::Unreachable(format!(
             "{client} shows the log only from before its council took over: ask another member; nothing was sent"
@@ -46,7 +52,7 @@ pub(super) fn solo_size(anchor: &Anchor) -> Option<u64> {
     Some(anchor.history()?.growth()?.size.value())
 }
 
-async fn checked_size(client: &Client, anchor: &Anchor) -> Result<u64, Failure> {
+async fn checked_size(client: &Client, node: &Candidate, anchor: &Anchor) -> Result<u64, Failure> {
     // Nodes of earlier versions have no checkpoint while their log is empty.
     let Some(certified) = fetch_checkpoint(client, CERTIFIED).await? else { return Ok(0) };
     if let Err(refusal) = check_checkpoint(client, anchor, &certified).await {
@@ -54,17 +60,26 @@ async fn checked_size(client: &Client, anchor: &Anchor) -> Result<u64, Failure> 
         let witnessed = fetch_checkpoint(client, "/checkpoint").await?.ok_or(refusal)?;
         check_checkpoint(client, anchor, &witnessed).await?;
     }
-    Ok(size_in(&certified))
+    Ok(remember(node, certified))
+}
+
+/// Lets the node's log be opened at a checkpoint without another request for it, and returns its size.
+fn remember(node: &Candidate, note: Note) -> u64 {
+    let size = size_in(&note);
+    if size > 0 {
+        node.note.get_or_init(|| note);
+    }
+    size
 }
 
 /// Returns the size of a log on the node's word. If the node doesn't tell, any entry may be an old one.
-pub(super) async fn size_of_log(client: &Client) -> Result<u64, Failure> {
+async fn size_of_log(client: &Client, node: &Candidate) -> Result<u64, Failure> {
     let answer = client.get(CERTIFIED).await?;
     match answer.status.as_u16() {
         404 => Ok(0),
         // The client has waited as long as it may, and a submission would only do so again.
         429 | 503 => Err(answer.problem().into()),
-        _ => Ok(Note::parse(&answer.body).map_or(u64::MAX, |note| size_in(&note))),
+        _ => Ok(Note::parse(&answer.body).map_or(u64::MAX, |note| remember(node, note))),
     }
 }
 
@@ -92,14 +107,14 @@ async fn check_checkpoint(client: &Client, anchor: &Anchor, note: &Note) -> Resu
     let is_empty = checkpoint.size() == TreeSize::EMPTY;
     let rule =
         anchor.rule(if is_empty { None } else { Some(&checkpoint) }).map_err(|error| wrong_log(&error))?;
-    let policy = rule.map_err(|reason| wrong_log(&reason))?.policy;
+    let rule = rule.map_err(|reason| wrong_log(&reason))?;
 
-    match policy.check(note) {
+    match rule.check(note) {
         Ok(_) => Ok(()),
         Err(EndorsementError::NoQuorum { .. }) if is_empty => Ok(()),
         Err(error @ (EndorsementError::NoQuorum { .. } | EndorsementError::NoLogSignature(_))) => {
             match fetch_history(client).await {
-                Ok(history) if begins_next_epoch(&policy, &history, note, checkpoint.size()) => Ok(()),
+                Ok(history) if begins_next_epoch(&rule.policy, &history, note, checkpoint.size()) => Ok(()),
                 _ => Err(wrong_log(&format!("{error}; {OTHER_EPOCH_ADVICE}"))),
             }
         }

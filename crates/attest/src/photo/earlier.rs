@@ -17,7 +17,7 @@ use crate::{
     Claim, Council, Digest, Failure, Signer, Warning, checksums, files,
     names::shown,
     place::Place,
-    standing::{LogView, Plain},
+    standing::{Plain, Reader},
 };
 
 /// Finds earlier photo statements.
@@ -26,12 +26,19 @@ pub(crate) struct EarlierPhotos {
     /// True for a run over a folder or several files, which must undo no correction.
     is_routine: bool,
     /// The log, once a picture has needed it.
-    log: OnceLock<Option<Mutex<LogView>>>,
+    log: OnceLock<Option<Mutex<Reader>>>,
 }
 
 impl EarlierPhotos {
     pub(crate) const fn new(is_routine: bool) -> Self {
         Self { council: None, is_routine, log: OnceLock::new() }
+    }
+
+    /// Drops the opened log, so that a long batch sees later withdrawals. A log that is empty or has failed is not tried again.
+    pub(crate) fn refresh(&mut self) {
+        if matches!(self.log.get(), Some(Some(_))) {
+            self.log.take();
+        }
     }
 
     /// Returns the subjects that a claim about a file takes over.
@@ -45,13 +52,13 @@ impl EarlierPhotos {
         place: &Place,
         asks_always: bool,
     ) -> Result<Inherited, Failure> {
-        let vkey = signer.vkey()?;
-        let at_hand =
-            place.statements_by(vkey).into_iter().rev().find(|known| photo_about(known, digest).is_some());
-        let has_renditions = at_hand
-            .as_ref()
-            .and_then(|known| photo_about(known, digest))
-            .is_some_and(|it| !it.renditions.is_empty());
+        let at_hand = place
+            .statements()
+            .iter()
+            .rev()
+            .find(|known| photo_about(known, digest).is_some() && known.verify_signature().is_ok());
+        let has_renditions =
+            at_hand.and_then(|known| photo_about(known, digest)).is_some_and(|it| !it.renditions.is_empty());
         // An original can have any format, but a run over documents must not ask about each.
         let may_be_photo =
             || !self.is_routine || checksums::typed(file).is_some() || format_of(file).is_some();
@@ -71,7 +78,7 @@ impl EarlierPhotos {
                 shown(file)
             )));
         }
-        Ok(at_hand.as_ref().map(Inherited::of).unwrap_or_default())
+        Ok(at_hand.map(Inherited::of).unwrap_or_default())
     }
 
     pub(crate) fn lineage<'a>(
@@ -81,15 +88,15 @@ impl EarlierPhotos {
         digest: &Digest,
     ) -> Option<Lineage<'a>> {
         let log = self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner);
-        Some(Lineage::of(&log, signer.vkey().ok()?, file, digest))
+        Lineage::of(&log, signer.vkey().ok()?, file, digest)
     }
 
     /// Opens the log, unless it is not the right one, is empty, or fails. The submission reports any such failure.
-    fn log(&self, signer: &Signer) -> Option<&Mutex<LogView>> {
+    fn log(&self, signer: &Signer) -> Option<&Mutex<Reader>> {
         let open = || {
             let council = self.council.as_ref()?;
-            let checked = council.check(Some(signer)).ok().filter(|log| log.had(0))?;
-            LogView::open(council, checked.anchor.as_ref()).ok().map(Mutex::new)
+            council.check(Some(signer)).ok().filter(|log| log.had(0))?;
+            Some(Mutex::new(Reader::of(council)))
         };
         self.log.get_or_init(open).as_ref()
     }

@@ -13,7 +13,7 @@ use serde_json::{json, value::RawValue};
 use crate::{
     Claim, Digest, Failure, Vkey, Warning,
     standing::{
-        LogView,
+        NodeLog, Reader,
         authorship::{Authored, State},
     },
 };
@@ -41,8 +41,12 @@ pub(crate) struct Inherited {
 }
 
 impl<'a> Lineage<'a> {
-    /// Asks the log, which learns the digest.
-    pub(crate) fn of(log: &LogView, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
+    /// Asks the log, which learns the digest. Returns `None` if it can't be opened.
+    pub(crate) fn of(reader: &Reader, signer: &Vkey, file: &'a Path, digest: &Digest) -> Option<Self> {
+        reader.read(|log| Ok(Self::at(log, signer, file, digest)), |lineage| lineage.gap.is_none()).ok()
+    }
+
+    fn at(log: &NodeLog, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
         let mut lineage = Self {
             file,
             digest: *digest,
@@ -64,7 +68,7 @@ impl<'a> Lineage<'a> {
         lineage
     }
 
-    fn read(&mut self, log: &LogView, signer: &Vkey, about: &Digest) {
+    fn read(&mut self, log: &NodeLog, signer: &Vkey, about: &Digest) {
         let authorship = log.authorship(about, signer);
         if *about == self.digest {
             self.outdated = authorship

@@ -56,7 +56,7 @@ impl Place {
         for path in self.candidates(fresh.attestation, origin).chain([of_same_content]) {
             // Writing the fresh receipt reports a place that can't be read.
             let Ok(Some(known)) = read(&path) else { continue };
-            if !fresh.contradicts(&known) {
+            if known == fresh.receipt || !fresh.contradicts(&known) {
                 continue;
             }
             // Another process may have replaced the file while the log was asked.

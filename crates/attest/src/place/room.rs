@@ -48,6 +48,10 @@ impl Place {
         if self.is_vacant {
             return check_free(&self.first);
         }
+        // The receipt of this very statement has a name already.
+        if !self.is_named && self.statements.contains(attestation) {
+            return Ok(());
+        }
         for path in self.candidates(attestation, None) {
             match occupant(&path, attestation, None, self.content)
                 .map_err(|error| no_place(&path, &error, sent))?

@@ -87,7 +87,7 @@ fn attesting_again_without_a_policy_leaves_the_receipt_as_it_is() {
         assert_eq!(fs::read_to_string(kept.path).unwrap(), known);
     }
     assert_eq!(names(dir.path()), ["file.jurat"]);
-    assert_eq!(place.said_before(&said), Some(said));
+    assert_eq!(place.clone().with_statements_by(said.attestor()).said_before(&said), Some(said));
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn the_receipt_of_earlier_content_is_kept_aside() {
     let kept = place.put(&now, &receipt(&now, "log", &[10]), None, None).unwrap();
     assert_eq!(fs::read_to_string(kept.path).unwrap(), receipt(&now, "log", &[10]));
     assert_eq!(fs::read_to_string(kept.earlier.unwrap()).unwrap(), receipt(&before, "log", &[10]));
-    assert_eq!(place.said_before(&before), None);
+    assert_eq!(place.clone().with_statements_by(before.attestor()).said_before(&before), None);
 }
 
 #[test]

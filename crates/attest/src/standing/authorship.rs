@@ -5,10 +5,10 @@
 
 use jurat_verify::{
     FederationId,
-    internal::{KeyRole, Status, statement::Nature},
+    internal::{KeyRole, Need, Status, statement::Nature},
 };
 
-use super::{Found, LogView};
+use super::{Found, NodeLog};
 use crate::{Digest, Failure, Vkey};
 
 /// An author's statements about one digest, except findings.
@@ -81,7 +81,7 @@ fn is_taken_back<'a>(mut statements: impl Iterator<Item = &'a Authored> + Clone)
     !statements.clone().any(Authored::stands) && statements.any(|it| it.state == State::Withdrawn)
 }
 
-impl LogView {
+impl NodeLog {
     /// Returns the federation that holds or held a key, if need be on the node's word.
     pub(crate) fn federation_of(&self, key: &Vkey) -> Result<Option<FederationId>, Failure> {
         let record = self.lookup.key(key.key());
@@ -99,6 +99,16 @@ impl LogView {
     /// Returns the statements about a digest by a key's author. The node learns the digest.
     pub(crate) fn authorship(&self, digest: &Digest, key: &Vkey) -> Authorship {
         let (statements, gap) = self.statements(digest, key);
+        let attestations = statements.iter().map(|found| &found.attestation);
+        if statements.len() > 1 {
+            if matches!(self.federation_of(key), Ok(Some(_))) {
+                self.lookup.prefetch(attestations.clone().map(|it| Need::Key(it.attestor().key().into())));
+            }
+            self.prefetch_withdrawals(attestations.filter(|it| {
+                it.attestor().key() == key.key() || self.are_colleagues(key, it.attestor()) == Ok(true)
+            }));
+        }
+
         let mut authorship = Authorship { all: Vec::new(), gap };
         for found in statements {
             let nature = found.nature();

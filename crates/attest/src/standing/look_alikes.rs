@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use jurat_photo::{Hash, RELATED_DISTANCE};
 use jurat_verify::internal::{PhotoStatement, scan_photos_of};
 
-use super::{Found, LogView};
+use super::{Found, NodeLog};
 use crate::{Digest, Failure, Vkey, Warning};
 
 /// Maximum number of near rows that are looked up. Each takes several requests.
 const MAX_ROWS: usize = 64;
 
-impl LogView {
+impl NodeLog {
     /// Names the look-alikes of the photos among some statements of one author, the nearest first. It needs no file.
     pub(crate) fn look_alikes(&self, targets: &[Found]) -> Vec<Warning> {
         let photos: Vec<_> =

@@ -1,28 +1,21 @@
 //! The files that an author has taken back. A routine run skips them, and one that is named alone gets a warning.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
-use jurat_log::{
-    Attestation, Entry,
-    internal::{Redaction, Tombstone, withdrawal_subject},
-};
-use jurat_verify::internal::{PhotoStatement, Seen, each_entry, statement::is_renamed};
+use jurat_log::{Attestation, internal::withdrawal_subject};
+use jurat_verify::internal::{Need, PhotoStatement, statement::is_renamed};
 
-use super::{LogView, Plain, authorship::Authorship, digests_in};
+use super::{NodeLog, Plain, Reader, authorship::Authorship, digests_in, suspects::Suspects};
 use crate::{
     Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter,
     threads::in_parallel,
 };
 
-/// Number of entries that can be read in bundles for the cost of one question about a file.
-const ENTRIES_PER_QUESTION: u64 = 64;
 /// Maximum number of threads that ask about files. They mostly wait for the node.
 const MAX_ASKERS: usize = 16;
-/// Number of files for which another thread is worth the requests that open the log.
-const FILES_PER_ASKER: usize = 16;
 /// Maximum number of a batch's files that are searched for a federation that has not enrolled the signer.
 const MAX_SAMPLES: usize = 16;
 
@@ -48,14 +41,19 @@ impl Revival {
         let Some(Prepared { file, attestation, .. }) = first.first().filter(|_| log.had(0)) else {
             return Vec::new();
         };
-        let open = || LogView::open(council, log.anchor.as_ref());
         match self {
-            Self::Announced => forewarnings(open().as_ref(), file, attestation),
+            Self::Announced => forewarnings(&Reader::of(council), file, attestation),
             Self::Prevented if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
                 // The sieve reports a log that can't be asked.
-                let view = open().ok().filter(|view| view.enrolment_of(attestation.attestor()) == Ok(None));
-                let mut samples = first.iter().take(MAX_SAMPLES);
-                Vec::from_iter(samples.find_map(|it| view.as_ref()?.not_enrolled(&it.file, &it.attestation)))
+                let reader = Reader::of(council);
+                if reader.enrolment_of(attestation.attestor()) != Ok(None) {
+                    return Vec::new();
+                }
+                let samples = &first[..first.len().min(MAX_SAMPLES)];
+                let ask = |log: &NodeLog| {
+                    Ok(samples.iter().find_map(|it| log.not_enrolled(&it.file, &it.attestation)))
+                };
+                Vec::from_iter(reader.read(ask, |_| true).unwrap_or_default())
             }
             Self::Prevented | Self::Unasked => Vec::new(),
         }
@@ -65,55 +63,67 @@ impl Revival {
 /// Keeps retracted files out of the rounds of a batch, if their revival is [prevented](Revival::Prevented).
 pub(crate) struct Sieve<'a> {
     council: &'a Council,
-    log: &'a CheckedLog,
     revival: Revival,
-    /// The files of which a statement may be withdrawn, by their keys in the subject map, if the whole log was read. Only
-    /// these need a question.
-    suspects: Option<HashSet<Digest>>,
+    /// `None` once the log could not be read, as a pruned one can't. Each file then gets its question.
+    suspects: Option<Suspects>,
 }
 
 impl<'a> Sieve<'a> {
-    /// Prepares for a number of files. A log that is small beside them is read whole.
-    pub(crate) fn new(council: &'a Council, log: &'a CheckedLog, revival: Revival, files: usize) -> Self {
+    pub(crate) fn new(council: &'a Council, log: &CheckedLog, revival: Revival) -> Self {
         let revival = if log.had(0) { revival } else { Revival::Unasked };
-        let is_small = !log.had(ENTRIES_PER_QUESTION.saturating_mul(files as u64));
-        // If this fails, as in a pruned log, each file gets its question, which reports any failure.
-        let suspects = if revival == Revival::Prevented && is_small {
-            LogView::open(council, log.anchor.as_ref()).and_then(LogView::suspects).ok()
-        } else {
-            None
-        };
-        Self { council, log, revival, suspects }
+        Self { council, revival, suspects: Some(Suspects::default()) }
     }
 
-    /// Returns the statements of a round that are to be sent, and reports the others.
-    pub(crate) fn sift(&self, mut round: Vec<Prepared>, reporter: &Reporter<'_>) -> Vec<Prepared> {
+    /// Returns the statements of a round that are to be sent, and reports the others. `later` files are in later rounds.
+    pub(crate) fn sift(
+        &mut self,
+        mut round: Vec<Prepared>,
+        later: usize,
+        reporter: &Reporter<'_>,
+    ) -> Vec<Prepared> {
         if self.revival == Revival::Prevented {
-            let skipped = self.retracted_in(&round, reporter);
+            let skipped = self.retracted_in(&round, later, reporter);
             round.retain(|prepared| !skipped.contains(&prepared.file));
         }
         round
     }
 
-    fn retracted_in(&self, round: &[Prepared], reporter: &Reporter<'_>) -> BTreeSet<PathBuf> {
+    fn retracted_in(
+        &mut self,
+        round: &[Prepared],
+        later: usize,
+        reporter: &Reporter<'_>,
+    ) -> BTreeSet<PathBuf> {
+        let view = self.council.view();
+        let suspects = self.suspects(&Reader::new(view.clone()), round.len() + later);
+        let doubtful = round
+            .iter()
+            .map(|it| &it.attestation)
+            .filter(|new| suspects.is_none_or(|suspects| suspects.include(new)));
+        // Files with equal content share one question.
+        let doubtful: BTreeMap<_, _> = doubtful.map(|new| (digests_in(new), new)).collect();
         let mut skipped = BTreeSet::new();
-        let doubtful: Vec<_> = round.iter().filter(|it| self.may_be_retracted(&it.attestation)).collect();
         if doubtful.is_empty() {
             return skipped;
         }
 
-        let askers = doubtful.len().div_ceil(FILES_PER_ASKER).min(MAX_ASKERS);
-        let answers = in_parallel(askers, doubtful.clone(), |files| self.ask(&files));
+        let answers = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
+            let reader = Reader::new(view.clone());
+            some.into_iter()
+                .map(|(files, new)| (files, reader.read(|log| log.retraction(new), |_| true)))
+                .collect()
+        }));
         let mut unchecked = Vec::new();
         let mut failure = None;
-        for (Prepared { file, .. }, answer) in doubtful.into_iter().zip(answers) {
-            match answer {
-                Ok(None) => {}
-                Ok(Some(warning)) => {
-                    reporter.warn(warning);
+        for Prepared { file, attestation, .. } in round {
+            match answers.get(&digests_in(attestation)) {
+                None | Some(Ok(None)) => {}
+                Some(Ok(Some((digest, reason)))) => {
+                    let size = other_size(attestation, digest, file);
+                    reporter.warn(Warning::Skipped { file: file.clone(), size, reason: reason.clone() });
                     skipped.insert(file.clone());
                 }
-                Err(gap) => {
+                Some(Err(gap)) => {
                     failure.get_or_insert(gap);
                     unchecked.push(file.clone());
                 }
@@ -124,60 +134,33 @@ impl<'a> Sieve<'a> {
         skipped
     }
 
-    fn may_be_retracted(&self, attestation: &Attestation) -> bool {
-        let Some(suspects) = &self.suspects else { return true };
-        !suspects.is_empty()
-            && digests_in(attestation).iter().any(|digest| suspects.contains(&Tombstone::key_of(digest)))
-    }
-
-    /// Returns the warning about each file that is to be skipped.
-    fn ask(&self, files: &[&Prepared]) -> Vec<Result<Option<Warning>, Failure>> {
-        let mut view = LogView::open(self.council, self.log.anchor.as_ref());
-        let mut answers = Vec::with_capacity(files.len());
-        for Prepared { file, attestation, .. } in files {
-            let answer = view.as_ref().map_err(Failure::clone).and_then(|view| {
-                Ok(view.retracted(attestation)?.map(|(digest, retracted)| Warning::Skipped {
-                    file: file.clone(),
-                    size: other_size(attestation, &digest, file),
-                    reason: view.last_reason(&retracted),
-                }))
-            });
-            // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
-            if answer.is_err() {
-                view = view.and_then(|view| view.list(&Digest::of(b""), None).map(|_| view));
-            }
-            answers.push(answer);
-        }
-        answers
+    /// Returns the suspects as of now, if the unread part of the log is small beside this number of files.
+    fn suspects(&mut self, reader: &Reader, files: usize) -> Option<&Suspects> {
+        let mut suspects = self.suspects.take()?;
+        let is_current = reader.read(|log| suspects.catch_up(&log.lookup, files), |_| true).ok()?;
+        let suspects = &*self.suspects.insert(suspects);
+        is_current.then_some(suspects)
     }
 }
 
 /// Returns the warnings that the attestor of one file should get before its statement is sent.
-pub(crate) fn forewarnings(
-    view: Result<&LogView, &Failure>,
-    file: &Path,
-    attestation: &Attestation,
-) -> Vec<Warning> {
-    let answer = view.map_err(Failure::clone).and_then(|view| Ok((view, view.retracted(attestation)?)));
-    let (view, retracted) = match answer {
-        Ok(answer) => answer,
-        Err(gap) => return vec![Warning::NotChecked { files: vec![file.into()], reason: gap.to_string() }],
-    };
+pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestation) -> Vec<Warning> {
+    let answer = reader.read(|log| forewarnings_at(log, file, attestation), |_| true);
+    answer
+        .unwrap_or_else(|gap| vec![Warning::NotChecked { files: vec![file.into()], reason: gap.to_string() }])
+}
 
+fn forewarnings_at(log: &NodeLog, file: &Path, attestation: &Attestation) -> Result<Vec<Warning>, Failure> {
     let mut warnings = Vec::new();
     let id = withdrawal_subject(attestation);
-    if let Some((digest, retracted)) = retracted
+    if let Some((digest, retracted)) = log.retracted(attestation)?
         && retracted.withdrawn().all(|found| withdrawal_subject(&found.attestation) != id)
     {
         let size = other_size(attestation, &digest, file);
-        warnings.push(Warning::VouchesAgain {
-            file: file.into(),
-            size,
-            reason: view.last_reason(&retracted),
-        });
+        warnings.push(Warning::VouchesAgain { file: file.into(), size, reason: log.last_reason(&retracted) });
     }
-    warnings.extend(view.not_enrolled(file, attestation));
-    warnings
+    warnings.extend(log.not_enrolled(file, attestation));
+    Ok(warnings)
 }
 
 /// Returns the name that a photo's statement gives to a digest, unless the writer's own file may have that digest.
@@ -188,7 +171,7 @@ fn other_size(attestation: &Attestation, digest: &Digest, file: &Path) -> Option
     names.filter(|names| names.iter().all(|name| is_renamed(name, file)))?.pop()
 }
 
-impl LogView {
+impl NodeLog {
     /// Returns a warning if a new caption can't replace a federation's, because none has enrolled its key.
     fn not_enrolled(&self, file: &Path, new: &Attestation) -> Option<Warning> {
         let plain = Plain::of(new).filter(|plain| plain.caption.is_some())?;
@@ -198,7 +181,9 @@ impl LogView {
 
     /// Returns the first retracted file of a new statement, with the author's statements about it.
     fn retracted(&self, new: &Attestation) -> Result<Option<(Digest, Authorship)>, Failure> {
-        for digest in digests_in(new) {
+        let digests = digests_in(new);
+        self.lookup.prefetch(digests.iter().copied().map(Need::Proof));
+        for digest in digests {
             let authorship = self.authorship(&digest, new.attestor());
             if authorship.is_retracted() {
                 return Ok(Some((digest, authorship)));
@@ -208,33 +193,8 @@ impl LogView {
         Ok(None)
     }
 
-    /// Reads the whole log, and returns the keys of the files in the statements that anybody may have withdrawn.
-    fn suspects(mut self) -> Result<HashSet<Digest>, Failure> {
-        self.lookup.lag().map_or(Ok(()), Err)?;
-        let mut withdrawals = Seen::default();
-        each_entry(&mut self.lookup.log, 0, |index, entry| {
-            withdrawals.note(index, entry);
-            Ok(())
-        })?;
-
-        let mut suspects = HashSet::new();
-        if withdrawals.is_empty() {
-            return Ok(suspects);
-        }
-        each_entry(&mut self.lookup.log, 0, |_, entry| {
-            // A withheld entry may be a withdrawn one. Its subjects are the node's word, but they decide only about a warning.
-            if let Some(stand_in) = Redaction::decode(entry)
-                && stand_in.decision().is_none()
-            {
-                suspects.extend(stand_in.tombstone.keys());
-            }
-            if let Ok(Entry::Attestation(attestation)) = Entry::decode(entry)
-                && !withdrawals.about(&withdrawal_subject(&attestation)).is_empty()
-            {
-                suspects.extend(digests_in(&attestation).iter().map(Tombstone::key_of));
-            }
-            Ok(())
-        })?;
-        Ok(suspects)
+    /// Returns the first retracted file of a new statement, with the reason of its newest withdrawal.
+    fn retraction(&self, new: &Attestation) -> Result<Option<(Digest, Option<String>)>, Failure> {
+        Ok(self.retracted(new)?.map(|(digest, retracted)| (digest, self.last_reason(&retracted))))
     }
 }

@@ -12,14 +12,14 @@ use super::held::{AttestedFile, Held};
 use crate::{
     Digest, Failure, Vkey, Warning, names,
     standing::{
-        Found, LogView, Plain,
+        Found, NodeLog, Plain,
         authorship::{Authored, State},
         digests_in,
     },
 };
 
 pub(super) struct Chooser<'a> {
-    pub(super) log: LogView,
+    pub(super) log: &'a NodeLog,
     /// The key that withdraws.
     pub(super) own: &'a Vkey,
 }
@@ -290,7 +290,7 @@ impl Chooser<'_> {
 
     /// Refuses a withdrawal that readers would ignore.
     fn check_authority(&self, held: &Held) -> Result<(), Failure> {
-        check_withdrawable(&held.receipt, &held.attestation, self.own, self.log.source.clone())
+        check_withdrawable(&held.receipt, &held.attestation, self.own, &self.log.lookup)
     }
 
     fn is_of_this_log(&self, held: &Held) -> bool {

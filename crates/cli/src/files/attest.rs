@@ -8,13 +8,17 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(crate) use jurat_attest::internal::add_signatures;
-use jurat_attest::{Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Warning};
+use jurat_attest::{
+    Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Warning,
+    internal::{first_node_in, with_spares},
+};
 
 use crate::{
     Failure,
     shared::{
         client::{council_at, warn_of_other_log},
         confirmation::confirm,
+        context::{Context, TIMEOUT},
         files,
         keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
         output::Output,
@@ -189,13 +193,17 @@ impl Arguments {
         Ok(claim.of_type(&self.predicate_type))
     }
 
-    fn council(&self, anchor: Option<Anchor>) -> Result<Council, Failure> {
-        match (anchor, self.node.as_deref()) {
-            (Some(anchor), Some(node)) => Council::new(anchor, node),
-            (Some(anchor), None) => Council::listed_in(anchor)
-                .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'")),
-            (None, node) => council_at(node.unwrap_or_default()),
-        }
+    fn council(&self, context: &Context, anchor: Option<Anchor>) -> Result<Council, Failure> {
+        let Some(anchor) = anchor else {
+            return council_at(context, self.node.as_deref().unwrap_or_default());
+        };
+        let nodes = match &self.node {
+            Some(nodes) => nodes.clone(),
+            None => first_node_in(&anchor)
+                .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'"))?,
+        };
+        let client = with_spares(context.client(&nodes, TIMEOUT)?, &anchor)?;
+        Ok(Council::at(context.location_of(&client)?, Some(anchor)))
     }
 }
 
@@ -218,7 +226,7 @@ pub(crate) fn warn_of_file_name(flag: &str, text: &str, output: Output) {
     }
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
 
@@ -226,7 +234,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let result = if arguments.print_dsse {
         print_envelopes(arguments, &printer, output)
     } else {
-        submit(arguments, &arguments.council(anchor)?, &printer, output)
+        submit(arguments, &arguments.council(context, anchor)?, &printer, output)
     };
     printer.finish();
     result
@@ -263,7 +271,7 @@ fn submit(
 ) -> Result<(), Failure> {
     let on_event = |event| {
         if matches!(event, Event::Sending(_)) {
-            warn_of_other_log(arguments.node.as_deref(), || council.history());
+            warn_of_other_log(arguments.node.as_deref(), || council.view()?.first().history());
         }
         printer.print(event);
     };

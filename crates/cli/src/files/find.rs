@@ -25,8 +25,8 @@ use crate::{
     manifest::NOT_DISCOVERED,
     names,
     shared::{
-        advice::with_flags, defaults::Defaults, files, log_source, operation_arguments::federation_id,
-        output::Output, signers,
+        advice::with_flags, context::Context, defaults::Defaults, files, log_source,
+        operation_arguments::federation_id, output::Output, signers,
     },
 };
 
@@ -160,17 +160,18 @@ fn print(found: &Found, output: Output) {
     }
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     if arguments.similar {
-        return similar::run(arguments, output);
+        return similar::run(context, arguments, output);
     }
     let node = arguments.node.as_deref();
     let place = node.map(OsStr::new).or(arguments.log.as_deref()).unwrap_or_default();
     if let Some((node, out)) = node.zip(arguments.out.as_deref()) {
-        return prove(arguments, node, out, output);
+        return prove(context, arguments, node, out, output);
     }
     if arguments.follow {
         return follow::run(
+            context,
             arguments,
             place,
             &crate::files::verify::public_key("--follow", &arguments.what)?.key,
@@ -182,8 +183,8 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let query = arguments.query(&what)?;
     let report = |found| print(&found, output);
     let Extent { count, is_cut, has_gap, .. } = match node {
-        Some(node) => query.at_node(log_source::node_source(node)?, report)?,
-        None => query.in_log(log_source::source(place)?, report)?,
+        Some(node) => query.at_node(log_source::node_source(context, node)?, report)?,
+        None => query.in_log(log_source::source_in(context, place)?, report)?,
     };
     if is_cut {
         output.complain(&format!("the list stops at the oldest {count}; raise --limit for more"));
@@ -221,7 +222,13 @@ fn is_vkey_file(path: &Path) -> bool {
 }
 
 /// Fetches the node's proof about a file and writes it.
-fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Result<(), Failure> {
+fn prove(
+    context: &Context,
+    arguments: &Arguments,
+    node: &str,
+    out: &Path,
+    output: Output,
+) -> Result<(), Failure> {
     let digest = files::digest_or_hex(&arguments.what)?;
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
@@ -229,13 +236,13 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
     // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
     let mut served = None;
     if let Some(mut anchor) = arguments.anchor()? {
-        signers::update(&mut anchor, node.as_ref())?;
-        served = Some(log_source::LogArguments::latest_of(node).open(Some(&anchor))?);
+        signers::update(context, &mut anchor, node.as_ref())?;
+        served = Some(log_source::LogArguments::latest_of(node).within(context).open(Some(&anchor))?);
     }
     let size = served.as_ref().map(|log| log.size().value()).or(arguments.size);
     let size = size.map_or_else(String::new, |size| format!("?size={size}"));
     let mut proven: ProvenSubject =
-        log_source::node(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
+        log_source::node(context, node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
     if let Some(log) = &served {
         let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
         proven.proof = proof.with_checkpoint(&log.note).to_string();

@@ -7,17 +7,15 @@ use std::{
 
 use clap::Args;
 use jurat_server::internal::PageSettings;
-use jurat_verify::{
-    Draft, Location, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip,
-};
+use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip};
 use serde::Serialize;
 
 use crate::{
     Failure, names,
     shared::{
-        client::choose_node,
+        context::Context,
         files,
-        history::{TypedNetwork, read_pinned_history},
+        history::{TypedNetwork, check_network},
         output::Output,
         signers,
     },
@@ -66,7 +64,7 @@ struct Written<'a> {
     scope: PackScope,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { node, out, .. } = arguments;
     let taken = || {
         Failure::Unreachable(format!("{} is there already: choose another place with -o", names::shown(out)))
@@ -79,8 +77,8 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-    choose_node(node, anchor.as_ref())?;
-    let history = read_pinned_history(node, arguments.network)?;
+    let history = context.location(node)?.view(anchor.as_ref())?.first().history()?;
+    check_network(&history, node.as_ref(), arguments.network)?;
     let anchor = anchor.unwrap_or_else(|| history.clone().into());
     if anchor.history().is_some_and(|known| known.genesis().network() != history.genesis().network()) {
         return Err(Failure::False("the node belongs to another network than --council".into()));
@@ -88,7 +86,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let packer = Packer::new(anchor).recognise_keys(files::holds_key);
     let packer = arguments.receipts.iter().fold(packer, Packer::receipts);
-    let draft = collect(&packer, arguments, output)?;
+    let draft = collect(context, &packer, arguments, output)?;
     let spoiled = draft.folder_spoiled_by(out);
 
     let unwritable = |error| files::unwritable(out, &error);
@@ -129,10 +127,15 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 /// Collects the pack with progress bars, and adds the remedy to a refusal.
-fn collect(packer: &Packer, arguments: &Arguments, output: Output) -> Result<Draft, Failure> {
+fn collect(
+    context: &Context,
+    packer: &Packer,
+    arguments: &Arguments,
+    output: Output,
+) -> Result<Draft, Failure> {
     let hashed = output.hashing();
     let collecting = OnceLock::new();
-    let draft = packer.collect(&arguments.files, Location::new(&arguments.node)?, &|event| match event {
+    let draft = packer.collect(&arguments.files, context.location(&arguments.node)?, &|event| match event {
         PackEvent::Notice(notice) => output.complain(notice),
         PackEvent::Hashed(files) => hashed(files),
         PackEvent::Collected(files) => {

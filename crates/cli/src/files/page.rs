@@ -27,6 +27,7 @@ use crate::{
     files::verify::public_key,
     names,
     shared::{
+        context::Context,
         files,
         history::TypedNetwork,
         keys::{public_key::PublicKey, secrets::is_secret},
@@ -101,13 +102,13 @@ struct Written<'a> {
     content_security_policy: &'a str,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut trust =
         signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
     let tables = texts::read(&arguments.texts, arguments.language.as_deref(), output)?;
     let answering = sources::check(&arguments.lookup, trust.as_ref(), output)?;
     let registry = registry_source(arguments, answering, trust.as_ref());
-    let lookup = registry.map(|log| replay(&log, trust.as_mut())).transpose()?;
+    let lookup = registry.map(|log| replay(context, &log, trust.as_mut())).transpose()?;
     if let Some(lookup) = &lookup {
         warn_if_stale(lookup, output);
     }
@@ -168,11 +169,11 @@ fn registry_source(
     node.map(OsString::from)
 }
 
-fn replay(log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
+fn replay(context: &Context, log: &OsStr, trust: Option<&mut Anchor>) -> Result<Lookup, Failure> {
     let trust =
         trust.ok_or_else(|| Failure::Usage("reading the registry needs --council or --policy".into()))?;
-    signers::update(trust, log)?;
-    replay_all(log, trust)
+    signers::update(context, trust, log)?;
+    replay_all(context, log, trust)
 }
 
 fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Result<PinnedAttestor, Failure> {

@@ -9,7 +9,8 @@ use crate::{
     Failure,
     registry::operation::AskArguments,
     shared::{
-        keys::key_names::KeyNames, operation_arguments::past_time, output::Output, registry::OpenRegistry,
+        context::Context, keys::key_names::KeyNames, operation_arguments::past_time, output::Output,
+        registry::OpenRegistry,
     },
 };
 
@@ -33,10 +34,10 @@ pub(crate) struct Arguments {
     ask: AskArguments,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { stolen_since, ask } = arguments;
     let signer = ask.only_key()?;
-    match (ask.require_fourth_rules("a key's revocation of itself"), ask.client()?) {
+    match (ask.require_fourth_rules(context, "a key's revocation of itself"), ask.client(context)?) {
         (Err(Failure::False(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),
         (Err(failure), _) => return Err(failure),
         (Ok(()), Some(client)) if ask.sign_only.is_none() => {
@@ -46,7 +47,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     let operation = Operation::self_revocation_of(signer.vkey()?, *stolen_since);
-    ask.sign_and_deliver(operation.map_err(Failure::unreachable)?, &signer, output)
+    ask.sign_and_deliver(context, operation.map_err(Failure::unreachable)?, &signer, output)
 }
 
 /// Names a successor that stays in use, and refuses to lock a federation's admins out by accident.

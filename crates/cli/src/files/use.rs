@@ -23,7 +23,7 @@ use crate::{
     files::{attest::Attestor, verify::public_key},
     names,
     shared::{
-        client::Client,
+        context::Context,
         defaults::{ConfigText, Defaults, List, Pin, config_path, places},
         files,
         history::{TypedNetwork, anchor},
@@ -78,7 +78,7 @@ pub(crate) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let (path, _) = config_path()
         .ok_or_else(|| Failure::Usage("there is no home directory: name a file with JURAT_CONFIG".into()))?;
     let Arguments { sources, key, attestor, federation, policy, forget, .. } = arguments;
@@ -89,13 +89,13 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         && policy.is_none()
         && forget.is_empty())
     {
-        remember(arguments, &path, output)?;
+        remember(context, arguments, &path, output)?;
     }
     settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)
 }
 
 /// Changes all the named settings, or none.
-fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Failure> {
+fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Output) -> Result<(), Failure> {
     if path.exists() && !path.is_file() {
         return Err(Failure::Usage(format!(
             "{} is not a file: name one with JURAT_CONFIG",
@@ -105,7 +105,7 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
     let own = arguments.key.as_deref().map(|key| own_key(key, &arguments.passphrase)).transpose()?;
     let trusted = arguments.attestor.iter().map(|key| public_key("--attestor", key).map(written_out));
     let trusted: Vec<String> = trusted.collect::<Result<_, _>>()?;
-    let Sources { sources, mut notes } = Sources::read(&arguments.sources, arguments.network, path)?;
+    let Sources { sources, mut notes } = Sources::read(context, &arguments.sources, arguments.network, path)?;
 
     places::create_directory(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
     let _lock = files::lock_directory_of(path);
@@ -121,7 +121,7 @@ fn remember(arguments: &Arguments, path: &Path, output: Output) -> Result<(), Fa
     }
     let changed = text.parse(path)?;
     for id in &arguments.federation {
-        notes.push(look_up(id, changed.node.as_deref())?);
+        notes.push(look_up(context, id, changed.node.as_deref())?);
         text.add(List::Federations, &id.to_string())?;
     }
     if let Some((file, vkey)) = &own {
@@ -156,8 +156,8 @@ fn keep_policy(file: &Path, settings: &Defaults) -> Result<String, Failure> {
 }
 
 /// Describes a federation that the user wants to trust. An unknown id is refused, since anyone could register it.
-fn look_up(id: &FederationId, node: Option<&str>) -> Result<String, Failure> {
-    let client = node.and_then(|node| Client::new(node, TIMEOUT).ok());
+fn look_up(context: &Context, id: &FederationId, node: Option<&str>) -> Result<String, Failure> {
+    let client = node.and_then(|node| context.client(node, TIMEOUT).ok());
     let Some(member) = client.filter(|client| ask_node::<Summary>(client, &Query::Summary).is_ok()) else {
         return Ok(format!(
             "no member could be asked about {id}: check its spelling, since anyone can register an unused id"

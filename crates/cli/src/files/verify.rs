@@ -27,8 +27,8 @@ use jurat_trust::FederationId;
 use crate::{
     Failure,
     shared::{
-        files, history::TypedNetwork, keys::public_key::PublicKey, operation_arguments::federation_id,
-        output::Output,
+        context::Context, files, history::TypedNetwork, keys::public_key::PublicKey,
+        operation_arguments::federation_id, output::Output,
     },
 };
 
@@ -168,7 +168,7 @@ pub(crate) fn verify(
     Ok(verify_receipt(&receipt, &digest, policy))
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     if arguments.receipt.is_some() && arguments.files.len() > 1 {
         return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
     }
@@ -179,9 +179,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let [what] = arguments.files.as_slice() else {
             return Err(Failure::Usage("--proof is for one file".into()));
         };
-        return subject::run(what, proof, arguments, output);
+        return subject::run(context, what, proof, arguments, output);
     }
-    paths::run(arguments, output)
+    paths::run(context, arguments, output)
 }
 
 /// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.

@@ -14,6 +14,7 @@ use crate::{
     shared::{
         client::{council_at, warn_of_other_log},
         confirmation::confirm,
+        context::Context,
         files,
         keys::{passphrase::PassphraseArguments, signer},
         output::Output,
@@ -118,16 +119,16 @@ impl StillStanding {
     }
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     warn_of_file_name("--reason", &arguments.reason, output);
-    let council = council_at(&arguments.node)?;
+    let council = council_at(context, &arguments.node)?;
     let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council.clone());
     let withdrawal = attester.prepare_withdrawal(&arguments.receipt, &arguments.reason)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;
     }
 
-    warn_of_other_log(Some(&arguments.node), || council.history());
+    warn_of_other_log(Some(&arguments.node), || council.view()?.first().history());
     // The work that is left comes last, where nobody takes the result for the end of it.
     let (standing, others): (Vec<_>, Vec<_>) = withdrawal
         .warnings

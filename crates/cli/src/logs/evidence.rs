@@ -23,7 +23,7 @@ use serde::Serialize;
 use crate::{
     Failure, names,
     registry::operation::{AskArguments, ask},
-    shared::{files, history::TypedNetwork, operation_arguments::By, output::Output},
+    shared::{context::Context, files, history::TypedNetwork, operation_arguments::By, output::Output},
 };
 use fork::Fork;
 use history::Conflict;
@@ -123,20 +123,20 @@ trait Description: Serialize + Sized {
     }
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Verify(arguments) => verify(arguments, output),
+        Command::Verify(arguments) => verify(context, arguments, output),
         Command::Show(arguments) => show(arguments, output),
         Command::Make(arguments) => make(arguments, output),
-        Command::Submit(arguments) => submit(arguments, output),
+        Command::Submit(arguments) => submit(context, arguments, output),
     }
 }
 
-fn submit(arguments: &SubmitArguments, output: Output) -> Result<(), Failure> {
+fn submit(context: &Context, arguments: &SubmitArguments, output: Output) -> Result<(), Failure> {
     match read(&arguments.file)? {
         Read::Lie(evidence) => {
             let accuse = Act::Accuse { evidence: evidence.encode() };
-            ask(&arguments.by.federation, accuse, &arguments.ask, output)
+            ask(context, &arguments.by.federation, accuse, &arguments.ask, output)
         }
         Read::Fork(_) => Err(Failure::Usage(
             "this is evidence of a fork: the registry takes evidence against members of its own council"
@@ -148,7 +148,7 @@ fn submit(arguments: &SubmitArguments, output: Output) -> Result<(), Failure> {
     }
 }
 
-fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
+fn verify(context: &Context, arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
     let file = &arguments.file;
     let evidence = read(file)?;
     let anchor = crate::shared::signers::read(
@@ -177,7 +177,7 @@ fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
                     &"to check its subject map, name a copy of the log with --log",
                 )
             })?;
-            claimed.compare(log, signers, output)?.print(output);
+            claimed.compare(context, log, signers, output)?.print(output);
         }
         (Read::Fork(_) | Read::Subjects(_), None) => {
             return Err(usage(

@@ -14,7 +14,10 @@ mod withhold;
 use clap::Subcommand;
 
 pub(crate) use self::export::copy as copy_log;
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Read, check and copy a log
 #[derive(Debug, Subcommand)]
@@ -30,15 +33,15 @@ pub(crate) enum Command {
     Withhold(withhold::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Tail(arguments) => tail::run(arguments, output),
-        Command::Entry(arguments) => entry::run(arguments, output),
-        Command::Prove(arguments) => prove::run(arguments, output),
-        Command::Consistency(arguments) => consistency::run(arguments, output),
+        Command::Tail(arguments) => tail::run(context, arguments, output),
+        Command::Entry(arguments) => entry::run(context, arguments, output),
+        Command::Prove(arguments) => prove::run(context, arguments, output),
+        Command::Consistency(arguments) => consistency::run(context, arguments, output),
         Command::Fsck(arguments) => fsck::run(arguments, output),
-        Command::Export(arguments) => export::run(arguments, output),
-        Command::Import(arguments) => import::run(arguments, output),
+        Command::Export(arguments) => export::run(context, arguments, output),
+        Command::Import(arguments) => import::run(context, arguments, output),
         Command::Prune(arguments) => prune::run(arguments, output),
         Command::Withhold(arguments) => withhold::run(arguments, output),
     }

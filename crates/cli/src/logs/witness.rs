@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
+    shared::{context::Context, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 /// Cosign the checkpoints of other logs (C2SP tlog-witness)
@@ -100,7 +100,7 @@ struct Shown {
     forks: Vec<PathBuf>,
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Trust(arguments) => trust(arguments, output),
         Command::Forget(arguments) => {
@@ -114,7 +114,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             Err(Failure::False(format!("the node does not follow {origin}")))
         }
         Command::Keys(arguments) => keys(arguments, output),
-        Command::Ask(arguments) => ask::run(arguments, output),
+        Command::Ask(arguments) => ask::run(context, arguments, output),
         Command::List(arguments) => {
             let dir = witness_dir(&NodeDir::confirmed(&arguments.dir)?.config);
             for origin in dir.origins().map_err(Failure::unreachable)? {

@@ -11,7 +11,11 @@ use data_encoding::BASE64;
 use jurat_bulletin::{Topic, TopicId};
 use jurat_client::bulletin_json::BulletinJson;
 
-use crate::{Failure, mail::common::text::shown_text, shared::output::Output};
+use crate::{
+    Failure,
+    mail::common::text::shown_text,
+    shared::{context::Context, output::Output},
+};
 
 /// Post public bulletins, priced by work, and read them
 #[derive(Debug, Subcommand)]
@@ -40,13 +44,13 @@ impl TopicArguments {
     }
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Post(arguments) => post::run(arguments, output),
-        Command::Tail(arguments) => tail::run(arguments, output),
-        Command::List(arguments) => list::run(arguments, output),
-        Command::Query(arguments) => query::run(arguments, output),
-        Command::Price(arguments) => price::run(arguments, output),
+        Command::Post(arguments) => post::run(context, arguments, output),
+        Command::Tail(arguments) => tail::run(context, arguments, output),
+        Command::List(arguments) => list::run(context, arguments, output),
+        Command::Query(arguments) => query::run(context, arguments, output),
+        Command::Price(arguments) => price::run(context, arguments, output),
     }
 }
 

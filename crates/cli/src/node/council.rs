@@ -32,7 +32,10 @@ pub(crate) use change_file::read_request;
 pub(crate) use invitation::invited;
 pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Found a council, change its members, and print its policy
 #[derive(Debug, Subcommand)]
@@ -52,7 +55,7 @@ pub(crate) enum Command {
     Policy(policy::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::New(arguments) => new::run(arguments, output),
         Command::Prepare(arguments) => prepare::run(arguments, output),
@@ -63,7 +66,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Replace(arguments) => replace::run(arguments, output),
         Command::Rejoin(arguments) => rejoin::run(arguments, output),
         Command::Sign(arguments) => sign::run(arguments, output),
-        Command::Submit(arguments) => submit::run(arguments, output),
+        Command::Submit(arguments) => submit::run(context, arguments, output),
         Command::Cancel(arguments) => cancel::run(arguments, output),
         Command::Show(arguments) => show::run(arguments, output),
         Command::Policy(arguments) => policy::run(arguments, output),

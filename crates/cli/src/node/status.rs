@@ -14,7 +14,7 @@ use jurat_server::{
 use crate::{
     Failure,
     names::printable,
-    shared::{client::Client, node_dir::NodeDir, output::Output},
+    shared::{client::Client, context::Context, node_dir::NodeDir, output::Output},
 };
 
 /// Show the state of a node and its council
@@ -34,9 +34,9 @@ pub(crate) struct Arguments {
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let url = arguments.place.as_deref().map(url_of).transpose()?.or_else(|| arguments.node.clone());
-    let client = Client::new(&url.unwrap_or_default(), TIMEOUT)?;
+    let client = context.client(&url.unwrap_or_default(), TIMEOUT)?;
     // Other commands ask a lagging node last, but here its lag is what the user wants to see.
     let later: Vec<usize> = (1..client.servers().count()).collect();
     let client = client.among(client.servers().select(0, &later));

@@ -10,6 +10,7 @@ use jurat_trust::{FederationId, ProposalId};
 use crate::{
     Failure,
     shared::{
+        context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
         registry::{OpenRegistry, RegistryArguments, TypedProposal},
@@ -63,21 +64,22 @@ pub(crate) struct RiskArguments {
     registry: RegistryArguments,
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Report(arguments) => {
-            let report: AsOf<WholeCollusionReport> = arguments.registry.open()?.ask(&Query::Collusion)?;
+            let report: AsOf<WholeCollusionReport> =
+                arguments.registry.open(context)?.ask(&Query::Collusion)?;
             output.result(&report, || describe(&report));
         }
         Command::Show(arguments) => {
             let query = Query::Reciprocity(arguments.federation.clone());
-            let registry = arguments.registry.open()?;
+            let registry = arguments.registry.open(context)?;
             let report: AsOf<ReciprocityReport> = registry.ask(&query)?;
             output.result(&report, || describe_partners(&report.answer));
             warn_of_rings(&registry, |one, _| *one == arguments.federation, output)?;
         }
         Command::Risk(arguments) => {
-            let registry = arguments.registry.open()?;
+            let registry = arguments.registry.open(context)?;
             let (proposal, approver) = (arguments.proposal.find(&registry)?, arguments.approver.clone());
             let risk: AsOf<RiskAnswer> = registry.ask(&Query::Risk { proposal, approver })?;
             output.result(&risk, || describe_risk(&risk.answer));

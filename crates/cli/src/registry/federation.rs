@@ -14,7 +14,10 @@ use clap::Subcommand;
 pub(crate) use enrolment::show_request;
 pub(crate) use request_file::{RequestFile, RequestLine};
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Register a federation, and manage its rules, teams and keys
 #[derive(Debug, Subcommand)]
@@ -35,21 +38,21 @@ pub(crate) enum Command {
     Dissolve(register::DissolveArguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::List(arguments) => list::run(arguments, output),
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Register(arguments) => register::run(arguments, output),
-        Command::Configure(arguments) => register::configure(arguments, output),
-        Command::AddTeam(arguments) => teams::add(arguments, output),
-        Command::EnableTeam(arguments) => teams::enable(arguments, output),
-        Command::DisableTeam(arguments) => teams::disable(arguments, output),
-        Command::AddKeys(arguments) => keys::add(arguments, output),
-        Command::Enrol(arguments) => enrolment::request(arguments, output),
-        Command::AddAttestors(arguments) => enrolment::add(arguments, output),
-        Command::RotateKey(arguments) => keys::rotate(arguments, output),
-        Command::RetireKey(arguments) => keys::retire(arguments, output),
-        Command::RevokeKey(arguments) => keys::revoke(arguments, output),
-        Command::Dissolve(arguments) => register::dissolve(arguments, output),
+        Command::List(arguments) => list::run(context, arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Register(arguments) => register::run(context, arguments, output),
+        Command::Configure(arguments) => register::configure(context, arguments, output),
+        Command::AddTeam(arguments) => teams::add(context, arguments, output),
+        Command::EnableTeam(arguments) => teams::enable(context, arguments, output),
+        Command::DisableTeam(arguments) => teams::disable(context, arguments, output),
+        Command::AddKeys(arguments) => keys::add(context, arguments, output),
+        Command::Enrol(arguments) => enrolment::request(context, arguments, output),
+        Command::AddAttestors(arguments) => enrolment::add(context, arguments, output),
+        Command::RotateKey(arguments) => keys::rotate(context, arguments, output),
+        Command::RetireKey(arguments) => keys::retire(context, arguments, output),
+        Command::RevokeKey(arguments) => keys::revoke(context, arguments, output),
+        Command::Dissolve(arguments) => register::dissolve(context, arguments, output),
     }
 }

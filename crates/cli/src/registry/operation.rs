@@ -17,7 +17,10 @@ use jurat_crypto::Digest;
 pub(crate) use asking::{AskArguments, ask, ask_with_requests, client_of, history_of};
 pub(crate) use words::{action_in_words, resolution_in_words};
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Collect signatures for an operation of the registry, and submit it
 #[derive(Debug, Subcommand)]
@@ -27,11 +30,11 @@ pub(crate) enum Command {
     Submit(submit::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Sign(arguments) => sign::run(arguments, output),
-        Command::Submit(arguments) => submit::run(arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Sign(arguments) => sign::run(context, arguments, output),
+        Command::Submit(arguments) => submit::run(context, arguments, output),
     }
 }
 

@@ -11,6 +11,7 @@ use crate::{
     Failure,
     registry::proposal::Checked,
     shared::{
+        context::Context,
         operation_arguments::By,
         output::Output,
         registry::{OpenRegistry, RegistryArguments, short},
@@ -61,8 +62,8 @@ struct Waiting {
     is_vote: bool,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let own = &arguments.by.federation;
     let mut pending = pending(&registry, own)?;
     let status = registry.ask::<FederationShown>(&Query::Federation(own.clone()))?.answer.status;

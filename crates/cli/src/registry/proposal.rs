@@ -11,7 +11,10 @@ use clap::Subcommand;
 
 pub(crate) use check::Checked;
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Propose what several federations must agree on, and vote
 #[derive(Debug, Subcommand)]
@@ -26,15 +29,15 @@ pub(crate) enum Command {
     Witness(decide::WitnessArguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::List(arguments) => list::run(arguments, output),
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Check(arguments) => check::run(arguments, output),
-        Command::Create(arguments) => create::run(arguments, output),
-        Command::Approve(arguments) => decide::approve(arguments, output),
-        Command::Reject(arguments) => decide::reject(arguments, output),
-        Command::Withdraw(arguments) => decide::withdraw(arguments, output),
-        Command::Witness(arguments) => decide::witness(arguments, output),
+        Command::List(arguments) => list::run(context, arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Check(arguments) => check::run(context, arguments, output),
+        Command::Create(arguments) => create::run(context, arguments, output),
+        Command::Approve(arguments) => decide::approve(context, arguments, output),
+        Command::Reject(arguments) => decide::reject(context, arguments, output),
+        Command::Withdraw(arguments) => decide::withdraw(context, arguments, output),
+        Command::Witness(arguments) => decide::witness(context, arguments, output),
     }
 }

@@ -5,7 +5,10 @@ mod show;
 
 use clap::Subcommand;
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Show the registry, or rebuild it from a log
 #[derive(Debug, Subcommand)]
@@ -14,9 +17,9 @@ pub(crate) enum Command {
     Replay(replay::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Replay(arguments) => replay::run(arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Replay(arguments) => replay::run(context, arguments, output),
     }
 }

@@ -8,7 +8,10 @@ mod witnesses;
 
 use clap::Subcommand;
 
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{context::Context, output::Output},
+};
 
 /// Manage a federation's trust in others
 #[derive(Debug, Subcommand)]
@@ -22,15 +25,15 @@ pub(crate) enum Command {
     Graph(graph::Arguments),
 }
 
-pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Establish(arguments) => saying::establish(arguments, output),
-        Command::Record(arguments) => saying::record(arguments, output),
-        Command::Set(arguments) => saying::set(arguments, output),
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Status(arguments) => status::run(arguments, output),
-        Command::Witnesses(arguments) => witnesses::run(arguments, output),
-        Command::Graph(arguments) => graph::run(arguments, output),
+        Command::Establish(arguments) => saying::establish(context, arguments, output),
+        Command::Record(arguments) => saying::record(context, arguments, output),
+        Command::Set(arguments) => saying::set(context, arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Status(arguments) => status::run(context, arguments, output),
+        Command::Witnesses(arguments) => witnesses::run(context, arguments, output),
+        Command::Graph(arguments) => graph::run(context, arguments, output),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Clients for commands. Those of one command share what they learn about silent nodes (see [`crate::shared::network`]).
+//! The councils to which commands write, and the clients for messages.
 
 use std::{cell::LazyCell, time::Duration};
 
@@ -7,35 +7,19 @@ pub(crate) use jurat_attest::internal::nodes_in;
 use jurat_client::internal::Servers;
 pub(crate) use jurat_client::{Client, LoggedReceipt};
 use jurat_member::CouncilHistory;
-use jurat_verify::{
-    Anchor,
-    internal::{Choice, choose},
-};
+use jurat_verify::Anchor;
 
 use crate::{
     Failure,
-    shared::{defaults::Defaults, history::read_history, network::tell_once},
+    shared::{context::Context, defaults::Defaults, history::read_history, network::tell_once},
 };
-
-/// Time limit for a node's checkpoint and history.
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Compares the checkpoints of some nodes. All clients of this command then ask those last that lag, fail or are silent.
-pub(crate) fn choose_node(nodes: &str, anchor: Option<&Anchor>) -> Result<Choice<()>, Failure> {
-    let client = Client::new(nodes, TIMEOUT)?;
-    let runtime = crate::runtime()?;
-    let choice = runtime.block_on(choose(&client, anchor));
-    // Dropping the runtime would wait for a name server that doesn't answer.
-    runtime.shutdown_background();
-    Ok(choice?.map(drop))
-}
 
 /// Returns the pinned history for a writer who named no council. It applies to the nodes that were pinned with it. If the
 /// log has grown, it also applies to any other node that doesn't belong to another network: that may be the founder's.
-pub(crate) fn pinned_anchor(nodes: &str) -> Option<Anchor> {
+pub(crate) fn pinned_anchor(context: &Context, nodes: &str) -> Option<Anchor> {
     let pins = Defaults::read().ok()?.pins;
     let histories = pins.iter().filter_map(|pin| Some((pin, pin.history().ok()??)));
-    let offered = LazyCell::new(|| read_history(nodes).ok());
+    let offered = LazyCell::new(|| context.history(nodes).ok());
     for (pin, history) in histories {
         let may_be_founder = || offered.as_ref().is_none_or(|offered| offered.genesis() == history.genesis());
         if pin.node.as_deref() == Some(nodes) || (history.growth().is_some() && may_be_founder()) {
@@ -46,12 +30,9 @@ pub(crate) fn pinned_anchor(nodes: &str) -> Option<Anchor> {
 }
 
 /// Returns the council at some nodes, with its [pinned history](pinned_anchor) if there is one.
-pub(crate) fn council_at(nodes: &str) -> Result<Council, Failure> {
-    match pinned_anchor(nodes) {
-        // A node that is down may keep another log. Pinned nodes get their spares from `use_known_nodes`.
-        Some(anchor) => Council::without_spares(anchor, nodes),
-        None => Council::unpinned(nodes),
-    }
+pub(crate) fn council_at(context: &Context, nodes: &str) -> Result<Council, Failure> {
+    // A node that is down may keep another log, so the anchor adds no spares. Pinned nodes get theirs from the context.
+    Ok(Council::at(context.location(nodes)?, pinned_anchor(context, nodes)))
 }
 
 /// Tells a user who is about to write to another log than the one that they pinned. `node` is the value of `--node`, and
@@ -95,5 +76,5 @@ pub(crate) fn for_recipient(node: &str, timeout: Duration) -> Result<Client, Fai
     if Servers::parse(node).is_ok_and(|nodes| nodes.count() > 1) {
         return Err(Failure::Usage("a message has one recipient: name one node with --node".into()));
     }
-    Ok(Client::new(node, timeout)?)
+    Context::default().client(node, timeout)
 }

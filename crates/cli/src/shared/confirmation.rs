@@ -8,34 +8,14 @@ use std::{
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use jurat_trust::Act;
 
-use crate::{Failure, names::printable_lines};
-
-/// Commands that may call [`confirm`].
-const ASKING: &[&str] = &[
-    "attest",
-    "council rejoin",
-    "council submit",
-    "dm erase",
-    "federation dissolve",
-    "federation retire-key",
-    "federation revoke-key",
-    "federation rotate-key",
-    "gate erase",
-    "gate forget",
-    "log prune",
-    "operation submit",
-    "proposal reject",
-    "proposal withdraw",
-    "revoke",
-    "withdraw",
-];
+use crate::{Failure, names::printable_lines, shared::needs::Needs};
 
 /// True if `--yes` was typed.
 static IS_CONFIRMED: AtomicBool = AtomicBool::new(false);
 
 /// Adds `--yes` to a command that asks, or to those below it. `path` has its words.
 pub(crate) fn with_flag(command: Command, path: &str) -> Command {
-    if ASKING.contains(&path) {
+    if Needs::of(path).confirms {
         let help = "Don't ask on a terminal, although this can't be undone";
         return command.arg(Arg::new("yes").long("yes").action(ArgAction::SetTrue).help(help));
     }

@@ -12,7 +12,7 @@ use jurat_verify::internal::parse_history;
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{
     Failure, names,
-    shared::{client::Client, files, node_dir::NodeDir},
+    shared::{client::Client, context::Context, files, node_dir::NodeDir},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,9 +23,7 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
     let source = source.as_ref();
     let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
     if let Some(url) = source.to_str().filter(is_url) {
-        let client = Client::new(url, TIMEOUT)?;
-        let history = crate::runtime()?.block_on(fetch_history(&client));
-        return history.map_err(|failure| failure.about(&format!("no council's history from {client}")));
+        return history_at(&Context::default(), url);
     }
     let path = Path::new(source);
     if !path.is_dir() {
@@ -47,6 +45,12 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
         Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),
         _ => Ok(known),
     }
+}
+
+pub(super) fn history_at(context: &Context, nodes: &str) -> Result<CouncilHistory, Failure> {
+    let client = context.client(nodes, TIMEOUT)?;
+    let history = crate::runtime()?.block_on(fetch_history(&client));
+    history.map_err(|failure| failure.about(&format!("no council's history from {client}")))
 }
 
 /// Like [`read_history`], but refuses the history of a network other than the pinned one.

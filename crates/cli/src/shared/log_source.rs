@@ -16,12 +16,13 @@ use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, Un
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
-    internal::{Choice, Lookup, Node},
+    internal::{Lookup, Node, View},
 };
 
 use crate::{
     Failure, names,
     shared::{
+        context::Context,
         files,
         history::read_history,
         node_dir::NodeDir,
@@ -46,6 +47,8 @@ pub(crate) struct LogArguments {
     /// The log as of this signed checkpoint, or of the one in this receipt, and not of its latest
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
+    #[arg(skip)]
+    context: Context,
 }
 
 /// Arguments that select a log, and the signers of its checkpoint.
@@ -58,20 +61,25 @@ pub(crate) struct CheckedLogArguments {
 }
 
 impl CheckedLogArguments {
-    pub(crate) fn open(&self) -> Result<OpenedLog, Failure> {
-        self.log.open_signed(&self.signers)
+    pub(crate) fn open(&self, context: &Context) -> Result<OpenedLog, Failure> {
+        self.log.open_signed(context, &self.signers)
     }
 }
 
 impl LogArguments {
     /// Selects the latest checkpoint of a log.
     pub(crate) fn latest_of(log: impl Into<OsString>) -> Self {
-        Self { log: log.into(), checkpoint: None }
+        Self::of(log, None)
     }
 
     /// Selects the checkpoint in a file, or the latest one of the log.
     pub(crate) fn of(log: impl Into<OsString>, checkpoint: Option<PathBuf>) -> Self {
-        Self { log: log.into(), checkpoint }
+        Self { log: log.into(), checkpoint, context: Context::default() }
+    }
+
+    /// Reads the log through a command's view, and fails over to the nodes that it knows.
+    pub(crate) fn within(&self, context: &Context) -> Self {
+        Self { context: context.clone(), ..Self::of(&self.log, self.checkpoint.clone()) }
     }
 
     /// Opens the log at this size, for which the node that serves it must have a checkpoint.
@@ -99,8 +107,8 @@ impl LogArguments {
 
     /// Opens the log. An anchor must accept its checkpoint.
     pub(crate) fn open(&self, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
-        let choice = Choice::among(source(&self.log)?, anchor)?;
-        choice.ask(|node| self.open_in(Tiles::new(node.clone()), anchor), |_| true)
+        let view = View::of(source_in(&self.context, &self.log)?, anchor)?;
+        view.read(|node| self.open_in(Tiles::new(node.source.clone()), anchor), |_| true)
     }
 
     fn open_in(&self, mut source: Tiles, anchor: Option<&Anchor>) -> Result<OpenedLog, Failure> {
@@ -130,16 +138,20 @@ impl LogArguments {
     }
 
     /// Opens the log. The named policy or council must accept its checkpoint.
-    pub(crate) fn open_signed(&self, signers: &SignerArguments) -> Result<OpenedLog, Failure> {
+    pub(crate) fn open_signed(
+        &self,
+        context: &Context,
+        signers: &SignerArguments,
+    ) -> Result<OpenedLog, Failure> {
         let mut anchor = signers.read()?;
-        anchor.iter_mut().try_for_each(|anchor| signers::update(anchor, &self.log))?;
-        self.open(anchor.as_ref())
+        anchor.iter_mut().try_for_each(|anchor| signers::update(context, anchor, &self.log))?;
+        self.within(context).open(anchor.as_ref())
     }
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
     pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
-        Choice::among(source(&self.log)?, None)?
-            .ask(|node| Tiles::new(node.clone()).open_certified(), |_| true)
+        View::of(source_in(&self.context, &self.log)?, None)?
+            .read(|node| Tiles::new(node.source.clone()).open_certified(), |_| true)
     }
 }
 
@@ -173,8 +185,15 @@ pub(crate) fn first_covering(log: &OpenedLog, index: u64) -> Result<Note, Failur
 
 /// Returns the source for a URL or else a directory.
 pub(crate) fn source(log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
-    if log.to_str().is_some_and(|log| is_url(log) || Servers::parse(log).is_ok()) {
-        return Ok(Arc::new(Location::new(log)?));
+    source_in(&Context::default(), log)
+}
+
+/// Like [`source`], with a command's view and the nodes that it knows.
+pub(crate) fn source_in(context: &Context, log: &OsStr) -> Result<Arc<dyn Source>, Failure> {
+    match log.to_str() {
+        Some(nodes) if Servers::parse(nodes).is_ok() => return node_source(context, nodes),
+        Some(url) if is_url(url) => return Ok(Arc::new(Location::new(url)?)),
+        _ => {}
     }
 
     let mut dir = PathBuf::from(log);
@@ -211,18 +230,17 @@ impl Source for NodeFiles {
     }
 }
 
-pub(crate) fn tiles(log: &OsStr) -> Result<Tiles, Failure> {
-    source(log).map(Tiles::new)
+pub(crate) fn tiles(context: &Context, log: &OsStr) -> Result<Tiles, Failure> {
+    source_in(context, log).map(Tiles::new)
 }
 
 /// Like [`source`], but refuses a directory.
-pub(crate) fn node_source(url: &str) -> Result<Arc<dyn Source>, Failure> {
-    Servers::parse(url).map_err(Failure::Usage)?;
-    source(url.as_ref())
+pub(crate) fn node_source(context: &Context, url: &str) -> Result<Arc<dyn Source>, Failure> {
+    Ok(Arc::new(context.location(url)?))
 }
 
-pub(crate) fn node(url: &str) -> Result<Node, Failure> {
-    node_source(url).map(Node::new)
+pub(crate) fn node(context: &Context, url: &str) -> Result<Node, Failure> {
+    node_source(context, url).map(Node::new)
 }
 
 pub(crate) fn warn_if_stale(lookup: &Lookup, output: Output) {

@@ -1,7 +1,7 @@
 //! The flags that all commands share for reaching other machines: `--proxy`, and `--node` more than once.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     ffi::OsString,
     io::{self, IsTerminal as _},
     net::SocketAddr,
@@ -10,45 +10,22 @@ use std::{
 };
 
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
-use jurat_client::internal::{Proxy, Surroundings};
+use jurat_client::internal::{KnownNodes, Proxy};
 use jurat_verify::internal::Signers;
 
 use crate::shared::{
     client::nodes_in,
     defaults::{Defaults, Pin, Typed},
+    needs::{Access, Needs},
     output::Output,
     signers,
 };
 
-/// Commands without the common `--proxy`. They make no requests, or have a [`NodeProxy`], which also carries
-/// links. Every other command has the flag, so that a new one can't forget it.
-const WITHOUT_PROXY: &[&str] = &[
-    "completions",
-    "demo",
-    "dm answer",
-    "dm erase",
-    "dm inbox",
-    "dm metrics",
-    "dm send",
-    "dm sent",
-    "doctor",
-    "gate",
-    "hashcash",
-    "keygen",
-    "manual",
-    "run",
-    "vkey",
-];
-/// Commands that do a node's work, and so obey the node's variable.
-const LIKE_A_NODE: &[&str] = &["mirror serve", "mirror sync"];
-/// Words of the commands that are about one particular node, for which no other can stand in.
-const ABOUT_ONE_NODE: &[&str] = &["dm", "fsck", "gate", "mirror", "peer", "status"];
-/// Words of the commands that publish something, besides the operations on the registry.
-const WRITERS: &[&str] = &["attest", "council", "import", "operation", "post", "withdraw"];
-
 /// The way in which a command got its nodes, which decides the others that it may ask.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Asker {
+    /// No other node may stand in.
+    Particular,
     /// The nodes come from the settings or the environment.
     Remembering,
     /// A reader has typed `--node`, so only a policy that was typed with it adds nodes.
@@ -61,10 +38,12 @@ pub(crate) enum Asker {
 impl Asker {
     pub(crate) fn of(typed: &Typed<'_>) -> Self {
         let is_typed = |flag| !typed.values(flag).is_empty() && !typed.added.contains(&flag);
-        let writes = typed.takes("sign-only") || typed.path.split(' ').any(|word| WRITERS.contains(&word));
-        if typed.added.contains(&"node") {
+        let access = typed.needs().access;
+        if !matches!(access, Access::Reads | Access::Writes) {
+            Self::Particular
+        } else if typed.added.contains(&"node") {
             Self::Remembering
-        } else if is_typed("node") && !writes {
+        } else if is_typed("node") && access == Access::Reads {
             Self::NamingReader { has_typed_policy: is_typed("policy") }
         } else {
             Self::Other
@@ -74,7 +53,8 @@ impl Asker {
 
 /// Adds `--proxy` to a command, or to those below it. `path` has its words.
 pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
-    if WITHOUT_PROXY.contains(&path) {
+    let access = Needs::of(path).access;
+    if access == Access::Local {
         return command;
     }
     if command.has_subcommands() {
@@ -87,7 +67,7 @@ pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
     let help =
         "Send all requests through this proxy: HOST:PORT for SOCKS5, such as Tor's 127.0.0.1:9050, or a URL";
     let flag = Arg::new("proxy").long("proxy").value_name("ADDRESS").help(help).help_heading(None);
-    command.arg(if LIKE_A_NODE.contains(&path) {
+    command.arg(if access == Access::LikeNode {
         flag.env("JURAT_OUTGOING_PROXY").hide_env_values(true)
     } else {
         flag
@@ -133,23 +113,19 @@ impl clap::builder::TypedValueParser for NodeProxy {
     }
 }
 
-/// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.
-pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults, asker: Asker) {
-    let mut words = Vec::new();
-    while let Some((word, below)) = matches.subcommand() {
-        words.push(word);
+/// Returns the nodes among which the command's clients may fail over.
+pub(crate) fn other_nodes(mut matches: &ArgMatches, defaults: &Defaults, asker: Asker) -> KnownNodes {
+    while let Some((_, below)) = matches.subcommand() {
         matches = below;
     }
-    if words == ["run"] {
-        return;
+    let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
+    let mut known = KnownNodes::default();
+    if ["node", "log", "registry"].into_iter().all(|flag| typed(flag).is_none()) {
+        return known;
     }
 
-    let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
-    let may_fail_over = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some())
-        && !words.iter().any(|word| ABOUT_ONE_NODE.contains(word));
-    let nodes = match asker {
-        _ if !may_fail_over => Vec::new(),
-        Asker::NamingReader { has_typed_policy: false } => Vec::new(),
+    known.stand_ins = match asker {
+        Asker::Particular | Asker::NamingReader { has_typed_policy: false } => Vec::new(),
         Asker::NamingReader { has_typed_policy: true } => {
             typed("policy").and_then(listed_nodes).unwrap_or_default()
         }
@@ -158,15 +134,13 @@ pub(crate) fn use_known_nodes(mut matches: &ArgMatches, defaults: &Defaults, ask
             known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
         }
     };
-    let mut spares = BTreeMap::new();
-    if may_fail_over && asker == Asker::Remembering {
+    if asker == Asker::Remembering {
         let members_of = |pin: &Pin| known_nodes([None, pin.council.as_deref()]);
-        spares.extend(defaults.pins.iter().filter_map(|pin| Some((pin.node.clone()?, members_of(pin)))));
+        known
+            .spares
+            .extend(defaults.pins.iter().filter_map(|pin| Some((pin.node.clone()?, members_of(pin)))));
     }
-    let on_stand_in = |node: &str| tell_once(&format!("{node} answers in place of the node that you named"));
-    let on_left_out =
-        |node: &str| tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"));
-    Surroundings { nodes, spares, on_wait: tell_wait, on_stand_in, on_left_out }.use_for_process();
+    known
 }
 
 /// Returns the URLs in a file if it is a policy, and not a history.

@@ -14,6 +14,7 @@ use jurat_verify::Anchor;
 use crate::{
     Failure, names,
     shared::{
+        context::Context,
         files,
         history::{TypedNetwork, check_network, read_history},
     },
@@ -89,13 +90,13 @@ pub(crate) fn policy_for(anchor: &Anchor, note: &Note) -> Result<Policy, Failure
     let checkpoint =
         Checkpoint::parse(note.text()).ok().filter(|checkpoint| checkpoint.size() != TreeSize::EMPTY);
     let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
-    Ok(rule.witnesses.unwrap_or(rule.policy))
+    Ok(rule.witnesses.as_ref().unwrap_or(&rule.policy).clone())
 }
 
 /// Like [`Anchor::update`], for any place with a history, such as a node's directory.
-pub(crate) fn update(anchor: &mut Anchor, place: &OsStr) -> Result<(), Failure> {
+pub(crate) fn update(context: &Context, anchor: &mut Anchor, place: &OsStr) -> Result<(), Failure> {
     let Some(known) = anchor.history() else { return Ok(()) };
-    match read_history(place) {
+    match context.history(place) {
         Ok(offered) if offered.genesis().network() == known.genesis().network() => anchor.extend(offered),
         _ => Ok(()),
     }

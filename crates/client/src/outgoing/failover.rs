@@ -1,7 +1,8 @@
 //! The rule for repeating a request, at the same server or at another one.
 
+mod turns;
+
 use std::{
-    collections::BTreeSet,
     fmt,
     sync::{
         Arc,
@@ -13,16 +14,17 @@ use std::{
 use hyper::{HeaderMap, Response, Uri, header};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use super::{
     Outgoing,
+    known_nodes::{KnownNodes, LONG_WAIT, Notice},
     password::without_passwords,
+    progress::Progress,
     proxy::Routes,
-    reticulum::{Line, base_url},
-    silence::{Lapse, Lapses, Probe, until_silent},
-    surroundings::{Surroundings, explaining_delay},
+    reticulum::base_url,
+    silence::{Lapse, Lapses, Probe},
 };
 use crate::url::check_onion;
 
@@ -30,15 +32,9 @@ use crate::url::check_onion;
 const BUSY_ATTEMPTS: u32 = 9;
 /// Maximum number of attempts at a server whose connections or gateway fail.
 const BROKEN_ATTEMPTS: u32 = 4;
-/// Number of attempts at a chosen server that limits the rate of requests, before another one learns the request.
-const THROTTLED_ATTEMPTS: u32 = 4;
 /// Delay before the second attempt. It doubles with each further one, up to [`LONGEST_REST`].
 const FIRST_REST: Duration = Duration::from_millis(200);
 const LONGEST_REST: Duration = Duration::from_secs(2);
-/// Bytes per second at which a submission is not overdue yet. A second copy would only compete for a slow line.
-const SLOW_UPLOAD: usize = 16 << 10;
-/// Number of turns that the last server gets for a submission that was handed over, in case the council is busy.
-const LAST_TURNS: u32 = 5;
 /// Longest delay that a server can ask for.
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
@@ -55,6 +51,8 @@ pub enum Next {
     Elsewhere,
     /// The server lacks a file, which is no failure. Another of the user's own servers may have it.
     Missing,
+    /// The server refuses a submission. Nothing proves a refusal, so the servers with the same checkpoint are asked too.
+    Refused,
     /// The server can't be reached, or is not a node.
     Down,
 }
@@ -92,6 +90,17 @@ pub fn retry_after(headers: &HeaderMap) -> Duration {
     value.parse().ok().map(Duration::from_secs).or_else(until_date).unwrap_or_default().min(MAX_RETRY_AFTER)
 }
 
+/// The kind of a request, which decides when a second server gets it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// The request reads, so any server's response will do.
+    Read,
+    /// The request submits this many bytes. A log takes an entry only once, wherever it is submitted.
+    Submission(usize),
+    /// The request must not be open at two servers.
+    Exclusive,
+}
+
 /// The reason why a client knows a server, which decides when it is asked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Role {
@@ -120,6 +129,7 @@ pub struct Servers {
     /// Has a receiver for each request that a rate limit has refused. New requests wait for those, or they would use up
     /// the allowance before each further attempt.
     throttled: watch::Sender<()>,
+    notify: fn(Notice<'_>),
 }
 
 impl Servers {
@@ -137,7 +147,8 @@ impl Servers {
             is_chosen: false,
             equals: (0, Duration::ZERO),
             preferred: Arc::default(),
-            lapses: Surroundings::lapses(),
+            lapses: Lapses::default(),
+            notify: |_| {},
             throttled: watch::Sender::new(()),
         };
         let mut start = 0;
@@ -145,13 +156,22 @@ impl Servers {
             servers.add(&list[start..end], Role::Own).map_err(|error| without_passwords(&error))?;
             start = end + 1;
         }
-        if let Some(surroundings) = Surroundings::of_process() {
-            if let Some(spares) = surroundings.spares.get(list) {
-                servers.add_hints(spares, Role::Spare);
-            }
-            servers.add_stand_ins(&surroundings.nodes);
-        }
         Ok(servers)
+    }
+
+    /// Like [`parse`](Self::parse), with the other nodes that a command knows, and a function that tells its user.
+    pub fn parse_with(list: &str, known: &KnownNodes, notify: fn(Notice<'_>)) -> Result<Self, String> {
+        let mut servers = Self { lapses: known.lapses.clone(), notify, ..Self::parse(list)? };
+        if let Some(spares) = known.spares.get(list) {
+            servers.add_hints(spares, Role::Spare);
+        }
+        servers.add_stand_ins(&known.stand_ins);
+        Ok(servers)
+    }
+
+    /// Returns true if both have the same URLs in the same roles.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.urls == other.urls && self.roles == other.roles
     }
 
     /// Adds the nodes of a log if one of them was named. A user who names another server, such as a mirror of their
@@ -236,6 +256,7 @@ impl Servers {
             urls: all.iter().map(|server| self.urls[*server].clone()).collect(),
             roles: all.iter().map(|server| self.roles[*server]).collect(),
             is_chosen: true,
+            notify: self.notify,
             equals: (0, Duration::ZERO),
             preferred: Arc::default(),
             lapses: Lapses::default(),
@@ -243,50 +264,15 @@ impl Servers {
         }
     }
 
-    /// Lets the first `count` servers take over each other's requests if an answer hasn't begun within `patience`.
+    /// Lets the first `count` servers take over each other's requests if a response makes no progress for `patience`.
     #[must_use]
     pub fn with_equals(self, count: usize, patience: Duration) -> Self {
         Self { equals: (count, patience), ..self }
     }
 
-    /// Shortens the time in which a server has to begin its answer to a reader, as long as an equal one is left.
-    pub(crate) fn time_limit(&self, url: &str, usual: Duration) -> Duration {
-        let has_equal = self.position(url).is_some_and(|server| !self.equals_after(server).is_empty());
-        if has_equal { usual.min(self.equals.1) } else { usual }
-    }
-
     /// Returns the later servers that work and have the same checkpoint. The last one has none, and so is never hurried.
     fn equals_after(&self, server: usize) -> Vec<usize> {
         (server + 1..self.equals.0).filter(|other| self.lapse(*other).is_none()).collect()
-    }
-
-    /// Returns the time after which the answer to a submission of some `bytes` is overdue.
-    pub(crate) fn overdue_after(&self, bytes: usize) -> Duration {
-        let upload = Duration::from_secs((bytes / SLOW_UPLOAD) as u64);
-        Line::to(self.preferred()).extend(self.equals.1 + upload, bytes)
-    }
-
-    /// Offers a submission to the equals of the server that is preferred now, until one takes it. Each has `patience`, and the
-    /// last one several times as much.
-    pub(crate) fn hand_over<T, F>(
-        &self,
-        patience: Duration,
-        submit: impl Fn(Self) -> F,
-    ) -> impl Future<Output = Option<T>>
-    where
-        F: Future<Output = Option<T>>,
-    {
-        let equals = self.equals_after(self.in_order()[0]);
-        async move {
-            for server in &equals {
-                let limit = if Some(server) == equals.last() { LAST_TURNS * patience } else { patience };
-                if let Ok(Some(answer)) = timeout(limit, submit(self.only(*server))).await {
-                    self.prefer(*server);
-                    return Some(answer);
-                }
-            }
-            None
-        }
     }
 
     /// Returns one server, as if the user had named only that.
@@ -314,10 +300,8 @@ impl Servers {
     /// Records that a server has shown no checkpoint in time. A user who named it is told, since it may know more.
     pub fn leave_out(&self, server: usize) {
         self.set_lapse(server, Some(Lapse::Silent(Instant::now())));
-        if self.roles[server] == Role::Own
-            && let Some(surroundings) = Surroundings::of_process()
-        {
-            (surroundings.on_left_out)(&without_passwords(&self.urls[server]));
+        if self.roles[server] == Role::Own {
+            (self.notify)(Notice::LeftOut(&without_passwords(&self.urls[server])));
         }
     }
 
@@ -337,11 +321,11 @@ impl Servers {
 
     /// Makes attempts until one is [done](Next::Done). Each server gets one, and further ones if they can begin within
     /// `patience`. If all fail, the result is that of the last server that was reached, or else that of the first.
-    pub async fn ask<T, F>(&self, patience: Duration, attempt: impl FnMut(String) -> F) -> T
+    pub async fn ask<T, F>(&self, patience: Duration, mut attempt: impl FnMut(String) -> F) -> T
     where
         F: Future<Output = (T, Next)>,
     {
-        self.ask_for("an answer", patience, None::<&Outgoing>, attempt).await
+        self.ask_for("an answer", Kind::Exclusive, patience, None::<&Outgoing>, |url, _| attempt(url)).await
     }
 
     /// Like [`ask`](Self::ask). With a `probe`, a silent server gives way to the next, so the request must be one that can
@@ -349,141 +333,30 @@ impl Servers {
     pub(crate) async fn ask_for<T, F>(
         &self,
         awaited: &str,
+        kind: Kind,
         patience: Duration,
         probe: Option<&impl Probe>,
-        attempt: impl FnMut(String) -> F,
+        attempt: impl FnMut(String, Progress) -> F,
     ) -> T
     where
         F: Future<Output = (T, Next)>,
     {
-        let awaited = || format!("{awaited} from {}", without_passwords(&self.urls[self.in_order()[0]]));
-        explaining_delay(Box::pin(self.take_turns(patience, probe, attempt)), awaited).await
-    }
-
-    async fn take_turns<T, F>(
-        &self,
-        patience: Duration,
-        probe: Option<&impl Probe>,
-        mut attempt: impl FnMut(String) -> F,
-    ) -> T
-    where
-        F: Future<Output = (T, Next)>,
-    {
-        self.throttled.closed().await;
-        let mut throttled = None;
-
-        let start = Instant::now();
-        let first_turn =
-            |(rank, server)| Turn { due: Duration::ZERO, was_silent: false, rank, server, attempts: 1 };
-        let mut waiting: BTreeSet<Turn> = self.in_order().into_iter().enumerate().map(first_turn).collect();
-        let mut earlier = None;
-        let mut has_answer = false;
-
-        loop {
-            let Some(turn) = waiting.pop_first() else {
-                // A turn leaves either a result or a later turn, and turns are dropped only after a result.
-                return earlier.unwrap_or_else(|| unreachable!("there is at least one server"));
-            };
-            // A silent server is waited for only as the last resort.
-            if turn.was_silent && has_answer {
-                continue;
-            }
-            // Even a sleep of no length would wait for the timer's next tick.
-            if let Some(rest) = turn.due.checked_sub(start.elapsed()) {
-                sleep(rest).await;
-            }
-
-            let began = Instant::now();
-            let is_hurried = !turn.was_silent && !self.equals_after(turn.server).is_empty();
-            let request = attempt(self.urls[turn.server].clone());
-            let probe = probe.filter(|_| !turn.was_silent);
-            let Some((result, next)) = self.unless_silent(turn.server, probe, request).await else {
-                self.set_lapse(turn.server, Some(Lapse::Silent(Instant::now())));
-                waiting.insert(Turn { due: start.elapsed(), was_silent: true, ..turn });
-                continue;
-            };
-            if next == Next::Done {
-                self.prefer(turn.server);
-                return result;
-            }
-
-            if next == Next::Down && self.is_chosen {
-                self.set_lapse(turn.server, Some(Lapse::Failed));
-                // A server that was only slow gets the whole time limit if its equals fail.
-                if is_hurried && (self.equals.1..patience).contains(&began.elapsed()) {
-                    waiting.insert(Turn { due: start.elapsed(), was_silent: true, ..turn });
-                }
-            }
-            has_answer |= matches!(next, Next::Busy(_) | Next::Elsewhere | Next::Missing);
-            let last_role = match next {
-                Next::Missing => Role::Own,
-                Next::Elsewhere => Role::Spare,
-                _ => Role::StandIn,
-            };
-            waiting.retain(|other| self.roles[other.server] <= last_role.max(self.roles[turn.server]));
-
-            // A reverse proxy that limits the rate names no time, unlike an overloaded node.
-            if next == Next::Busy(Duration::ZERO) {
-                throttled.get_or_insert_with(|| self.throttled.subscribe());
-                if self.is_chosen && turn.attempts < THROTTLED_ATTEMPTS {
-                    sleep(next.rest(turn.attempts).unwrap_or_default()).await;
-                    waiting.insert(Turn { attempts: turn.attempts + 1, was_silent: false, ..turn });
-                    continue;
-                }
-            }
-            let due = next.rest(turn.attempts).map(|rest| start.elapsed() + rest);
-            if let Some(due) = due.filter(|due| *due < patience) {
-                waiting.insert(Turn { due, was_silent: false, attempts: turn.attempts + 1, ..turn });
-            }
-            if next != Next::Down || earlier.is_none() {
-                earlier = Some(result);
-            }
+        let mut request = Box::pin(self.take_turns(kind, patience, probe, attempt));
+        if let Ok(result) = timeout(LONG_WAIT, &mut request).await {
+            return result;
         }
-    }
-
-    /// Awaits a request to a server. Returns `None`, and drops the request, if the probe finds that server silent.
-    async fn unless_silent<T>(
-        &self,
-        server: usize,
-        probe: Option<&impl Probe>,
-        request: impl Future<Output = T>,
-    ) -> Option<T> {
-        let mut others = self.urls.clone();
-        let url = others.remove(server);
-        match probe {
-            Some(probe) if !others.is_empty() => tokio::select! {
-                biased;
-                result = request => Some(result),
-                () = until_silent(probe, &url, &others) => None,
-            },
-            _ => Some(request.await),
-        }
+        let server = without_passwords(&self.urls[self.in_order()[0]]);
+        (self.notify)(Notice::Waiting(&format!("{awaited} from {server}")));
+        request.await
     }
 
     fn prefer(&self, server: usize) {
         self.preferred.store(server, Ordering::Relaxed);
         self.set_lapse(server, None);
-        if self.roles[server] != Role::Own
-            && let Some(surroundings) = Surroundings::of_process()
-        {
-            (surroundings.on_stand_in)(&without_passwords(&self.urls[server]));
+        if self.roles[server] != Role::Own {
+            (self.notify)(Notice::StandIn(&without_passwords(&self.urls[server])));
         }
     }
-}
-
-/// A planned attempt. The earliest sorts first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Turn {
-    /// Time since the first attempt.
-    due: Duration,
-    /// True if the server has given way to the others. It then gets the whole time limit.
-    was_silent: bool,
-    /// Position of the server in the order of this request.
-    rank: usize,
-    /// Index of the server's URL.
-    server: usize,
-    /// Number of attempts at this server, including this one.
-    attempts: u32,
 }
 
 impl fmt::Debug for Servers {
@@ -494,6 +367,8 @@ impl fmt::Debug for Servers {
 
 #[cfg(test)]
 mod tests {
+    use tokio::time::sleep;
+
     use super::*;
 
     /// Returns the hosts that are asked when `a` and `b` always fare alike, and the host whose result counts.
@@ -581,34 +456,87 @@ mod tests {
         readers.join_all().await;
     }
 
+    /// The behaviour of a server.
+    #[derive(Clone, Copy)]
+    enum Conduct {
+        /// It responds after this many seconds.
+        After(u64, Next),
+        /// It sends this many bytes per second, and finishes after 20 s.
+        Sending(usize),
+    }
+
+    const PROMPT: Conduct = Conduct::After(0, Next::Done);
+    const SLOW: Conduct = Conduct::After(50, Next::Done);
+
+    /// Returns the hosts that are asked, the host whose result counts, and the seconds on the paused clock.
+    async fn raced(kind: Kind, equals: usize, conducts: [Conduct; 3]) -> String {
+        let chosen = Servers::parse("http://a,http://b,http://c").unwrap().select(0, &[1, 2]);
+        let servers = chosen.with_equals(equals, Duration::from_secs(2));
+        let start = Instant::now();
+        let mut hosts = String::new();
+        let attempt = |url: String, progress: Progress| {
+            let host = url.chars().last().unwrap();
+            hosts.push(host);
+            async move {
+                match conducts["abc".find(host).unwrap()] {
+                    Conduct::After(seconds, next) => {
+                        sleep(Duration::from_secs(seconds)).await;
+                        (host, next)
+                    }
+                    Conduct::Sending(bytes) => {
+                        for _ in 0..20 {
+                            progress.advance(bytes);
+                            sleep(Duration::from_secs(1)).await;
+                        }
+                        (host, Next::Done)
+                    }
+                }
+            }
+        };
+        let result = servers.ask_for("", kind, Duration::from_mins(1), None::<&Outgoing>, attempt).await;
+        format!("{hosts} {result} {}", start.elapsed().as_secs())
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_slow_server_is_awaited_if_its_equal_is_gone() {
-        let usual = Duration::from_secs(30);
-        let chosen = Servers::parse("http://a,http://b").unwrap().select(0, &[1]);
-        let servers = &chosen.with_equals(2, Duration::from_secs(2));
-        assert_eq!(servers.time_limit("http://b", usual), usual);
-        let attempt = |url: String| async move {
-            let answer = timeout(servers.time_limit(&url, usual), sleep(Duration::from_secs(5)));
-            if url == "http://a" && answer.await.is_ok() { (true, Next::Done) } else { (false, Next::Down) }
-        };
-        assert!(servers.ask(usual, attempt).await);
+        assert_eq!(raced(Kind::Read, 2, [SLOW, Conduct::After(0, Next::Down), PROMPT]).await, "ab a 50");
     }
 
     #[tokio::test(start_paused = true)]
     async fn an_overdue_submission_goes_only_to_equal_servers() {
-        for (equals, bytes, expected) in [(3, 500, Some(2)), (3, 10 * SLOW_UPLOAD, Some(12)), (2, 500, None)]
+        for (equals, bytes, expected) in
+            [(3, 500, "abc c 4"), (3, 160 << 10, "abc c 24"), (2, 500, "ab a 50")]
         {
-            let chosen = Servers::parse("http://a,http://b,http://c").unwrap().select(0, &[1, 2]);
-            let servers = chosen.with_equals(equals, Duration::from_secs(2));
-            let start = Instant::now();
-            let submit = |server: Servers| async move {
-                if server.preferred() == "http://c" {
-                    Some(start.elapsed().as_secs())
-                } else {
-                    std::future::pending().await
-                }
-            };
-            assert_eq!(servers.hand_over(servers.overdue_after(bytes), submit).await, expected);
+            assert_eq!(raced(Kind::Submission(bytes), equals, [SLOW, SLOW, PROMPT]).await, expected);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stalled_response_gives_way_and_a_slow_one_does_not() {
+        for (kind, equals, speed, expected) in [
+            (Kind::Read, 3, 0, "ab b 2"),
+            (Kind::Read, 3, 1, "ab b 2"),
+            (Kind::Read, 1, 0, "ab b 5"),
+            (Kind::Read, 3, 300, "a a 20"),
+            (Kind::Submission(500), 3, 0, "ab b 2"),
+            (Kind::Exclusive, 3, 0, "a a 20"),
+        ] {
+            assert_eq!(raced(kind, equals, [Conduct::Sending(speed), PROMPT, PROMPT]).await, expected);
+        }
+        let missing = Conduct::After(0, Next::Missing);
+        assert_eq!(raced(Kind::Read, 3, [Conduct::Sending(0), missing, missing]).await, "abc c 2");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_refusal_stands_only_if_no_equal_server_accepts() {
+        let refusing = Conduct::After(0, Next::Refused);
+        for (conducts, expected) in [
+            ([refusing, PROMPT, PROMPT], "ab b 0"),
+            ([refusing, refusing, PROMPT], "ab a 0"),
+            ([refusing, SLOW, PROMPT], "ab a 10"),
+            ([SLOW, refusing, PROMPT], "ab a 50"),
+        ] {
+            assert_eq!(raced(Kind::Submission(500), 2, conducts).await, expected);
         }
     }
 
@@ -627,7 +555,7 @@ mod tests {
     async fn asked_slowly(servers: &Servers, delays: Delays, b: Next) -> String {
         let start = Instant::now();
         let mut hosts = String::new();
-        let attempt = |url: String| {
+        let attempt = |url: String, _| {
             let host = url.chars().last().unwrap();
             hosts.push(host);
             async move {
@@ -638,7 +566,7 @@ mod tests {
                 (host, Next::Done)
             }
         };
-        let result = servers.ask_for("", Duration::from_mins(1), Some(&delays), attempt).await;
+        let result = servers.ask_for("", Kind::Read, Duration::from_mins(1), Some(&delays), attempt).await;
         format!("{hosts} {result} {}", start.elapsed().as_secs())
     }
 

@@ -11,26 +11,28 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, ParseDigestError};
-use sha2::{Sha256, Sha512, digest::Output};
+use sha2::{Digest as _, Sha512};
 
 use super::unreadable;
 use crate::{Failure, names};
 
 /// Returns the SHA-256 digest of a file of any size.
 pub fn digest(path: &Path) -> Result<Digest, Failure> {
-    hash::<Sha256>(path).map(|hash| Digest::from_bytes(hash.into()))
+    hash(path, |file| digest_of_stream(file))
 }
 
 /// Returns the SHA-512 digest of a file, in hex.
 pub fn sha512(path: &Path) -> Result<String, Failure> {
-    hash::<Sha512>(path).map(|hash| HEXLOWER.encode(&hash))
+    let mut hasher = Sha512::new();
+    hash(path, |file| each_chunk(file, |chunk| hasher.update(chunk)))?;
+    Ok(HEXLOWER.encode(&hasher.finalize()))
 }
 
 /// Hashes a file. One that changes meanwhile is refused, since it may never have had the bytes that were read.
-fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
+fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, Failure> {
     let hashed = File::open(path).and_then(|file| {
         let before = version(&file)?;
-        let hash = hash_stream::<H>(&file)?;
+        let hash = read(&file)?;
         if version(&file)? != before {
             return Err(io::Error::other(
                 "it changed while it was read; try again when nothing writes to it",
@@ -41,16 +43,30 @@ fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
     hashed.map_err(|error| unreadable(path, &error))
 }
 
-/// Hashes a stream to its end.
-pub fn hash_stream<H: sha2::Digest>(mut stream: impl Read) -> io::Result<Output<H>> {
-    let mut hasher = H::new();
+/// Returns the SHA-256 digest of a stream. TLS links `ring` anyway, which is faster on CPUs without SHA instructions.
+#[cfg(feature = "online")]
+pub(crate) fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
+    let mut hasher = ring::digest::Context::new(&ring::digest::SHA256);
+    each_chunk(stream, |chunk| hasher.update(chunk))?;
+    hasher.finish().as_ref().try_into().map(Digest::from_bytes).map_err(io::Error::other)
+}
+
+/// Returns the SHA-256 digest of a stream, without any C code.
+#[cfg(not(feature = "online"))]
+pub(crate) fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
+    let mut hasher = sha2::Sha256::new();
+    each_chunk(stream, |chunk| hasher.update(chunk))?;
+    Ok(Digest::from_bytes(hasher.finalize().into()))
+}
+
+fn each_chunk(mut stream: impl Read, mut visit: impl FnMut(&[u8])) -> io::Result<()> {
     let mut buffer = vec![0; 4096];
     loop {
         let read = stream.read(&mut buffer)?;
         if read == 0 {
-            return Ok(hasher.finalize());
+            return Ok(());
         }
-        hasher.update(&buffer[..read]);
+        visit(&buffer[..read]);
         // Clearing a large buffer would take longer than hashing a small file.
         if read == buffer.len() && read < 64 * 1024 {
             buffer = vec![0; 64 * 1024];

@@ -9,11 +9,12 @@ use jurat_log::{
     internal::{Redaction, withdrawal_subject},
 };
 
-use super::Keys;
+use super::{Keys, Need};
 use crate::{
     Anchor, Failure, Statement,
     advice::Advice,
     dated_by::Date,
+    verdict::copies::CopyCache,
     withdrawal::{Claim, Status, Withdrawal},
 };
 
@@ -47,8 +48,13 @@ pub(crate) trait Answers {
         None
     }
 
-    /// Announces questions about these subjects, so that a node can be asked about them side by side.
-    fn prefetch(&self, _subjects: &[Digest], _at_hand: &BTreeSet<u64>) {}
+    /// Announces questions, so that a node gets their requests in parallel.
+    fn prefetch(&self, _needs: Vec<Need>) {}
+
+    /// The cache for contents that many files share. A pack sorts its statements in advance, and needs none.
+    fn copies(&self) -> Option<&CopyCache> {
+        None
+    }
 
     fn attestation(&self, index: u64) -> Result<Attestation, Failure>;
 
@@ -68,6 +74,14 @@ pub(crate) trait Answers {
 }
 
 impl dyn Answers + '_ {
+    /// Yields the indexes of entries, and fetches their bundles ahead.
+    pub(crate) fn reading(&self, indexes: &[u64]) -> impl Iterator<Item = u64> {
+        indexes.chunks(Need::ENTRIES_AT_ONCE).flat_map(|some| {
+            self.prefetch(some.iter().copied().map(Need::Entry).collect());
+            some.iter().copied()
+        })
+    }
+
     /// Finds out whether the signer or their federation has withdrawn a statement.
     pub(crate) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
         self.withdrawal_where(attestation, &|_| true)
@@ -102,7 +116,7 @@ impl dyn Answers + '_ {
         // One withdrawal that counts settles the question, whatever else is missing.
         let (indexes, mut doubt) = self.entries_about(&subject, Some(signer));
         let mut ignored = 0;
-        for index in indexes {
+        for index in self.reading(&indexes) {
             match self.judge_claim(index, &subject, signer.key()) {
                 Ok(found) if found.status == Status::Withdrawn && accept(index) => return Ok(found),
                 Ok(found) => ignored += found.ignored,

@@ -13,7 +13,7 @@ const MAX_BYTES: usize = 32 << 20;
 type Answer = Result<Option<Vec<u8>>, Failure>;
 
 /// A source that is asked for each path once, even by several threads at the same time.
-pub(super) struct Cache {
+pub(crate) struct Cache {
     source: SharedSource,
     kept: Mutex<Kept>,
 }
@@ -27,7 +27,7 @@ struct Kept {
 }
 
 impl Cache {
-    pub(super) fn new(source: SharedSource) -> Self {
+    pub(crate) fn new(source: SharedSource) -> Self {
         Self { source, kept: Mutex::default() }
     }
 

@@ -21,7 +21,7 @@ pub(crate) struct Keys {
     checkpoint: Checkpoint,
     as_of: Option<UnixMillis>,
     pub(super) replayed: Option<Box<Replayed>>,
-    records: Option<Box<Records>>,
+    pub(super) records: Option<Box<Records>>,
     /// The node to ask about the keys that nothing proves.
     node: Option<Node>,
     /// That node's word on each key.

@@ -9,7 +9,7 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Checkpoint, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot};
 use serde::de::DeserializeOwned;
 
-use crate::{Failure, nodes::Choice, source::SharedSource};
+use crate::{Failure, source::SharedSource};
 
 /// Maximum number of results that a node puts on one page.
 const MAX_PAGE: usize = 1000;
@@ -22,8 +22,6 @@ const MAX_EMPTY_PAGES: usize = 1000;
 #[derive(Clone)]
 pub struct Node {
     source: SharedSource,
-    /// The nodes that are asked for a list which this one doesn't prove.
-    others: Vec<SharedSource>,
 }
 
 /// One result of a search at a node.
@@ -54,23 +52,12 @@ pub fn by_attestor(attestor: &Vkey) -> String {
 
 impl Node {
     pub fn new(source: SharedSource) -> Self {
-        Self { source, others: Vec::new() }
-    }
-
-    /// Has other nodes supply the lists that this one doesn't prove, for a caller who can't repeat its whole question.
-    pub fn fall_back_on(&mut self, others: &[SharedSource]) {
-        self.others = others.into();
+        Self { source }
     }
 
     pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let body = self.source.ask(path.trim_start_matches('/'))?;
         serde_json::from_slice(&body).map_err(nonsense)
-    }
-
-    /// Asks for any proof at a size, which makes the node keep that size's proofs cheap. The first real question may
-    /// come only after a large file is hashed, and will report any failure.
-    pub fn announce(&self, size: u64) {
-        let _ = self.get::<ProvenSubject>(&format!("/api/v1/subjects/{}/proof?size={size}", Digest::of(b"")));
     }
 
     /// Returns the first `limit` results of a query.
@@ -121,17 +108,6 @@ impl Node {
     /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,
     /// so the entries of `preferred` are then fetched separately.
     pub fn entries_about(
-        &self,
-        subject: &Digest,
-        preferred: Option<&Vkey>,
-        checkpoint: &Checkpoint,
-    ) -> Result<EntryList, Failure> {
-        let nodes = Choice { others: self.others.clone(), ..Choice::of(self.source.clone()) };
-        nodes
-            .ask(|node| Self::new(node.clone()).list(subject, preferred, checkpoint), |list| list.is_complete)
-    }
-
-    fn list(
         &self,
         subject: &Digest,
         preferred: Option<&Vkey>,

@@ -32,6 +32,7 @@ pub struct RecordProof {
 }
 
 /// A node that is asked for records, at one checkpoint.
+#[derive(Clone)]
 pub(crate) struct Prover {
     node: Node,
     tiles: Tiles,

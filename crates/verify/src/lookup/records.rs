@@ -117,6 +117,15 @@ impl Records {
         Some(record.report(federation, successor.map(|successor| successor.key), OrderedTime(now.0)))
     }
 
+    /// Returns true if the source has been asked about a key.
+    pub(super) fn has_asked(&self, key: &KeyBytes) -> bool {
+        self.known.borrow().contains_key(&Topic::Key(*key))
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.failures.get() > 0
+    }
+
     pub(super) fn stamp(&self) -> Option<BatchStamp> {
         BatchStamp::of(&self.checkpoint).ok()?
     }

@@ -245,6 +245,11 @@ impl<'a> Hashes<'a> {
         Ok(digest)
     }
 
+    /// Records the digest of a regular file that was hashed elsewhere.
+    pub(crate) fn insert(&mut self, path: &Path, digest: Digest) {
+        self.known.insert(path.into(), Content::File(digest));
+    }
+
     fn read(&mut self, entries: &[Entry]) -> Result<(), Failure> {
         let unread: Vec<_> = entries.iter().filter(|entry| !self.known.contains_key(&entry.path)).collect();
         let contents = hash(unread.clone(), self.progress)?;

@@ -11,7 +11,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::Check;
 
-use super::{Matcher, unchecked};
+use super::{Matcher, read_ahead::with_digests, unchecked};
 use crate::{
     Failure, Outcome, PinnedLog, Verdict,
     assessment::Assessment,
@@ -132,24 +132,7 @@ impl Survey {
             ..Matcher::new(first.verifier(), evidence, progress)
         };
         let mut panel = Panel { matcher, logs, endorsed: vec![HashMap::new(); logs.len()] };
-        let at_once = if logs.iter().any(PinnedLog::is_asked) { FILES_AT_ONCE } else { 1 };
-        let mut targets = list.iter().peekable();
-        while targets.peek().is_some() {
-            let start = Instant::now();
-            let mut files = Vec::new();
-            let mut failure = None;
-            for target in targets.by_ref().take(at_once) {
-                match panel.opened_views(target) {
-                    Ok(views) => files.push((target.file.as_path(), views)),
-                    Err(unopened) => failure = Some(unopened),
-                }
-                if failure.is_some() || start.elapsed() > MAX_DELAY {
-                    break;
-                }
-            }
-            panel.conclude(files)?.for_each(&mut report);
-            failure.map_or(Ok(()), Err)?;
-        }
+        with_digests(list, |digest_at| panel.judge_files(list, digest_at, &mut report))?;
         for dir in &*walked {
             let compare = |log| {
                 let faults = panel.with(log, |matcher| matcher.subfolder(dir, omissions, logs[log].keys()));
@@ -187,6 +170,37 @@ impl fmt::Debug for Survey {
 }
 
 impl<'a> Panel<'a> {
+    /// Reports the verdicts on the targets, in their order.
+    fn judge_files(
+        &mut self,
+        list: &[Target],
+        digest_at: &dyn Fn(usize) -> Option<Digest>,
+        mut report: impl FnMut(Verdict),
+    ) -> Result<(), Failure> {
+        let at_once = if self.logs.iter().any(PinnedLog::is_asked) { FILES_AT_ONCE } else { 1 };
+        let mut targets = list.iter().enumerate().peekable();
+        while targets.peek().is_some() {
+            let start = Instant::now();
+            let mut files = Vec::new();
+            let mut failure = None;
+            for (place, target) in targets.by_ref().take(at_once) {
+                if let Some(digest) = digest_at(place) {
+                    self.matcher.hashes.insert(&target.file, digest);
+                }
+                match self.opened_views(target) {
+                    Ok(views) => files.push((target.file.as_path(), views)),
+                    Err(unopened) => failure = Some(unopened),
+                }
+                if failure.is_some() || start.elapsed() > MAX_DELAY {
+                    break;
+                }
+            }
+            self.conclude(files)?.for_each(&mut report);
+            failure.map_or(Ok(()), Err)?;
+        }
+        Ok(())
+    }
+
     /// Uses the matcher for one log.
     fn with<T>(&mut self, log: usize, assess: impl FnOnce(&mut Matcher<'a>) -> T) -> T {
         self.matcher.verifier = self.logs[log].verifier();

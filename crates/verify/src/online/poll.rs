@@ -1,4 +1,4 @@
-//! The choice among the nodes of a log, for reading and for writing.
+//! The poll that ranks the nodes of a log for a view.
 //!
 //! All of the user's nodes are asked for their checkpoints, which tells them nothing about the question. The largest one
 //! that the anchor accepts is the target. Dates don't choose it, since an old checkpoint can be cosigned again.
@@ -20,7 +20,12 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-use crate::{Anchor, Failure, lookup::is_stale, nodes::Choice, statement::unix_millis};
+use crate::{
+    Anchor, Failure, Location,
+    lookup::is_stale,
+    statement::unix_millis,
+    view::{Candidate, Ranking},
+};
 
 /// Time that the other nodes get once one has answered.
 pub const GRACE: Duration = Duration::from_millis(1400);
@@ -60,6 +65,7 @@ enum Rank {
 }
 
 struct Poll<'a> {
+    location: &'a Location,
     client: &'a Client,
     anchor: Option<&'a Anchor>,
     requests: JoinSet<(usize, Result<Offer, ClientError>)>,
@@ -73,16 +79,17 @@ struct Poll<'a> {
 
 /// Puts a client's nodes in the order in which to ask them. Without an anchor, the first history serves as one.
 ///
-/// Fails only if no node can be reached. A single node is not asked at all.
-pub async fn choose(client: &Client, anchor: Option<&Anchor>) -> Result<Choice<Client>, Failure> {
+/// Fails only if there are several nodes, and none can be reached.
+pub(super) async fn rank(
+    location: &Location,
+    client: &Client,
+    anchor: Option<&Anchor>,
+) -> Result<Ranking, Failure> {
     let servers = client.servers();
     let own = servers.with_role(Role::Own);
     let spares = servers.with_role(Role::Spare);
-    if own.len() + spares.len() < 2 {
-        return Ok(Choice::of(client.clone()));
-    }
-
     let mut poll = Poll {
+        location,
         client,
         anchor,
         requests: JoinSet::new(),
@@ -91,6 +98,10 @@ pub async fn choose(client: &Client, anchor: Option<&Anchor>) -> Result<Choice<C
         histories: Vec::new(),
         latency: Duration::ZERO,
     };
+    if own.len() + spares.len() < 2 {
+        return Ok(poll.of_only_node().await);
+    }
+
     let patience = if own.len() == servers.count() {
         None
     } else if own.iter().all(|node| poll.was_silent(*node)) {
@@ -109,6 +120,45 @@ pub async fn choose(client: &Client, anchor: Option<&Anchor>) -> Result<Choice<C
 }
 
 impl Poll<'_> {
+    /// Has nothing to compare, but saves a round trip if the caller needs both the history and the checkpoint.
+    async fn of_only_node(mut self) -> Ranking {
+        if self.anchor.and_then(Anchor::history).is_some() {
+            self.offers.insert(0, Some(Offer::fetch(self.client, self.anchor.cloned()).await));
+            self.judge();
+        }
+        let only = self.candidate(0, 0, self.client.clone(), self.best());
+        Ranking {
+            histories: self.offered_histories(),
+            is_down: self.rank(0, None) == Rank::Down,
+            ..Ranking::of(only)
+        }
+    }
+
+    fn offered_histories(&self) -> Vec<CouncilHistory> {
+        if self.histories.is_empty() {
+            Vec::from_iter(self.offers.values().flatten().flatten().find_map(|offer| offer.history.clone()))
+        } else {
+            self.histories.clone()
+        }
+    }
+
+    /// Returns a node for the view, with the responses that it need not give again.
+    fn candidate(&self, node: usize, place: usize, client: Client, target: Option<Head>) -> Candidate {
+        let candidate = self.location.candidate(place, client);
+        let Some(Some(Ok(offer))) = self.offers.get(&node) else { return candidate };
+        if let Some(history) = &offer.history {
+            candidate.history.get_or_init(|| Ok(history.clone()));
+        }
+        // A later node may be opened after a long time, when its checkpoint is stale.
+        if let Some(note) = &offer.note
+            && place == 0
+            && target.is_some_and(|head| head.size > 0)
+        {
+            candidate.note.get_or_init(|| note.clone());
+        }
+        candidate
+    }
+
     fn best(&self) -> Option<Head> {
         self.heads.values().copied().max()
     }
@@ -225,7 +275,7 @@ impl Poll<'_> {
         }
     }
 
-    fn finish(self, target: Option<Head>) -> Result<Choice<Client>, Failure> {
+    fn finish(self, target: Option<Head>) -> Result<Ranking, Failure> {
         let servers = self.client.servers();
         let rank = |node: usize| self.rank(node, target);
         let mut order: Vec<usize> = (0..servers.count()).collect();
@@ -240,7 +290,10 @@ impl Poll<'_> {
             }
             // The caller's own checks say best what is wrong with these nodes.
             let client = self.client.among(servers.select(0, &order[1..]));
-            return Ok(Choice { histories: self.histories, ..Choice::of(client) });
+            return Ok(Ranking {
+                histories: self.offered_histories(),
+                ..Ranking::of(self.location.candidate(0, client))
+            });
         };
 
         for node in &order {
@@ -255,15 +308,16 @@ impl Poll<'_> {
         order.retain(|node| rank(*node) != Rank::Refused);
         order.sort_by_key(|node| rank(*node));
         // Each client still turns to the later nodes if its own freezes or goes down.
-        let client_at = |place: usize| {
+        let node_at = |place: usize| {
             let equals = order[place..].iter().filter(|node| rank(**node) == Rank::Current).count();
             let later = servers.select(order[place], &order[place + 1..]);
-            self.client.among(later.with_equals(equals, PATIENCE + ROUND_TRIPS * self.latency))
+            let client = self.client.among(later.with_equals(equals, PATIENCE + ROUND_TRIPS * self.latency));
+            self.candidate(order[place], place, client, target)
         };
         let stand_ins = servers.with_role(Role::StandIn);
         let is_worth_asking = |node: usize| rank(node) < Rank::Silent && !stand_ins.contains(&node);
-        let others = (1..order.len()).filter(|place| is_worth_asking(order[*place])).map(client_at).collect();
-        Ok(Choice { first: client_at(0), others, target: size, histories: self.histories })
+        let others = (1..order.len()).filter(|place| is_worth_asking(order[*place])).map(node_at).collect();
+        Ok(Ranking { first: node_at(0), others, size, histories: self.histories.clone(), is_down: false })
     }
 }
 

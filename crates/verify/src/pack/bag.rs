@@ -10,7 +10,6 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use sha2::Sha256;
 use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use crate::{
@@ -155,7 +154,7 @@ impl Bag {
         for (name, &place) in &entries {
             let inner = name.strip_prefix(root).unwrap_or_default();
             if let Some(name) = inner.strip_prefix(PAYLOAD) {
-                let digest = Digest::from_bytes(files::hash_stream::<Sha256>(bag.entry(place)?)?.into());
+                let digest = files::digest_of_stream(bag.entry(place)?)?;
                 bag.payload.insert(name.into(), (place, digest));
             } else if inner == CHECKSUMS {
                 checksums = bag.read(place, MAX_LIST_BYTES)?;

@@ -1,14 +1,17 @@
 //! The proof that a pack has every statement about its files. Its checksums prove nothing, since anyone can write
 //! them again; the subject map in a signed checkpoint does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy, Receipt, Subject,
-    SubjectProof, SubjectRoot,
-    internal::{CosignedTimes, Redaction, Tombstone, withdrawal_subject},
-    validate_attestation, verify_receipt, verify_subject,
+    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Receipt, Subject, SubjectProof,
+    SubjectRoot,
+    internal::{CosignedTimes, Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
+    validate_attestation, verify_subject,
 };
 
 use super::{
@@ -18,7 +21,7 @@ use super::{
 };
 use crate::{
     Anchor, Failure, PackScope,
-    anchor::{checkpoint, has_only_members},
+    anchor::{Rule, checkpoint, has_only_members},
     dated_by::{Date, dated_by},
     evidence::MAX_CANDIDATES,
     lookup::Keys,
@@ -101,10 +104,10 @@ impl Recording {
         let subjects: BTreeSet<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
         let first = subjects.first().ok_or_else(|| wrong("it names no SHA-256 digest"))?;
 
-        let (verified, policy) = under_anchor(
+        let (verified, rule) = under_anchor(
             anchor,
             receipt.checkpoint(),
-            |policy| verify_receipt(bytes, first, policy),
+            |rule| verify_receipt_with(bytes, first, &rule.policy, &|note| rule.check(note)),
             |verified| &mut verified.endorsement,
         )?;
         if verified.index.value() != index
@@ -115,7 +118,7 @@ impl Recording {
         for subject in subjects {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
-        let logged_by = Date::of(&verified.endorsement, &policy);
+        let logged_by = Date::of(&verified.endorsement, &rule.policy);
         let is_finding = Nature::of(statement.predicate_type(), statement.predicate()) == Nature::Finding;
         self.entries.insert(index, Recorded { attestation, logged_by, is_finding });
         Ok(())
@@ -162,10 +165,10 @@ fn proven_stand_in(index: u64, bytes: &[u8], checkpoint: &Checkpoint) -> Option<
 fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let (subject, bytes) = contents.proofs.first_key_value().ok_or_else(|| wrong("it has no proofs"))?;
     let proof = SubjectProof::parse(bytes).map_err(wrong)?;
-    let (verified, policy) = under_anchor(
+    let (verified, rule) = under_anchor(
         anchor,
         proof.checkpoint().unwrap_or_default(),
-        |policy| verify_subject(bytes, subject, policy),
+        |rule| verify_subject(bytes, subject, &rule.policy),
         |verified| &mut verified.endorsement,
     )?;
 
@@ -177,14 +180,14 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
         statements: contents.receipts.len(),
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
-        as_of: as_of(&verified.endorsement, &policy).filter(|_| is_dated),
-        dated_by: dated_by(&verified.endorsement, &policy),
+        as_of: as_of(&verified.endorsement, &rule.policy).filter(|_| is_dated),
+        dated_by: dated_by(&verified.endorsement, &rule.policy),
         has_keys: !contents.records.is_empty(),
         redacted: Vec::new(),
     };
 
     let time =
-        CosignedTimes::of(&verified.endorsement, &policy).filter(|_| is_dated).map(|times| times.as_of);
+        CosignedTimes::of(&verified.endorsement, &rule.policy).filter(|_| is_dated).map(|times| times.as_of);
     let records = contents.records.clone();
     let mut keys = Keys::new(checkpoint.clone(), time, None);
     keys.prove_with(move |subject| {
@@ -208,19 +211,19 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
 fn under_anchor<T>(
     anchor: &Anchor,
     note: &str,
-    verify: impl FnOnce(&Policy) -> Result<T, Failed>,
+    verify: impl FnOnce(&Rule) -> Result<T, Failed>,
     endorsement: fn(&mut T) -> &mut Endorsement,
-) -> Result<(T, Policy), Failure> {
+) -> Result<(T, Arc<Rule>), Failure> {
     let checkpoint = checkpoint(note);
     let rule = anchor.rule(checkpoint.as_ref())?.map_err(Failure::False)?;
-    let failed = match verify(&rule.policy) {
+    let failed = match verify(&rule) {
         Ok(mut verified) => {
             let note = Note::parse(note.as_bytes()).map_err(wrong)?;
-            match rule.witnesses.as_ref().map(|witnesses| witnesses.check(&note)) {
-                None => return Ok((verified, rule.policy)),
+            match rule.witnessed(&note) {
+                None => return Ok((verified, rule)),
                 Some(Ok(witnessed)) => {
                     endorsement(&mut verified).cosigners.extend(witnessed.cosigners);
-                    return Ok((verified, rule.policy));
+                    return Ok((verified, rule));
                 }
                 Some(Err(error)) => error.into(),
             }

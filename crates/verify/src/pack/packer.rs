@@ -29,11 +29,11 @@ use crate::{
     lookup::Lookup,
     manifest::paths,
     names,
-    nodes::Choice,
     report::Report,
     source::SharedSource,
     statement::unix_millis,
     threads::FILES_AT_ONCE,
+    view::{Candidate, View},
 };
 
 /// The folder below which a draft shows its files.
@@ -149,26 +149,29 @@ impl Packer {
         node: impl Source,
         report: &(dyn Fn(PackEvent<'_>) + Sync),
     ) -> Result<Draft, PackError> {
-        let choice = Choice::among(Arc::new(node), Some(&self.anchor))?;
+        let source: SharedSource = Arc::new(node);
+        let view = View::of(source.clone(), Some(&self.anchor))?;
         let is_ours = |history: &&CouncilHistory| self.anchor.is_of_same_log(&(*history).clone().into());
-        let longest = choice.histories.iter().filter(is_ours).min_by_key(|history| Reverse(history.epoch()));
-        let history = longest.cloned().map_or_else(|| history_at(&*choice.first), Ok)?;
+        let longest = view.histories().iter().filter(is_ours).min_by_key(|history| Reverse(history.epoch()));
+        let history = longest.cloned().map_or_else(|| history_at(&*view.first().source), Ok)?;
         let mut anchor = self.anchor.clone();
-        for offered in choice.histories.iter().chain([&history]) {
+        for offered in view.histories().iter().chain([&history]) {
             anchor.extend(offered.clone()).map_err(|failure| failure.about(&"the node's history"))?;
         }
 
         let verifier = Verifier::new(anchor.clone());
         let selection = Selection::of(paths, self, &verifier, report)?;
-        let pack_at = |node: &SharedSource| {
-            let lookup = Lookup::open(node.clone(), Some(&anchor))?.with_target(choice.target);
+        // Hashing may have taken hours, and the pack must have the withdrawals of that time too.
+        let view = View::of(source, Some(&anchor))?;
+        let pack_at = |node: &Candidate| {
+            let lookup = view.open(node)?;
             lookup.lag().map_or(Ok(()), Err)?;
             let contents =
                 Contents { history: history.to_json().into(), ..ask(lookup, &anchor, &selection, report)? };
             Pack::new(ROOT.as_ref(), contents, verifier.clone())
                 .map_err(|failure| failure.about(&"the node's evidence does not hold"))
         };
-        let pack = choice.ask(pack_at, |pack| pack.scope().is_complete())?;
+        let pack = view.read(pack_at, |pack| pack.scope().is_complete())?;
 
         let verdicts = pack.verdicts();
         refuse_invalid(&verdicts, &selection)?;

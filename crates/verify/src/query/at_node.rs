@@ -12,11 +12,10 @@ use crate::{
     advice::Advice,
     lookup::{Claims, Hit, Lookup, Node, by_attestor},
     names::printable,
-    nodes::Choice,
     search::What,
-    source::SharedSource,
     statement::unix_millis,
     tiles::scan::{each_entry, signed_by},
+    view::{Candidate, View},
     withdrawal::Seen,
 };
 
@@ -34,24 +33,20 @@ struct Uses {
 }
 
 /// Reports the results of the first node that proves them, or else of the one that shows the most.
-pub(super) fn search(
-    query: &Query,
-    choice: &Choice<SharedSource>,
-    report: &mut dyn FnMut(Found),
-) -> Result<Extent, Failure> {
-    if choice.others.is_empty() {
-        return Ok(search_at(query, choice, choice.first.clone(), report)?.0);
+pub(super) fn search(query: &Query, view: &View, report: &mut dyn FnMut(Found)) -> Result<Extent, Failure> {
+    if view.count() == 1 {
+        return Ok(search_at(query, view, view.first(), report)?.0);
     }
     let mut fullest: Option<(Vec<Found>, Extent)> = None;
-    let collect = |node: &SharedSource| {
+    let collect = |node: &Candidate| {
         let mut results = Vec::new();
-        let (extent, is_proven) = search_at(query, choice, node.clone(), &mut |found| results.push(found))?;
+        let (extent, is_proven) = search_at(query, view, node, &mut |found| results.push(found))?;
         if is_proven || fullest.as_ref().is_none_or(|(_, best)| extent.count > best.count) {
             fullest = Some((results, extent));
         }
         Ok::<_, Failure>(is_proven)
     };
-    choice.ask(collect, |is_proven| *is_proven)?;
+    view.read(collect, |is_proven| *is_proven)?;
     let (results, extent) = fullest.ok_or_else(|| Failure::unreachable("no node has answered"))?;
     results.into_iter().for_each(report);
     Ok(extent)
@@ -60,18 +55,18 @@ pub(super) fn search(
 /// Reports the results of one node. Also returns whether it has proven all that another node could.
 fn search_at(
     query: &Query,
-    choice: &Choice<SharedSource>,
-    source: SharedSource,
+    view: &View,
+    candidate: &Candidate,
     report: &mut dyn FnMut(Found),
 ) -> Result<(Extent, bool), Failure> {
-    let (what, node) = (&query.what, Node::new(source.clone()));
+    let (what, node) = (&query.what, Node::new(candidate.source.clone()));
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
-    let anchor = query.updated_anchor(choice)?;
+    let anchor = view.anchor()?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
-    let mut lookup = match Lookup::open(source, anchor.as_ref()) {
+    let mut lookup = match view.open(candidate) {
         Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
-        lookup => Ok(lookup?.with_target(choice.target)),
+        lookup => Ok(lookup?),
     };
     if let Ok(lookup) = &lookup {
         warn_if_stale(lookup, report);
@@ -103,7 +98,7 @@ fn search_at(
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
     let extent = Extent { count: found.len().min(query.limit), is_cut: found.len() > query.limit, has_gap };
     // An empty list claims nothing, so its proof only decides whether another node is asked.
-    let needs_proof = !found.is_empty() || !choice.others.is_empty();
+    let needs_proof = !found.is_empty() || view.count() > 1;
     let looks_whole = needs_proof && !extent.is_cut && !query.has_range();
     if looks_whole
         && let (What::File(digest), Ok(lookup)) = (what, &lookup)

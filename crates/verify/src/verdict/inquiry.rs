@@ -10,7 +10,11 @@ use jurat_log::{
 };
 use jurat_trust::KeyBytes;
 
-use super::{Asked, Case, Way, lines::FORKED};
+use super::{
+    Asked, Case, Way,
+    copies::{Copies, Group, needs_of_fate},
+    lines::FORKED,
+};
 use crate::{
     Doubt, Failure, Question, Statement,
     account::{
@@ -19,7 +23,7 @@ use crate::{
     },
     advice::Advice,
     assessment::Assessment,
-    lookup::{Answers, Keys, MAX_LISTED},
+    lookup::{Answers, Keys, MAX_LISTED, Need},
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
@@ -36,6 +40,8 @@ struct Inquiry<'a> {
     /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
     candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
     strangers: BTreeSet<Digest>,
+    /// Number of further statements by strangers about copies of the file.
+    strangers_unread: usize,
     /// The candidates that are findings about a loosely tied size.
     loose: BTreeSet<Digest>,
     /// The photo statements that were found under an original, by the subject of their withdrawal.
@@ -70,6 +76,7 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
         facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
+        strangers_unread: 0,
         loose: BTreeSet::new(),
         far_links: BTreeSet::new(),
         signers: BTreeSet::new(),
@@ -238,7 +245,9 @@ impl Inquiry<'_> {
     ) -> bool {
         let parts: Vec<_> = parts.iter().copied().collect();
         parts.chunks(FILES_AT_ONCE).all(|parts| {
-            answers.prefetch(parts, at_hand);
+            // The file's own statement often is the only one about its other sizes, but never about a folder's files.
+            let need = if self.case.digest.is_some() { Need::Proof } else { Need::List };
+            answers.prefetch(parts.iter().copied().map(need).collect());
             parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
         })
     }
@@ -255,14 +264,106 @@ impl Inquiry<'_> {
         if answers.only_entry(subject).is_some_and(|index| at_hand.contains(&index)) {
             return true;
         }
-        let (indexes, mut gap) = answers.entries_about(subject, preferred);
-        for index in BTreeSet::from_iter(indexes).difference(at_hand) {
-            gap = gap.or(self.read_entry(answers, *index, subject, about).err());
+        let (mut indexes, mut gap) = self.entries_to_read(answers, subject, about, preferred, at_hand);
+        indexes.retain(|index| !at_hand.contains(index));
+        for some in indexes.chunks(Need::ENTRIES_AT_ONCE) {
+            let mut statements = Vec::new();
+            for index in answers.reading(some) {
+                match self.read_entry(answers, index, subject) {
+                    Ok(statement) => statements.extend(statement),
+                    Err(failure) => gap = gap.or(Some(failure)),
+                }
+            }
+            self.prefetch_for(&statements, about, answers);
+            for statement in statements {
+                self.add_logged(statement, subject, about);
+            }
         }
         if let Some(gap) = &gap {
             self.doubt(Doubt::Incomplete, gap.message());
         }
         gap.is_none()
+    }
+
+    /// Returns the entries about a subject on which the verdict depends, in ascending order, and the reason if some may be
+    /// missing.
+    fn entries_to_read(
+        &mut self,
+        answers: &dyn Answers,
+        subject: &Digest,
+        about: About<'_>,
+        preferred: Option<&Vkey>,
+        at_hand: &BTreeSet<u64>,
+    ) -> (Vec<u64>, Option<Failure>) {
+        // A receipt that the log has not confirmed is not at hand, and would be counted twice.
+        let are_confirmed = self.facts.doubts.iter().all(|(doubt, _)| *doubt != Doubt::Incomplete);
+        let cache = if are_confirmed && matches!(about, About::File) { answers.copies() } else { None };
+        let cached = || cache?.get(subject, answers);
+        if let Some(copies) = cached() {
+            return (self.select(&copies, answers, at_hand), None);
+        }
+
+        let (mut indexes, gap) = answers.entries_about(subject, preferred);
+        indexes.sort_unstable();
+        indexes.dedup();
+        // Other threads have waited for the same list, and only one of them needs to read all of it.
+        if gap.is_none()
+            && cache.is_some_and(|cache| cache.insert(subject, &indexes))
+            && let Some(copies) = cached()
+        {
+            indexes = self.select(&copies, answers, at_hand);
+        }
+        (indexes, gap)
+    }
+
+    /// Returns the statements about a shared content that have to be read, and counts the strangers among the others.
+    fn select(&mut self, copies: &Copies, answers: &dyn Answers, at_hand: &BTreeSet<u64>) -> Vec<u64> {
+        let Case { file, verifier, assessments, .. } = self.case;
+        let may_be_corrected =
+            copies.has_corrections || assessments.iter().any(|given| given.report.manifest.is_some());
+        let mut selected: BTreeSet<u64> = copies.others.iter().chain(at_hand).copied().collect();
+        for group in &copies.groups {
+            if !self.is_candidate(&group.first) {
+                self.strangers_unread += group.count_without(&selected);
+            } else if !self.is_uniform(group) || (may_be_corrected && group.first.caption().is_some()) {
+                selected.extend(&group.indexes);
+            } else {
+                selected.extend(group.decisive(file, at_hand, answers, &verifier.anchor));
+                if !self.facts.has_pins {
+                    self.strangers_unread += group.count_without(&selected);
+                }
+            }
+        }
+        Vec::from_iter(selected)
+    }
+
+    /// Returns true if the reader accepts all statements of a group alike, and a thief can have signed none.
+    fn is_uniform(&self, Group { first, indexes, .. }: &Group) -> bool {
+        let verifier = &self.case.verifier;
+        let key = first.attestor().key();
+        // A key's term has no gaps, so its ends decide.
+        let mut ends = indexes.first().into_iter().chain(indexes.last());
+        let is_wanted =
+            verifier.predicate_type.as_ref().is_none_or(|wanted| wanted == first.predicate_type());
+        is_wanted
+            && (!self.facts.has_pins || ends.all(|index| verifier.trusts(&key.into(), *index, self.keys)))
+            && self
+                .keys
+                .and_then(|keys| keys.standing(key, first.index, None))
+                .is_none_or(|key| !key.signed_after_theft)
+    }
+
+    /// Fetches the keys that tell whose statements these are, and then all that decides the fate of the reader's own.
+    fn prefetch_for(&self, statements: &[Statement], about: About<'_>, answers: &dyn Answers) {
+        let counting =
+            statements.iter().filter(|it| matches!(about, About::File) || it.nature == Nature::Finding);
+        let keys = counting.clone().map(|statement| KeyBytes::from(statement.attestor().key()));
+        answers.prefetch(
+            keys.filter(|key| self.case.verifier.names(key, None).is_none()).map(Need::Key).collect(),
+        );
+        answers.prefetch(
+            counting.filter(|statement| self.is_candidate(statement)).flat_map(needs_of_fate).collect(),
+        );
     }
 
     /// Notes the photo statements that name the file.
@@ -367,26 +468,24 @@ impl Inquiry<'_> {
         (!self.signers.is_empty() || has_no_evidence()).then_some(digest)
     }
 
-    /// Adds an entry if it is about the subject.
+    /// Returns the statement in an entry if it is about the subject, and notes an entry that is missing.
     fn read_entry(
         &mut self,
         answers: &dyn Answers,
         index: u64,
         subject: &Digest,
-        about: About<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<Statement>, Failure> {
         if let Some(redaction) = answers.redaction(index)? {
             if redaction.decision().is_none() || redaction.tombstone.has(SearchTerm::Subject(*subject)) {
                 self.add_missing(&redaction);
             }
-            return Ok(());
+            return Ok(None);
         }
-        let Some(statement) = Statement::about(&self.case.file, subject, index, answers.attestation(index)?)
-        else {
-            return Ok(());
-        };
-        self.read.insert(index);
+        Ok(Statement::about(&self.case.file, subject, index, answers.attestation(index)?))
+    }
 
+    fn add_logged(&mut self, statement: Statement, subject: &Digest, about: About<'_>) {
+        self.read.insert(statement.index);
         let statement = match about {
             _ if statement.nature == Nature::Finding => statement,
             About::File => statement,
@@ -394,26 +493,22 @@ impl Inquiry<'_> {
                 claim.repeated_by(statement)
             }
             // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
-            About::Manifest(_) => return Ok(()),
-            About::Part => {
-                self.add_far_link(statement, subject);
-                return Ok(());
-            }
+            About::Manifest(_) => return,
+            About::Part => return self.add_far_link(statement, subject),
         };
         if !self.is_candidate(&statement) || statement.attestation.verify_signature().is_ok() {
             self.add(statement, None);
         }
-        Ok(())
     }
 
     fn finish(mut self) -> Facts {
         let verifier = &self.case.verifier;
-        if self.candidates.is_empty() && self.strangers.is_empty() {
+        self.facts.strangers = self.strangers.len() + self.strangers_unread;
+        if self.candidates.is_empty() && self.facts.strangers == 0 {
             let reason = self.case.assessments.iter().find_map(|given| given.report.reason.as_deref());
             self.doubt(Doubt::NoEvidence, reason.unwrap_or("there is no statement about it"));
         }
 
-        self.facts.strangers = self.strangers.len();
         for (id, (mut statement, withdrawal)) in std::mem::take(&mut self.candidates) {
             let (index, kind) = (statement.index, statement.predicate_type());
             let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);

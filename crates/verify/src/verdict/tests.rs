@@ -1,6 +1,7 @@
 //! Stories about one photo, judged against a log in memory.
 
 mod accounts;
+mod costs;
 mod records;
 mod searches;
 

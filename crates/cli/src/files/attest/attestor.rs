@@ -9,6 +9,7 @@ use crate::{
     Failure,
     shared::{
         client::Client,
+        context::Context,
         keys::{passphrase::PassphraseArguments, signer},
     },
 };
@@ -42,8 +43,10 @@ pub(crate) async fn attest_one(
     attestor: &Attestor,
     file: &Path,
 ) -> Result<Attested, Failure> {
-    let attester =
-        Attester::new(attestor.signer.clone(), crate::shared::client::council_at(&client.nodes())?);
+    let attester = Attester::new(
+        attestor.signer.clone(),
+        crate::shared::client::council_at(&Context::default(), &client.nodes())?,
+    );
     let file = file.to_owned();
     let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain()));
     saved.await.map_err(Failure::unreachable)?.map(Attested::from)

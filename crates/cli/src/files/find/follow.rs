@@ -14,9 +14,9 @@ use super::{Arguments, print};
 use crate::{
     Failure, names,
     shared::{
+        context::Context,
         defaults::places::{create_directory, user_directory},
-        history::read_history,
-        log_source::source,
+        log_source::source_in,
         network::tell_once,
         output::Output,
     },
@@ -29,12 +29,13 @@ const REMIND_AFTER: Duration = Duration::from_hours(1);
 
 /// Prints everything that a key signs, until the process is interrupted or the log proves false.
 pub(super) fn run(
+    context: &Context,
     arguments: &Arguments,
     place: &OsStr,
     key: &VerifyingKey,
     output: Output,
 ) -> Result<(), Failure> {
-    let anchor = arguments.anchor()?.map_or_else(|| history_of_source(place, output), Ok)?;
+    let anchor = arguments.anchor()?.map_or_else(|| history_of_source(context, place, output), Ok)?;
     let position = arguments.position.clone().map_or_else(default_position, Ok)?;
     let flush = |file: &Path| {
         if arguments.position.is_none() {
@@ -48,7 +49,8 @@ pub(super) fn run(
     let mut poll = |warnings: &mut Vec<String>| {
         let watch = match &mut opened {
             Some(watch) => watch,
-            None => opened.insert(Watch::new(anchor.clone(), key, source(place)?).remembering(&position)),
+            None => opened
+                .insert(Watch::new(anchor.clone(), key, source_in(context, place)?).remembering(&position)),
         };
         let report = |found| match found {
             Found::Warning(warning) => warnings.push(warning.to_string()),
@@ -76,11 +78,12 @@ pub(super) fn run(
         }
         reported = warnings;
         thread::sleep(POLL);
+        context.expire_views();
     }
 }
 
-fn history_of_source(place: &OsStr, output: Output) -> Result<Anchor, Failure> {
-    let history = read_history(place)?;
+fn history_of_source(context: &Context, place: &OsStr, output: Output) -> Result<Anchor, Failure> {
+    let history = context.history(place)?;
     let network = history.genesis().network();
     output.complain(&format!("trusting network {network}, which the source names; --council pins one"));
     Ok(history.into())

@@ -14,7 +14,7 @@ use jurat_verify::{Anchor, PhotoSearch, Similar};
 use super::Arguments;
 use crate::{
     Failure, names,
-    shared::{history::read_pinned_history, log_source, output::Output},
+    shared::{context::Context, log_source, output::Output},
 };
 
 const ADMITTED: &str =
@@ -40,13 +40,13 @@ pub(crate) fn advice(file: &Path) -> Option<String> {
     })
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let copy = Path::new(&arguments.what);
     let mut search = PhotoSearch::of_file(copy)?;
     for place in &arguments.files_from {
         search = search.files_from(place).map_err(|failure| failure.about(&"--files-from"))?;
     }
-    let mut coverage = search_all(arguments, &mut search)?;
+    let mut coverage = search_all(context, arguments, &mut search)?;
     let similar = search.finish();
 
     let has_bad_news = !similar.findings.is_empty() || !similar.possible.is_empty();
@@ -121,12 +121,17 @@ fn tell_of_gaps(similar: &Similar, arguments: &Arguments, output: Output) {
 }
 
 /// Searches each source of each log. A source can hide a photo, but can't forge one.
-fn search_all(arguments: &Arguments, search: &mut PhotoSearch) -> Result<Coverage, Failure> {
+fn search_all(
+    context: &Context,
+    arguments: &Arguments,
+    search: &mut PhotoSearch,
+) -> Result<Coverage, Failure> {
     let offered = || -> Result<Anchor, Failure> {
         let Some(log) = &arguments.log else {
-            return Ok(read_pinned_history(arguments.node.as_deref().unwrap_or_default(), None)?.into());
+            return Ok(context.history(arguments.node.as_deref().unwrap_or_default())?.into());
         };
-        let history = log_source::source(log)?.get("api/v1/council", jurat_member::MAX_HISTORY_BYTES)?;
+        let history =
+            log_source::source_in(context, log)?.get("api/v1/council", jurat_member::MAX_HISTORY_BYTES)?;
         Anchor::parse(
             history
                 .ok_or_else(|| Failure::Usage("the log has no history: give --council or --policy".into()))?,
@@ -151,7 +156,7 @@ fn search_all(arguments: &Arguments, search: &mut PhotoSearch) -> Result<Coverag
 
         let mut answers = Vec::new();
         for place in places {
-            let scanned = log_source::source(&place).and_then(|source| match arguments.log {
+            let scanned = log_source::source_in(context, &place).and_then(|source| match arguments.log {
                 Some(_) => search.replay(&verifier, source, SystemTime::now()),
                 None => search.ask(&verifier, source, SystemTime::now()),
             });

@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
 
-use jurat_client::internal::{Lapse, Servers, is_url};
+use jurat_client::internal::{Lapse, is_url};
 use jurat_member::CouncilHistory;
 use jurat_verify::internal::GRACE;
 
@@ -11,6 +11,7 @@ use crate::{
     Failure,
     shared::{
         client::Client,
+        context::Context,
         defaults::Defaults,
         history::{TypedNetwork, check_network, read_pinned_history},
         node_dir::NodeDir,
@@ -25,6 +26,7 @@ pub(super) struct Sources {
 
 impl Sources {
     pub(super) fn read(
+        context: &Context,
         typed: &[OsString],
         network: Option<TypedNetwork>,
         config: &Path,
@@ -37,7 +39,7 @@ impl Sources {
         for (place, result) in typed.iter().zip(results) {
             match (result, url_in(place), &answered) {
                 (Err(Failure::Unreachable(reason)), Some(url), Some(history)) => {
-                    Servers::parse(url).map_err(Failure::Usage)?.set_lapse(0, Some(Lapse::Failed));
+                    context.client(url, GRACE)?.servers().set_lapse(0, Some(Lapse::Failed));
                     all.notes.push(format!("{url} is remembered, but was not checked: {reason}"));
                     all.sources.push(Source {
                         history: history.clone(),

@@ -7,12 +7,17 @@ use jurat_log::{Checkpoint, Entry, Subject, TILE_WIDTH, validate_attestation};
 
 use crate::{
     Failure,
-    shared::{files, log_source::LogArguments},
+    shared::{context::Context, files, log_source::LogArguments},
 };
 
 /// Reads all entries that a verified checkpoint covers. An error means that one of them is about the file, or
 /// may be.
-pub(super) fn confirm(what: &Path, checkpoint: &Checkpoint, log: Option<&str>) -> Result<(), Failure> {
+pub(super) fn confirm(
+    context: &Context,
+    what: &Path,
+    checkpoint: &Checkpoint,
+    log: Option<&str>,
+) -> Result<(), Failure> {
     let log = log.ok_or_else(|| {
         Failure::Unreachable(
             "no attestation names the file's SHA-256 digest, but this log may hold some that name files by other \
@@ -22,7 +27,7 @@ pub(super) fn confirm(what: &Path, checkpoint: &Checkpoint, log: Option<&str>) -
     })?;
     let is_digest = what.to_str().is_some_and(|text| files::parse_digest(text).is_ok());
     let sha512 = if is_digest { None } else { Some(files::sha512(what)?) };
-    let log = LogArguments::latest_of(log).open_certified()?;
+    let log = LogArguments::latest_of(log).within(context).open_certified()?;
     log.confirm(checkpoint)?;
     let (size, width) = (checkpoint.size().value(), TILE_WIDTH as u64);
     let mut unknown = None;

@@ -72,9 +72,9 @@ fn check_in<T: Endorsed>(
         .and_then(|(history, own)| history.sole_operator(own.size()));
     let operator = operator.map(|seat| seat.member.name.to_string());
     let checked = match verify(&rule.policy) {
-        Ok(mut verified) => {
-            rule.check_witnesses(note, verified.endorsement()).map(|()| (verified, rule.policy, operator))
-        }
+        Ok(mut verified) => rule
+            .check_witnesses(note, verified.endorsement())
+            .map(|()| (verified, rule.policy.clone(), operator)),
         Err(failed) => Err(anchor.explain(&failed, checkpoint.as_ref())),
     };
     Ok(checked.map_err(|failed| FailedCheck { reason: with_flags(&failed.reason), ..failed }))

@@ -6,13 +6,16 @@ use indicatif::ProgressBar;
 use jurat_verify::{PinnedLog, Selection, Survey};
 
 use super::{Arguments, pack, printing::Printer};
-use crate::{Failure, names, shared::output::Output};
+use crate::{
+    Failure, names,
+    shared::{context::Context, output::Output},
+};
 
 /// The limit of checking a folder file by file.
 const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
     receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let keys = arguments.keys()?;
     let mut selection = Selection::default();
     selection.checksums.clone_from(&arguments.checksums);
@@ -34,7 +37,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         printer.finish()
     };
-    let logs = match arguments.logs(&keys, output) {
+    let logs = match arguments.logs(context, &keys, output) {
         Ok(logs) => logs,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => return give_up(&failure),

@@ -15,7 +15,7 @@ use crate::{
     Failure,
     manifest::NOT_DISCOVERED,
     names,
-    shared::{files, output::Output},
+    shared::{context::Context, files, output::Output},
 };
 
 /// The verdict on a proof about a file, as `--json` prints it.
@@ -55,7 +55,13 @@ struct SubjectVerdict {
     cosigners: Vec<String>,
 }
 
-pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(
+    context: &Context,
+    what: &Path,
+    proof: &Path,
+    arguments: &Arguments,
+    output: Output,
+) -> Result<(), Failure> {
     let sha256 = files::digest_or_hex(what.as_os_str())?;
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
@@ -98,7 +104,9 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     let VerifiedSubject { entries, endorsement, batch } = &verified;
     let mut is_absent = verified.is_absent();
     if arguments.absent && entries.is_none() && !is_absent {
-        if let Err(failure) = absence::confirm(what, &endorsement.checkpoint, arguments.log.as_deref()) {
+        if let Err(failure) =
+            absence::confirm(context, what, &endorsement.checkpoint, arguments.log.as_deref())
+        {
             let reason = failure.message().to_owned();
             (verdict.valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
             let complaint = complaint(&names::shown(what), verdict.checked, "digests", &reason);

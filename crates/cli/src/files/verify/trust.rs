@@ -13,9 +13,10 @@ use super::Arguments;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         defaults::{Defaults, Pin},
         history::anchor::Refresh,
-        log_source::{node_source, source},
+        log_source::{node_source, source_in},
         network::tell_once,
         output::Output,
         signers,
@@ -95,13 +96,18 @@ impl Arguments {
     }
 
     /// Returns the logs, each with the signers that count there. `keys` are those of `--attestor`.
-    pub(super) fn logs(&self, keys: &[VerifyingKey], output: Output) -> Result<Vec<PinnedLog<'_>>, Failure> {
+    pub(super) fn logs<'a>(
+        &'a self,
+        context: &'a Context,
+        keys: &[VerifyingKey],
+        output: Output,
+    ) -> Result<Vec<PinnedLog<'a>>, Failure> {
         let mut logs = Vec::new();
         for choice in self.choices(self.uses_remembered_signers())? {
             let log = PinnedLog::new(self.verifier(&choice, keys, logs.is_empty())?);
             let is_asked = self.online || self.node.is_some() || self.registry.is_some();
             logs.push(if is_asked {
-                log.asking(move |verifier| self.ask(&choice, verifier, output))
+                log.asking(move |verifier| self.ask(context, &choice, verifier, output))
             } else {
                 log
             });
@@ -194,13 +200,19 @@ impl Arguments {
     }
 
     /// Opens a log at the source that the flags name, or else at its own nodes.
-    fn ask(&self, choice: &Choice<'_>, verifier: &mut Verifier, output: Output) -> Result<Log, Failure> {
+    fn ask(
+        &self,
+        context: &Context,
+        choice: &Choice<'_>,
+        verifier: &mut Verifier,
+        output: Output,
+    ) -> Result<Log, Failure> {
         let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
         let node =
             if self.settings.is_node_named || choice.is_default { self.node.as_deref() } else { remembered };
         let (place, opened) = match (&self.registry, node) {
-            (Some(log), _) => (log.as_os_str(), source(log)),
-            (None, Some(node)) => (OsStr::new(node), node_source(node)),
+            (Some(log), _) => (log.as_os_str(), source_in(context, log)),
+            (None, Some(node)) => (OsStr::new(node), node_source(context, node)),
             (None, None) => {
                 return Err(Failure::Usage(
                     "--online needs a node: run 'jurat use URL', or give --node".into(),
@@ -212,7 +224,7 @@ impl Arguments {
             && let Some(url) = place.to_str().filter(|place| is_url(place))
         {
             let must_agree = !self.settings.is_node_named && self.registry.is_none() && node == remembered;
-            Refresh { file, node: url.into(), must_agree }.run(output)?;
+            Refresh { file, node: url.into(), must_agree, polls: true }.run(context, output)?;
         }
 
         let known = verifier.anchor().epoch();

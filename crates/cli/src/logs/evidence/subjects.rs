@@ -20,6 +20,7 @@ use super::{Description, proves};
 use crate::{
     Failure, names,
     shared::{
+        context::Context,
         log_source::{LogArguments, OpenedLog},
         output::Output,
     },
@@ -67,8 +68,14 @@ impl FalseMap {
     }
 
     /// Compares the signed map with that of the entries. The caller has verified the `signers`.
-    pub(super) fn compare(self, log: &OsStr, signers: Vec<String>, output: Output) -> Result<Self, Failure> {
-        let log = LogArguments::of(log, Some(self.file.clone())).open(None)?;
+    pub(super) fn compare(
+        self,
+        context: &Context,
+        log: &OsStr,
+        signers: Vec<String>,
+        output: Output,
+    ) -> Result<Self, Failure> {
+        let log = LogArguments::of(log, Some(self.file.clone())).within(context).open(None)?;
         let true_subjects = Some(subject_root(&log, output)?.digest().to_string());
         if true_subjects == self.signed_subjects {
             return Err(proves(&self.file, "nothing", &"its subject map follows from the log's entries"));

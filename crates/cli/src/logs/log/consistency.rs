@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         log_source::{CheckedLogArguments, proof_failure, prove_failure},
         output::Output,
     },
@@ -44,8 +45,8 @@ struct Proof {
     hashes: Vec<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let log = arguments.log.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let log = arguments.log.open(context)?;
     let new = log.size_within(arguments.new.unwrap_or_else(|| log.size().value()))?;
     let old = log.size_within(arguments.old)?;
     if arguments.old == 0 || old > new {

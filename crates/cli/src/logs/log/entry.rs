@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use super::tail::{self, Shown};
 use crate::{
     Failure,
-    shared::{log_source::CheckedLogArguments, output::Output},
+    shared::{context::Context, log_source::CheckedLogArguments, output::Output},
 };
 
 /// Show one entry, checked against the log's checkpoint
@@ -33,8 +33,8 @@ struct ShownEntry {
     envelope: Option<Box<RawValue>>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let log = arguments.log.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let log = arguments.log.open(context)?;
     let bytes = log.entry(arguments.index)?;
     let shown = tail::shown_in(&log.checkpoint, arguments.index, &bytes).map_err(|error| {
         Failure::False(format!("entry {} is not one of a Jurat log: {error}", arguments.index))

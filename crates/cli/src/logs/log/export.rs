@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::{
     Failure, names,
     shared::{
+        context::Context,
         files,
         log_source::{LogArguments, OpenedLog, redactions::warn_of_withheld},
         output::Output,
@@ -51,9 +52,9 @@ pub(crate) struct Exported {
     root: String,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let out = &arguments.out;
-    let log = arguments.log.open_signed(&arguments.signers)?;
+    let log = arguments.log.open_signed(context, &arguments.signers)?;
     fs::create_dir(out)
         .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output, &|| Ok(())).inspect_err(|_| {

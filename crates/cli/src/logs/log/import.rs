@@ -17,6 +17,7 @@ use crate::{
     Failure,
     shared::{
         client::Client,
+        context::Context,
         log_source::{LogArguments, OpenedLog},
         output::Output,
         registry::history_for,
@@ -76,10 +77,10 @@ struct Imported {
     log_size: u64,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.node, TIMEOUT)?;
-    let (mut log, anchor) = arguments.source.open()?;
-    let plan = Plan::of(&mut log, |log| arguments.source.replay(log, &anchor))?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = context.client(&arguments.node, TIMEOUT)?;
+    let (mut log, anchor) = arguments.source.open(context)?;
+    let plan = Plan::of(&mut log, |log| arguments.source.replay(context, log, &anchor))?;
     let obstacles = plan.obstacles();
     let must_stop = !obstacles.is_empty() && !arguments.leave_out;
     output.complain_of(obstacles);
@@ -127,15 +128,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 impl SourceArguments {
-    fn open(&self) -> Result<(OpenedLog, Anchor), Failure> {
+    fn open(&self, context: &Context) -> Result<(OpenedLog, Anchor), Failure> {
         let mut anchor = self.signers.read()?.ok_or_else(|| Failure::Usage("no --council".into()))?;
-        signers::update(&mut anchor, &self.log)?;
-        Ok((LogArguments::latest_of(&self.log).open(Some(&anchor))?, anchor))
+        signers::update(context, &mut anchor, &self.log)?;
+        Ok((LogArguments::latest_of(&self.log).within(context).open(Some(&anchor))?, anchor))
     }
 
-    fn replay(&self, log: &OpenedLog, anchor: &Anchor) -> Result<Replayed, Failure> {
+    fn replay(&self, context: &Context, log: &OpenedLog, anchor: &Anchor) -> Result<Replayed, Failure> {
         let replay = || {
-            let replayed = Replayed::of(log, anchor, &history_for(anchor, &self.log, None)?, &mut |_, _| {})?;
+            let replayed =
+                Replayed::of(log, anchor, &history_for(context, anchor, &self.log, None)?, &mut |_, _| {})?;
             replayed.confirm().map(|()| replayed)
         };
         replay().map_err(|failure| {

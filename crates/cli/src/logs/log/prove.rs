@@ -11,6 +11,7 @@ use crate::{
     files::attest::write_receipt,
     names,
     shared::{
+        context::Context,
         log_source::{CheckedLogArguments, prove_failure},
         output::Output,
     },
@@ -48,8 +49,8 @@ struct Proof {
     hashes: Vec<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let log = arguments.log.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let log = arguments.log.open(context)?;
     let bytes = log.entry(arguments.index)?;
     if let Some(redaction) = log.redaction(&bytes) {
         output

@@ -23,6 +23,7 @@ use crate::{
     names::printable,
     shared::{
         client::Client,
+        context::Context,
         log_source::{OpenedLog, Tiles, tiles},
         output::Output,
         signers::{self, SignerArguments},
@@ -223,10 +224,10 @@ struct ShownSubject {
     sha256: Option<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut anchor = arguments.signers.read()?;
-    let client = Client::new(&arguments.node, TIMEOUT)?;
-    let mut source = tiles(arguments.node.as_ref())?;
+    let client = context.client(&arguments.node, TIMEOUT)?;
+    let mut source = tiles(context, arguments.node.as_ref())?;
     let runtime = crate::runtime()?;
 
     let mut next = None;
@@ -239,7 +240,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             if let Some(anchor) = &mut anchor {
                 // An idle log needs no request for its history every second.
                 if from < size || next.is_none() || anchor.endorse(note).is_err() {
-                    signers::update(anchor, arguments.node.as_ref())?;
+                    signers::update(context, anchor, arguments.node.as_ref())?;
                     anchor.endorse(note)?;
                 }
             }

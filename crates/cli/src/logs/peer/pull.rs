@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::{
     Failure,
-    shared::{client::Client, files, output::Output},
+    shared::{client::Client, context::Context, files, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -84,7 +84,10 @@ struct Growth {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let runtime = crate::runtime()?;
-    let (from, to) = (Client::new(&arguments.from, TIMEOUT)?, Client::new(&arguments.to, TIMEOUT)?);
+    let (from, to) = (
+        Context::default().client(&arguments.from, TIMEOUT)?,
+        Context::default().client(&arguments.to, TIMEOUT)?,
+    );
     let seen = arguments.state.as_deref().filter(|path| path.exists()).map(read_state).transpose()?;
     let mut seen = seen.unwrap_or_default();
     let peer = SimplePeer(from);

@@ -23,6 +23,7 @@ use crate::{
     Failure, names,
     shared::{
         client::Client,
+        context::Context,
         files,
         log_source::{LogArguments, OpenedLog, prove_failure},
         output::Output,
@@ -98,11 +99,11 @@ struct Group {
     receipts: Vec<Waiting>,
 }
 
-pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let anchor = crate::shared::signers::read(Some(&arguments.policy), arguments.council.as_deref(), None)?;
     let mut anchor = anchor.ok_or_else(|| Failure::Usage("no --policy".into()))?;
-    crate::shared::signers::update(&mut anchor, &arguments.log)?;
-    let log = LogArguments::latest_of(&arguments.log).open_certified()?;
+    crate::shared::signers::update(context, &mut anchor, &arguments.log)?;
+    let log = LogArguments::latest_of(&arguments.log).within(context).open_certified()?;
     let clients: Vec<Client> = arguments
         .witnesses
         .iter()
@@ -148,7 +149,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let mut dating = dated::Dating::new(&anchor, &mut witnesses);
     for mut asked in undated {
-        match dating.second_receipt(&asked.file) {
+        match dating.second_receipt(context, &asked.file) {
             Ok(second) => asked.dated_receipt = Some(second),
             Err(failure) => output.complain(&format!(
                 "warning: the ML-DSA cosignatures of {} prove no time: {}",

@@ -15,7 +15,7 @@ use crate::{
     Failure,
     mail::common::{received::Received, saved_files::make_dir, text::short_id},
     shared::{
-        client::Client,
+        context::Context,
         keys::{passphrase::PassphraseArguments, signer},
         operation_arguments::public_key,
         output::Output,
@@ -152,7 +152,7 @@ struct Found {
 
 impl Found {
     fn fetch(&mut self, node: &str, key: &SigningKey, output: Output) -> Result<(), Failure> {
-        let mut line = Line::new(Client::new(node, TIMEOUT)?, output)?;
+        let mut line = Line::new(Context::default().client(node, TIMEOUT)?, output)?;
         // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
         line.get("/healthz")?;
         let sealed = line.get("/api/v1/answers")?.success()?;

@@ -7,7 +7,7 @@ use jurat_client::bulletin_json::TopicsJson;
 
 use crate::{
     Failure,
-    shared::{client::Client, output::Output},
+    shared::{context::Context, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -22,8 +22,8 @@ pub(crate) struct Arguments {
     node: String,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = context.client(&arguments.node, TIMEOUT)?;
     crate::runtime()?.block_on(async {
         let mut after = String::new();
         loop {

@@ -16,7 +16,7 @@ use crate::{
     Failure,
     mail::common::stamping::{affordable, hand_in, stamp, stamp_time, unknown},
     shared::{
-        client::Client,
+        context::Context,
         files,
         keys::{passphrase::PassphraseArguments, signer},
         operation_arguments::federation_id,
@@ -76,13 +76,13 @@ struct Shown {
     attempts: u64,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let content = match (&arguments.text, &arguments.file) {
         (Some(text), _) => text.clone().into_bytes(),
         (_, Some(path)) => files::read_bounded(path, MAX_CONTENT_BYTES, "content of a bulletin")?,
         _ => files::read_standard_input(MAX_CONTENT_BYTES, "content of a bulletin")?,
     };
-    let client = Client::new(&arguments.at.node, TIMEOUT)?;
+    let client = context.client(&arguments.at.node, TIMEOUT)?;
     let topic = arguments.at.id();
     let sender = arguments.sender.as_ref().zip(arguments.key.as_deref());
     let sender = sender

@@ -10,7 +10,7 @@ use jurat_trust::FederationId;
 use super::TopicArguments;
 use crate::{
     Failure,
-    shared::{client::Client, operation_arguments::federation_id, output::Output},
+    shared::{client::Client, context::Context, operation_arguments::federation_id, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -28,8 +28,8 @@ pub(crate) struct Arguments {
     sender: Option<FederationId>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.at.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = context.client(&arguments.at.node, TIMEOUT)?;
     let price = crate::runtime()?.block_on(ask(&client, &arguments.at.id(), arguments.sender.as_ref()))?;
     output.result(&price, || price.stamp.describe());
     Ok(())

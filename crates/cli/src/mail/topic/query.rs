@@ -12,7 +12,7 @@ use jurat_client::{
 use super::{TopicArguments, describe};
 use crate::{
     Failure,
-    shared::{client::Client, output::Output},
+    shared::{client::Client, context::Context, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -40,8 +40,8 @@ pub(crate) struct Arguments {
     limit: Option<usize>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.at.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = context.client(&arguments.at.node, TIMEOUT)?;
     let fields = [
         ("equals", &arguments.equals),
         ("starts_with", &arguments.starts_with),

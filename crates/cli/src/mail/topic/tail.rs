@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{TopicArguments, describe, query};
 use crate::{
     Failure,
-    shared::{client::Client, output::Output},
+    shared::{context::Context, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -30,8 +30,8 @@ pub(crate) struct Arguments {
     count: Option<usize>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.at.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = context.client(&arguments.at.node, TIMEOUT)?;
     let topic = arguments.at.id();
     let most = arguments.count.unwrap_or(usize::MAX);
     crate::runtime()?.block_on(async {

@@ -24,8 +24,8 @@ use crate::{
     Failure, names,
     registry::operation::client_of,
     shared::{
-        files, history::read_history, keys::passphrase::PassphraseArguments, node_dir::NodeDir,
-        output::Output,
+        context::Context, files, history::read_history, keys::passphrase::PassphraseArguments,
+        node_dir::NodeDir, output::Output,
     },
 };
 
@@ -233,7 +233,7 @@ fn take_over(
         Some(member) => Some(member.url()),
         None => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
     };
-    let node = client_of(url.as_deref())?;
+    let node = client_of(&Context::default(), url.as_deref())?;
     let NewcomerArguments { dir, passphrase, .. } = arguments;
     Successor { dir, seed, former, history, node, given, passphrase, output }.take_over()
 }

@@ -15,7 +15,7 @@ use crate::{
     node::status,
     shared::registry,
     shared::{
-        client::Client, confirmation::confirm, history::fetch_history, output::Output,
+        client::Client, confirmation::confirm, context::Context, history::fetch_history, output::Output,
         registry::TypedProposal,
     },
 };
@@ -46,9 +46,9 @@ const POLL: Duration = Duration::from_millis(200);
 /// Minimum time for each request, so that a short wait for the epoch still shows whether the change was taken.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let timeout = Duration::from_secs(arguments.timeout);
-    let client = Client::new(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
+    let client = context.client(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
     let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
     let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
     let runtime = crate::runtime()?;

@@ -18,6 +18,7 @@ use crate::{
     Failure, names,
     registry::operation::{AskArguments, ask_with_requests, client_of, history_of},
     shared::{
+        context::Context,
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         operation_arguments::{By, federation_id, public_key},
         output::Output,
@@ -69,12 +70,16 @@ struct Requested {
     fingerprint: String,
 }
 
-pub(super) fn request(arguments: &RequestArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn request(
+    context: &Context,
+    arguments: &RequestArguments,
+    output: Output,
+) -> Result<(), Failure> {
     let RequestArguments { federation, key: path, node, council, out, passphrase } = arguments;
     let signer = signer::open(path, passphrase)?;
     let name = signer.vkey()?.name().clone();
     let key = signer.verifying_key();
-    let client = client_of(node.as_deref())?;
+    let client = client_of(context, node.as_deref())?;
     let history = history_of(council.as_deref(), client.as_ref())?;
     if history.seats().any(|seat| *seat.member.link.key() == key) {
         return Err(Failure::Usage(
@@ -162,7 +167,7 @@ impl Attestor {
     }
 }
 
-pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let AddArguments { attestors, by, ask } = arguments;
     let (mut signers, mut files) = (Vec::new(), Vec::new());
     for attestor in attestors {
@@ -171,13 +176,14 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
             Attestor::Request(path, file) => files.push((path.as_str(), &**file)),
         }
     }
-    let requests = if files.is_empty() { Vec::new() } else { new_requests(&files, arguments, output)? };
+    let requests =
+        if files.is_empty() { Vec::new() } else { new_requests(context, &files, arguments, output)? };
 
     let enrol = |requests: &[EnrolmentRequest]| {
         let keys: Vec<_> =
             requests.iter().map(|request| request.key).chain(signers.iter().copied()).collect();
         let act = Act::AddAttestors { keys: sorted(&keys) };
-        ask_with_requests(&by.federation, act, requests, ask, output).map(drop)
+        ask_with_requests(context, &by.federation, act, requests, ask, output).map(drop)
     };
     if signers.is_empty() && requests.is_empty() {
         Err(Failure::False("no request is new, so nothing has changed".into()))
@@ -190,11 +196,12 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
 
 /// Checks all requests before any is submitted, and leaves out those that the federation has granted before.
 fn new_requests(
+    context: &Context,
     files: &[(&str, &RequestFile)],
     AddArguments { by, ask, .. }: &AddArguments,
     output: Output,
 ) -> Result<Vec<EnrolmentRequest>, Failure> {
-    let client = ask.client()?;
+    let client = ask.client(context)?;
     let network = ask.history(client.as_ref())?.genesis().network();
     let mut requests = BTreeMap::new();
     for (path, file) in files {
@@ -204,7 +211,7 @@ fn new_requests(
     }
 
     if let Some(client) = client {
-        if ask.rules()? < RulesVersion::FIFTH.number() {
+        if ask.rules(context)? < RulesVersion::FIFTH.number() {
             return Err(Failure::False(NEEDS_LATER_RULES.into()));
         }
         for known in OpenRegistry::Node(client).attestors(&by.federation)?.answer.attestors {

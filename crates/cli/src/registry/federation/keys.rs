@@ -15,6 +15,7 @@ use crate::{
         operation::{AskArguments, ask},
     },
     shared::{
+        context::Context,
         keys::key_names::KeyNames,
         operation_arguments::{By, GraceArguments, past_time, public_key, team_id},
         output::Output,
@@ -43,10 +44,10 @@ pub(crate) struct AddArguments {
     ask: AskArguments,
 }
 
-pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let group = arguments.team.clone().map_or(KeyGroup::Admin, KeyGroup::Team);
     let act = Act::ChangeKeys { group, add: sorted(&arguments.added), threshold: arguments.threshold };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
+    ask(context, &arguments.by.federation, act, &arguments.ask, output)
 }
 
 /// Replace a key by a new one; only these two sign
@@ -71,10 +72,10 @@ pub(crate) struct RotateArguments {
     ask: AskArguments,
 }
 
-pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), Failure> {
-    let old = arguments.old.find(arguments.ask.client()?, &arguments.by.federation)?;
+pub(super) fn rotate(context: &Context, arguments: &RotateArguments, output: Output) -> Result<(), Failure> {
+    let old = arguments.old.find(arguments.ask.client(context)?, &arguments.by.federation)?;
     let rotation = Rotation { old, new: arguments.new, grace_until: arguments.grace.end() };
-    ask(&arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
+    ask(context, &arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
 }
 
 /// Retire a key whose holder leaves; what it signed stays trusted
@@ -127,9 +128,14 @@ pub(crate) struct RevokeArguments {
 
 impl RevokeArguments {
     /// Returns the terms that the user asked for. No receipt can be undone, so a past `--until` can only be a claim.
-    fn terms(&self, rules: u8, output: Output) -> Result<Option<RevocationTerms>, Failure> {
+    fn terms(
+        &self,
+        context: &Context,
+        rules: u8,
+        output: Output,
+    ) -> Result<Option<RevocationTerms>, Failure> {
         if self.stolen_since.is_some() || self.with_successors {
-            self.end.ask.require_fourth_rules("--stolen-since or --with-successors")?;
+            self.end.ask.require_fourth_rules(context, "--stolen-since or --with-successors")?;
             return Ok(Some(RevocationTerms::new(self.stolen_since, self.with_successors)));
         }
 
@@ -147,17 +153,21 @@ impl RevokeArguments {
     }
 }
 
-pub(super) fn retire(RetireArguments { end }: &RetireArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn retire(
+    context: &Context,
+    RetireArguments { end }: &RetireArguments,
+    output: Output,
+) -> Result<(), Failure> {
     if let Some(past) = end.grace.past() {
         output.complain(&format!("{past} has passed, so the key stops now"));
     }
-    end_use(end, end.ask.rules()?, None, output)
+    end_use(context, end, end.ask.rules(context)?, None, output)
 }
 
-pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
-    let rules = arguments.end.ask.rules()?;
-    let terms = arguments.terms(rules, output)?;
-    end_use(&arguments.end, rules, terms, output)?;
+pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
+    let rules = arguments.end.ask.rules(context)?;
+    let terms = arguments.terms(context, rules, output)?;
+    end_use(context, &arguments.end, rules, terms, output)?;
     if terms.is_none_or(|terms| terms.stolen_since.is_none()) {
         output.say(
             "no theft is reported: if somebody else has had the key, run this again with --stolen-since",
@@ -167,15 +177,16 @@ pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), 
 }
 
 fn end_use(
+    context: &Context,
     arguments: &EndArguments,
     rules: u8,
     terms: Option<RevocationTerms>,
     output: Output,
 ) -> Result<(), Failure> {
     let federation = &arguments.by.federation;
-    let key = arguments.revoked.find(arguments.ask.client()?, federation)?;
+    let key = arguments.revoked.find(arguments.ask.client(context)?, federation)?;
 
-    let node = arguments.ask.client()?.map(OpenRegistry::Node);
+    let node = arguments.ask.client(context)?.map(OpenRegistry::Node);
     let retirement =
         node.map(|node| Retirement::of(&node, federation, &key)).transpose()?.unwrap_or_default();
     if let Some(name) = &retirement.name {
@@ -210,7 +221,7 @@ fn end_use(
     // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
     let grace_until = grace_until.min(OrderedTime(u64::MAX / 2));
     let act = terms.map_or(Act::RevokeKey { key, grace_until }, |terms| terms.revoke(key));
-    ask(federation, act, &arguments.ask, output)
+    ask(context, federation, act, &arguments.ask, output)
 }
 
 /// A key's name, and the remains of its earlier rotation or revocation.

@@ -6,6 +6,7 @@ use jurat_client::registry_json::{AsOf, FederationBrief, FederationPage, MAX_PAG
 use crate::{
     Failure,
     shared::{
+        context::Context,
         output::{Output, table},
         registry::RegistryArguments,
     },
@@ -19,8 +20,8 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let mut after = None;
     loop {
         let page: AsOf<FederationPage> =

@@ -11,6 +11,7 @@ use crate::{
     Failure,
     registry::operation::{AskArguments, ask},
     shared::{
+        context::Context,
         operation_arguments::{By, federation_id, public_key, team},
         output::Output,
         registry::ask_node,
@@ -62,14 +63,14 @@ fn usage(error: impl std::fmt::Display) -> Failure {
     Failure::Usage(error.to_string())
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let admin = KeySet::new(arguments.admins.iter().copied(), arguments.threshold).map_err(usage)?;
     let settings = Settings::new(arguments.name.clone());
     let mut settings = settings.with_min_team_count(arguments.min_teams).map_err(usage)?;
     settings.requires_external_witness = !arguments.without_witness;
     let settings = settings.with_recovery(arguments.recoverable);
     let registration = Registration { admin, teams: arguments.teams.clone(), settings };
-    ask(&arguments.federation, Act::Register(registration), &arguments.ask, output)
+    ask(context, &arguments.federation, Act::Register(registration), &arguments.ask, output)
 }
 
 /// Change a federation's name and rules
@@ -99,12 +100,16 @@ pub(crate) struct ConfigureArguments {
     ask: AskArguments,
 }
 
-pub(super) fn configure(arguments: &ConfigureArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn configure(
+    context: &Context,
+    arguments: &ConfigureArguments,
+    output: Output,
+) -> Result<(), Failure> {
     let ConfigureArguments { by, name, min_teams, witness, recoverable, ask: asking } = arguments;
     let (name, min_teams, witness) = match (name, min_teams, witness) {
         (Some(name), Some(min_teams), Some(witness)) => (name.clone(), *min_teams, *witness),
         _ => {
-            let Some(client) = asking.client()? else {
+            let Some(client) = asking.client(context)? else {
                 let message = "without --node give all of --name, --min-teams and --witness";
                 return Err(Failure::Usage(message.into()));
             };
@@ -120,7 +125,7 @@ pub(super) fn configure(arguments: &ConfigureArguments, output: Output) -> Resul
     };
     let mut settings = Settings::new(name).with_min_team_count(min_teams).map_err(usage)?;
     settings.requires_external_witness = witness;
-    ask(&by.federation, Act::Configure(settings.with_recovery(*recoverable)), asking, output)
+    ask(context, &by.federation, Act::Configure(settings.with_recovery(*recoverable)), asking, output)
 }
 
 /// Dissolve a federation, for good
@@ -135,6 +140,10 @@ pub(crate) struct DissolveArguments {
     ask: AskArguments,
 }
 
-pub(super) fn dissolve(arguments: &DissolveArguments, output: Output) -> Result<(), Failure> {
-    ask(&arguments.by.federation, Act::Dissolve, &arguments.ask, output)
+pub(super) fn dissolve(
+    context: &Context,
+    arguments: &DissolveArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    ask(context, &arguments.by.federation, Act::Dissolve, &arguments.ask, output)
 }

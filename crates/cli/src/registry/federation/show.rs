@@ -10,6 +10,7 @@ use crate::{
     Failure,
     names::printable,
     shared::{
+        context::Context,
         keys::key_names::KeyNames,
         operation_arguments::federation_id,
         output::Output,
@@ -43,8 +44,8 @@ struct Details {
     former_member_keys: Vec<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let shown: AsOf<FederationShown> = registry.ask(&Query::Federation(arguments.federation.clone()))?;
     let page = if_offered(registry.attestors(&arguments.federation))?;
 

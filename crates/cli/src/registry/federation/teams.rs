@@ -8,6 +8,7 @@ use crate::{
     Failure,
     registry::operation::{AskArguments, ask},
     shared::{
+        context::Context,
         operation_arguments::{By, public_key, team_id},
         output::Output,
     },
@@ -35,11 +36,11 @@ pub(crate) struct AddArguments {
     ask: AskArguments,
 }
 
-pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let keys = KeySet::new(arguments.members.iter().copied(), arguments.threshold)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let team = NewTeam { id: arguments.team.clone(), keys };
-    ask(&arguments.by.federation, Act::AddTeam(team), &arguments.ask, output)
+    ask(context, &arguments.by.federation, Act::AddTeam(team), &arguments.ask, output)
 }
 
 /// Arguments that select a team.
@@ -74,16 +75,20 @@ pub(crate) struct DisableArguments {
     switched: Switched,
 }
 
-pub(super) fn enable(arguments: &EnableArguments, output: Output) -> Result<(), Failure> {
-    arguments.switched.set(true, output)
+pub(super) fn enable(context: &Context, arguments: &EnableArguments, output: Output) -> Result<(), Failure> {
+    arguments.switched.set(context, true, output)
 }
 
-pub(super) fn disable(arguments: &DisableArguments, output: Output) -> Result<(), Failure> {
-    arguments.switched.set(false, output)
+pub(super) fn disable(
+    context: &Context,
+    arguments: &DisableArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    arguments.switched.set(context, false, output)
 }
 
 impl Switched {
-    fn set(&self, active: bool, output: Output) -> Result<(), Failure> {
-        ask(&self.by.federation, Act::SetTeam { team: self.team.clone(), active }, &self.ask, output)
+    fn set(&self, context: &Context, active: bool, output: Output) -> Result<(), Failure> {
+        ask(context, &self.by.federation, Act::SetTeam { team: self.team.clone(), active }, &self.ask, output)
     }
 }

@@ -10,10 +10,7 @@ use std::{
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_attest::{
-    Signer,
-    internal::{CheckedLog, check_receipt_place},
-};
+use jurat_attest::{Council, Signer, internal::check_receipt_place};
 use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
@@ -35,6 +32,7 @@ use crate::{
     names,
     shared::{
         client::{Client, LoggedReceipt, pinned_anchor, warn_of_other_log},
+        context::Context,
         defaults::Defaults,
         files::directory_of,
         history::{fetch_history, read_history},
@@ -149,9 +147,9 @@ struct Taken {
 
 impl AskArguments {
     /// Returns the command's one client, if a node is named.
-    pub(crate) fn client(&self) -> Result<Option<Client>, Failure> {
+    pub(crate) fn client(&self, context: &Context) -> Result<Option<Client>, Failure> {
         let connect = || {
-            let Some(client) = client_of(self.node.as_deref())? else { return Ok(None) };
+            let Some(client) = client_of(context, self.node.as_deref())? else { return Ok(None) };
             // A node of another network would give misleading answers long before anything is signed.
             self.keys.iter().try_for_each(|key| signer::check_node(key, &client))?;
             Ok(Some(client))
@@ -175,8 +173,8 @@ impl AskArguments {
     }
 
     /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
-    pub(crate) fn rules(&self) -> Result<u8, Failure> {
-        Ok(match (self.client()?, &self.council) {
+    pub(crate) fn rules(&self, context: &Context) -> Result<u8, Failure> {
+        Ok(match (self.client(context)?, &self.council) {
             (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
             (None, Some(council)) => read_history(council)?.genesis().rules_version().number(),
             (None, None) => RegistryRules::First.number(),
@@ -184,8 +182,8 @@ impl AskArguments {
     }
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
-    pub(crate) fn require_fourth_rules(&self, what: &str) -> Result<(), Failure> {
-        if self.node.is_some() { require_fourth_rules(self.rules()?, what) } else { Ok(()) }
+    pub(crate) fn require_fourth_rules(&self, context: &Context, what: &str) -> Result<(), Failure> {
+        if self.node.is_some() { require_fourth_rules(self.rules(context)?, what) } else { Ok(()) }
     }
 
     /// Reads the key of a command that takes exactly one.
@@ -199,20 +197,22 @@ impl AskArguments {
     /// Signs a complete operation with one key, and submits it or writes it to its file.
     pub(crate) fn sign_and_deliver(
         &self,
+        context: &Context,
         operation: Operation,
         signer: &Signer,
         output: Output,
     ) -> Result<(), Failure> {
-        let client = self.client()?;
+        let client = self.client(context)?;
         let network = self.history(client.as_ref())?.genesis().network();
         let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
         let mut file = OperationFile { network, signed };
         file.sign(signer)?;
-        self.deliver(&mut file, client, output)
+        self.deliver(context, &mut file, client, output)
     }
 
     fn deliver(
         &self,
+        context: &Context,
         file: &mut OperationFile,
         client: Option<Client>,
         output: Output,
@@ -222,10 +222,10 @@ impl AskArguments {
                 file.write_new(path, output)?;
                 show_written(path, file, client.as_ref(), output)
             }
-            (None, Some(client)) => {
+            (None, Some(_)) => {
                 let node = self.node.as_deref().unwrap_or_default();
                 let admins = if file.has_federation() { &self.keys[..] } else { &[] };
-                submit(file, admins, node, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
+                submit(context, file, admins, node, self.receipt.as_deref(), self.policy.as_deref(), output)
             }
             (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
         }
@@ -250,8 +250,8 @@ impl AskArguments {
     }
 }
 
-pub(crate) fn client_of(node: Option<&str>) -> Result<Option<Client>, Failure> {
-    Ok(node.map(|node| Client::new(node, TIMEOUT)).transpose()?)
+pub(crate) fn client_of(context: &Context, node: Option<&str>) -> Result<Option<Client>, Failure> {
+    node.map(|node| context.client(node, TIMEOUT)).transpose()
 }
 
 /// Returns the history that the user named, or else that of the node.
@@ -276,23 +276,25 @@ fn last_sequence(client: &Client, by: &FederationId, act: &Act) -> Result<u64, F
 
 /// Submits an act of a federation.
 pub(crate) fn ask(
+    context: &Context,
     by: &FederationId,
     act: Act,
     arguments: &AskArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    ask_with_requests(by, act, &[], arguments, output).map(drop)
+    ask_with_requests(context, by, act, &[], arguments, output).map(drop)
 }
 
 /// Like [`ask`], with any requests to enrol. Returns the operation's id.
 pub(crate) fn ask_with_requests(
+    context: &Context,
     by: &FederationId,
     act: Act,
     requests: &[EnrolmentRequest],
     arguments: &AskArguments,
     output: Output,
 ) -> Result<Digest, Failure> {
-    let client = arguments.client()?;
+    let client = arguments.client(context)?;
     let network = arguments.history(client.as_ref())?.genesis().network();
     let sequence = arguments.sequence(client.as_ref(), by, &act)?;
     let operation = Operation { federation: by.clone(), sequence, act };
@@ -306,7 +308,7 @@ pub(crate) fn ask_with_requests(
     } else {
         sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     }
-    arguments.deliver(&mut file, client, output).map(|()| file.id())
+    arguments.deliver(context, &mut file, client, output).map(|()| file.id())
 }
 
 /// Fails with advice if the rules in force are older than the fourth.
@@ -448,10 +450,10 @@ fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
 
 /// Submits an operation and waits for its receipt. Advice on further steps names the key files in `admins`.
 pub(super) fn submit(
+    context: &Context,
     file: &OperationFile,
     admins: &[PathBuf],
     node: &str,
-    client: &Client,
     receipt: Option<&Path>,
     policy: Option<&Path>,
     output: Output,
@@ -459,9 +461,10 @@ pub(super) fn submit(
     let anchor = policy.map(crate::shared::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
     let runtime = crate::runtime()?;
-    let log = runtime.block_on(CheckedLog::open(client, anchor.or_else(|| pinned_anchor(node))))?;
-    let client = log.node();
-    warn_of_other_log(Some(node), || runtime.block_on(fetch_history(client)));
+    let anchor = anchor.or_else(|| pinned_anchor(context, node));
+    let log = Council::at(context.location(node)?, anchor).check(None)?;
+    let client = &log.node()?;
+    warn_of_other_log(Some(node), || log.history());
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
@@ -518,7 +521,7 @@ pub(super) fn submit(
     // People see the result at once, since the search for a theft's damage may be long.
     output.say(&text);
     taken.added_keys =
-        Theft::of(&file.signed, node, admins).and_then(|theft| theft.show_damage(client, output));
+        Theft::of(&file.signed, node, admins).and_then(|theft| theft.show_damage(context, client, output));
     if output.is_json() {
         output.result(&taken, String::new);
     }

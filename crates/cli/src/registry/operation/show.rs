@@ -15,7 +15,7 @@ use super::{
 use crate::{
     Failure,
     registry::federation::{RequestFile, show_request},
-    shared::{output::Output, registry::RegistrySource},
+    shared::{context::Context, output::Output, registry::RegistrySource},
 };
 
 /// Explain an operation in a file, and show who signed it
@@ -51,7 +51,7 @@ struct Shown {
     needs: Vec<Need>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     if let Some(request) = RequestFile::read(&arguments.file).map_err(Failure::False)? {
         show_request(&arguments.file, &request, output);
         return Ok(());
@@ -59,7 +59,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let file = OperationFile::read(&arguments.file)?;
     let operation = file.operation();
-    let registry = arguments.source.open_if_given()?;
+    let registry = arguments.source.open_if_given(context)?;
     if let Some(registry) = &registry {
         let network = registry.ask::<Summary>(&Query::Summary)?.answer.network;
         if network != file.network.to_string() {

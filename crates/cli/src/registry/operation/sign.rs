@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     Failure,
-    shared::{client::Client, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{context::Context, keys::passphrase::PassphraseArguments, output::Output},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,8 +32,8 @@ pub(crate) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = arguments.node.as_deref().map(|node| Client::new(node, TIMEOUT)).transpose()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = arguments.node.as_deref().map(|node| context.client(node, TIMEOUT)).transpose()?;
     let mut file = OperationFile::read(&arguments.file)?;
     sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     file.write(&arguments.file)?;

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Failure,
-    shared::{client::Client, files, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{context::Context, files, keys::passphrase::PassphraseArguments, output::Output},
 };
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
@@ -42,8 +42,9 @@ pub(crate) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.node, TIMEOUT)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // A mistyped URL is reported before a passphrase is asked for.
+    context.client(&arguments.node, TIMEOUT)?;
     let [first, copies @ ..] = arguments.files.as_slice() else {
         return Err(Failure::Usage("no operation given".into()));
     };
@@ -68,5 +69,5 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sign(&mut file, &arguments.signers, &arguments.passphrase)?;
 
     let receipt = arguments.receipt.clone().unwrap_or_else(|| files::receipt_path(first));
-    submit(&file, &[], &arguments.node, &client, Some(&receipt), arguments.policy.as_deref(), output)
+    submit(context, &file, &[], &arguments.node, Some(&receipt), arguments.policy.as_deref(), output)
 }

@@ -19,6 +19,7 @@ use crate::{
     Failure, names,
     shared::{
         client::Client,
+        context::Context,
         keys::key_names::{KeyNames, hex},
         log_source::{LogArguments, OpenedLog, first_covering},
         output::Output,
@@ -76,8 +77,13 @@ impl<'a> Theft<'a> {
     }
 
     /// Prints and returns the added keys. The report is in the log, so a failure is only a warning.
-    pub(super) fn show_damage(&self, client: &Client, output: Output) -> Option<Vec<AddedKey>> {
-        match self.added_keys(&OpenRegistry::Node(client.clone()), output) {
+    pub(super) fn show_damage(
+        &self,
+        context: &Context,
+        client: &Client,
+        output: Output,
+    ) -> Option<Vec<AddedKey>> {
+        match self.added_keys(context, &OpenRegistry::Node(client.clone()), output) {
             Ok(added) => {
                 output.say(&describe(&added));
                 Some(added)
@@ -92,7 +98,12 @@ impl<'a> Theft<'a> {
         }
     }
 
-    fn added_keys(&self, registry: &OpenRegistry, output: Output) -> Result<Vec<AddedKey>, Failure> {
+    fn added_keys(
+        &self,
+        context: &Context,
+        registry: &OpenRegistry,
+        output: Output,
+    ) -> Result<Vec<AddedKey>, Failure> {
         let stolen = registry.key(&self.key)?.answer;
         // An attestor can bring in only its successors, so the most common report needs no search.
         if self.with_successors && stolen.role == Some(KeyRole::Attestor) {
@@ -103,7 +114,7 @@ impl<'a> Theft<'a> {
 
         let mut suspects = BTreeSet::from([hex(&self.key)]);
         let mut brought = Vec::new();
-        for (index, signed) in self.additions(&federation.id, output)? {
+        for (index, signed) in self.additions(context, &federation.id, output)? {
             let newcomers = newcomers(&signed.operation().act);
             let mut is_suspect = false;
             // A newcomer's signature only consents to its own addition.
@@ -140,10 +151,11 @@ impl<'a> Theft<'a> {
     /// Returns a federation's operations that have added keys since the theft, oldest first, with their indexes.
     fn additions(
         &self,
+        context: &Context,
         federation: &FederationId,
         output: Output,
     ) -> Result<Vec<(u64, SignedOperation)>, Failure> {
-        let log = LogArguments::latest_of(self.node).open_certified()?;
+        let log = LogArguments::latest_of(self.node).within(context).open_certified()?;
         let progress = output.progress(log.bundles(), "looking for added keys");
         let mut attestors = KeyCache::new();
         let mut found = Vec::new();

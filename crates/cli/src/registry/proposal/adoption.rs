@@ -13,6 +13,7 @@ use crate::{
     shared::{
         advice::quoted,
         client::Client,
+        context::Context,
         output::Output,
         registry::{OpenRegistry, ask_node, seats_without_vote},
     },
@@ -31,8 +32,13 @@ fn unprepared(members: &[MemberStatus], rules: RulesVersion) -> [Vec<&str>; 2] {
 }
 
 /// Refuses to propose rules that a member's program does not know: it would stop where the others adopt them.
-pub(super) fn check_members(rules: RulesVersion, ask: &AskArguments, output: Output) -> Result<(), Failure> {
-    let Some(client) = ask.client()? else { return Ok(()) };
+pub(super) fn check_members(
+    context: &Context,
+    rules: RulesVersion,
+    ask: &AskArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let Some(client) = ask.client(context)? else { return Ok(()) };
     let members = crate::runtime()?.block_on(status::fetch(&client))?.members;
     output.say("Upgrade all followers before the last approval: this command can only check the members.");
     let [older, silent] = unprepared(&members, rules);
@@ -54,12 +60,13 @@ pub(super) fn check_members(rules: RulesVersion, ask: &AskArguments, output: Out
 
 /// Prints all steps of an adoption and fails, unless the command and the named federations are ready for it.
 pub(super) fn require_preparation(
+    context: &Context,
     rules: RulesVersion,
     arguments: &Arguments,
     output: Output,
 ) -> Result<(), Failure> {
     let Arguments { by, team, affects, ask, .. } = arguments;
-    let Some(client) = ask.client()? else { return Ok(()) };
+    let Some(client) = ask.client(context)? else { return Ok(()) };
     let Summary { rules: in_force, .. } = ask_node(&client, &Query::Summary)?.answer;
     if in_force >= rules.number() && ask.sign_only.is_none() {
         return Err(Failure::False(format!(

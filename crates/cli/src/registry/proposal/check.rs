@@ -18,6 +18,7 @@ use crate::{
         operation::AskArguments,
     },
     shared::{
+        context::Context,
         keys::key_names::KeyNames,
         output::Output,
         registry::{OpenRegistry, RegistryArguments, TypedProposal},
@@ -165,11 +166,12 @@ impl Checked {
 
 /// Prints where a proposal stands after an operation, unless that only went into a file.
 pub(super) fn say_what_is_missing(
+    context: &Context,
     proposal: ProposalId,
     ask: &AskArguments,
     output: Output,
 ) -> Result<Option<Checked>, Failure> {
-    let Some(client) = ask.client()?.filter(|_| ask.sign_only.is_none()) else { return Ok(None) };
+    let Some(client) = ask.client(context)?.filter(|_| ask.sign_only.is_none()) else { return Ok(None) };
     let registry = OpenRegistry::Node(client);
     let checked = Checked::read(&registry, proposal)?;
     if checked.is_pending() {
@@ -185,8 +187,8 @@ pub(super) fn say_what_is_missing(
     Ok(Some(checked))
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let proposal = arguments.proposal.find(&registry)?;
     let mut checked = Checked::read(&registry, proposal)?;
     // Votes never count as collusion.

@@ -23,6 +23,7 @@ use crate::{
     node::council::read_request,
     registry::operation::{AskArguments, ask_with_requests},
     shared::{
+        context::Context,
         files,
         operation_arguments::{By, federation_id, now, public_key, team_id, time},
         output::Output,
@@ -69,7 +70,7 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
-    fn draft(&self, action: ActionType, payload: Vec<u8>) -> Result<Draft, Failure> {
+    fn draft(&self, context: &Context, action: ActionType, payload: Vec<u8>) -> Result<Draft, Failure> {
         let expires = self.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
         let draft = Draft::new(
             TeamId::none(),
@@ -88,16 +89,16 @@ impl Arguments {
             None if is_later => draft.with_witness(WitnessRule::BySettings),
             None => draft,
         };
-        draft.team = self.team_for(&draft)?;
+        draft.team = self.team_for(context, &draft)?;
         Ok(draft)
     }
 
     /// Returns the team that signs. The user's default team must not stand in the way of a node's vote.
-    fn team_for(&self, draft: &Draft) -> Result<TeamId, Failure> {
+    fn team_for(&self, context: &Context, draft: &Draft) -> Result<TeamId, Failure> {
         let is_motion = !matches!(Motion::read(draft, RulesVersion::FIFTH), Ok(None));
         // Without a node, the rules in force are not known.
-        let is_vote =
-            is_motion && (self.ask.node.is_none() || self.ask.rules()? >= RulesVersion::FIFTH.number());
+        let is_vote = is_motion
+            && (self.ask.node.is_none() || self.ask.rules(context)? >= RulesVersion::FIFTH.number());
         match &self.team {
             Some(team) if !(is_vote && self.ask.is_by_node_alone()) => Ok(team.clone()),
             _ if is_vote => Ok(TeamId::none()),
@@ -293,11 +294,11 @@ fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMe
 
 /// Returns true if the proposal adopts the fourth rules without a quorum of the votes that earlier rules count. The
 /// node then checks it against the members that order the log.
-fn must_reclaim_votes(arguments: &Arguments) -> Result<bool, Failure> {
+fn must_reclaim_votes(context: &Context, arguments: &Arguments) -> Result<bool, Failure> {
     if arguments.what.adopt_rules != Some(RulesVersion::FOURTH) {
         return Ok(false);
     }
-    let Some(client) = arguments.ask.client()? else { return Ok(false) };
+    let Some(client) = arguments.ask.client(context)? else { return Ok(false) };
 
     let summary = ask_node::<Summary>(&client, &Query::Summary)?.answer;
     let has_quorum = arguments.affected_among(&summary.council) >= jurat_pbft::quorum(summary.council.len());
@@ -305,8 +306,8 @@ fn must_reclaim_votes(arguments: &Arguments) -> Result<bool, Failure> {
 }
 
 /// Refuses a price that no node would adopt, and warns if too few of the council are asked to approve it.
-fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = arguments.ask.client()?;
+fn check_price(context: &Context, effort: u32, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = arguments.ask.client(context)?;
     let founded = arguments.ask.history(client.as_ref())?.genesis().rules().work;
     let possible = WorkJson::new(&WorkRules { bulletins: Effort::new(effort), ..founded }).rules();
     possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
@@ -323,9 +324,14 @@ fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(),
 }
 
 /// Checks that the rules know settings for writers, and warns of limits that an open log would ignore.
-fn check_writers(settings: &[WriterSetting], ask: &AskArguments, output: Output) -> Result<(), Failure> {
-    let Some(client) = ask.client()?.filter(|_| !settings.is_empty()) else { return Ok(()) };
-    ask.require_fourth_rules("a decision on writers")?;
+fn check_writers(
+    context: &Context,
+    settings: &[WriterSetting],
+    ask: &AskArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let Some(client) = ask.client(context)?.filter(|_| !settings.is_empty()) else { return Ok(()) };
+    ask.require_fourth_rules(context, "a decision on writers")?;
 
     let is_open = crate::runtime()?
         .block_on(writers::fetch(&client))
@@ -338,32 +344,39 @@ fn check_writers(settings: &[WriterSetting], ask: &AskArguments, output: Output)
     Ok(())
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    check_writers(&arguments.what.terms.settings(), &arguments.ask, output)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    check_writers(context, &arguments.what.terms.settings(), &arguments.ask, output)?;
     if let Some(effort) = arguments.what.bulletin_price {
-        check_price(effort, arguments, output)?;
+        check_price(context, effort, arguments, output)?;
     }
     if let Some(rules) = arguments.what.adopt_rules {
-        adoption::check_members(rules, &arguments.ask, output)?;
-        adoption::require_preparation(rules, arguments, output)?;
+        adoption::check_members(context, rules, &arguments.ask, output)?;
+        adoption::require_preparation(context, rules, arguments, output)?;
     }
     if arguments.what.admission().is_some() {
-        arguments.ask.require_fourth_rules("an admission")?;
+        arguments.ask.require_fourth_rules(context, "an admission")?;
     }
-    let (action, payload) = if must_reclaim_votes(arguments)? {
+    let (action, payload) = if must_reclaim_votes(context, arguments)? {
         (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
     } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {
-        arguments.ask.require_fourth_rules("an erasure")?;
+        arguments.ask.require_fourth_rules(context, "an erasure")?;
         let tombstones =
             crate::shared::log_source::redactions::tombstones_at(node, &arguments.what.erase, output)?;
         (ActionType::new(jurat_trust::internal::ERASE).map_err(Failure::unreachable)?, tombstones)
     } else {
         arguments.what.read()?
     };
-    let draft = arguments.draft(action, payload)?;
-    let id = ask_with_requests(&arguments.by.federation, Act::Propose(draft), &[], &arguments.ask, output)?;
+    let draft = arguments.draft(context, action, payload)?;
+    let id = ask_with_requests(
+        context,
+        &arguments.by.federation,
+        Act::Propose(draft),
+        &[],
+        &arguments.ask,
+        output,
+    )?;
 
-    let checked = say_what_is_missing(ProposalId(id), &arguments.ask, output)?;
+    let checked = say_what_is_missing(context, ProposalId(id), &arguments.ask, output)?;
     let Some(checked) = checked.filter(Checked::is_pending) else { return Ok(()) };
     if checked.vote().is_some() {
         output.say(&format!(

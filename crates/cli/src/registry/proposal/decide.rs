@@ -10,6 +10,7 @@ use crate::{
     Failure,
     registry::operation::{AskArguments, ask},
     shared::{
+        context::Context,
         keys::key_names::hex,
         operation_arguments::{By, federation_id, team_id},
         output::Output,
@@ -30,9 +31,14 @@ struct About {
 }
 
 impl About {
-    fn ask(&self, act: impl FnOnce(ProposalId) -> Act, output: Output) -> Result<(), Failure> {
-        let proposal = self.proposal.find_at(self.ask.client()?)?;
-        ask(&self.by.federation, act(proposal), &self.ask, output)
+    fn ask(
+        &self,
+        context: &Context,
+        act: impl FnOnce(ProposalId) -> Act,
+        output: Output,
+    ) -> Result<(), Failure> {
+        let proposal = self.proposal.find_at(self.ask.client(context)?)?;
+        ask(context, &self.by.federation, act(proposal), &self.ask, output)
     }
 }
 
@@ -51,16 +57,23 @@ struct Answer {
 
 impl Answer {
     /// Approves by these teams, or rejects if there is no list of them.
-    fn give(&self, teams: Option<Vec<TeamId>>, output: Output) -> Result<(), Failure> {
-        let proposal = self.proposal.find_at(self.ask.client()?)?;
+    fn give(&self, context: &Context, teams: Option<Vec<TeamId>>, output: Output) -> Result<(), Failure> {
+        let proposal = self.proposal.find_at(self.ask.client(context)?)?;
         // A file may be signed before its proposal is submitted, so the node need not know that.
-        let known =
-            self.ask.client()?.map(|client| if_offered(ask_node(&client, &Query::Requirements(proposal))));
+        let known = self
+            .ask
+            .client(context)?
+            .map(|client| if_offered(ask_node(&client, &Query::Requirements(proposal))));
         let known: Option<RequirementsWithVote> = known.transpose()?.flatten();
         let vote = known.as_ref().and_then(|known| known.vote.as_ref());
 
-        if let Some(link) = self.lone_link_key(vote)? {
-            self.ask.sign_and_deliver(Operation::ballot(proposal, teams.is_some()), &link, output)?;
+        if let Some(link) = self.lone_link_key(context, vote)? {
+            self.ask.sign_and_deliver(
+                context,
+                Operation::ballot(proposal, teams.is_some()),
+                &link,
+                output,
+            )?;
         } else {
             let unnamed = || {
                 Failure::Usage(
@@ -80,21 +93,21 @@ impl Answer {
                 }
                 Some(teams) => Act::Approve { proposal, teams },
             };
-            ask(self.federation.as_ref().ok_or_else(unnamed)?, act, &self.ask, output)?;
+            ask(context, self.federation.as_ref().ok_or_else(unnamed)?, act, &self.ask, output)?;
         }
 
         // The answer is in the log, so the command has succeeded whatever happens here.
-        let _ = say_what_is_missing(proposal, &self.ask, output);
+        let _ = say_what_is_missing(context, proposal, &self.ask, output);
         Ok(())
     }
 
     /// Returns the signing key if it is that of a member without a federation. A successor may have the name of a
     /// federation that is not its own, so the node's word goes before `--as`.
-    fn lone_link_key(&self, vote: Option<&VoteShown>) -> Result<Option<Signer>, Failure> {
+    fn lone_link_key(&self, context: &Context, vote: Option<&VoteShown>) -> Result<Option<Signer>, Failure> {
         if !self.ask.has_only_link_key() {
             return Ok(None);
         }
-        let Some(client) = self.ask.client()? else {
+        let Some(client) = self.ask.client(context)? else {
             return self.federation.is_none().then(|| self.ask.only_key()).transpose();
         };
         let Some(vote) = vote else { return Ok(None) };
@@ -168,22 +181,34 @@ pub(crate) struct WitnessArguments {
     team: TeamId,
 }
 
-pub(super) fn approve(arguments: &ApproveArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn approve(
+    context: &Context,
+    arguments: &ApproveArguments,
+    output: Output,
+) -> Result<(), Failure> {
     let mut teams = arguments.teams.clone();
     teams.sort_unstable();
     teams.dedup();
-    arguments.answer.give(Some(teams), output)
+    arguments.answer.give(context, Some(teams), output)
 }
 
-pub(super) fn reject(arguments: &RejectArguments, output: Output) -> Result<(), Failure> {
-    arguments.answer.give(None, output)
+pub(super) fn reject(context: &Context, arguments: &RejectArguments, output: Output) -> Result<(), Failure> {
+    arguments.answer.give(context, None, output)
 }
 
-pub(super) fn withdraw(arguments: &WithdrawArguments, output: Output) -> Result<(), Failure> {
-    arguments.about.ask(|proposal| Act::Withdraw { proposal }, output)
+pub(super) fn withdraw(
+    context: &Context,
+    arguments: &WithdrawArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    arguments.about.ask(context, |proposal| Act::Withdraw { proposal }, output)
 }
 
-pub(super) fn witness(arguments: &WitnessArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn witness(
+    context: &Context,
+    arguments: &WitnessArguments,
+    output: Output,
+) -> Result<(), Failure> {
     let team = arguments.team.clone();
-    arguments.about.ask(|proposal| Act::Witness { proposal, team }, output)
+    arguments.about.ask(context, |proposal| Act::Witness { proposal, team }, output)
 }

@@ -7,6 +7,7 @@ use jurat_trust::FederationId;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
         registry::RegistryArguments,
@@ -33,8 +34,8 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let which = match (&arguments.by, &arguments.awaiting) {
         (Some(by), _) => WhichProposals::By(by.clone()),
         (None, Some(awaiting)) => WhichProposals::Awaiting(awaiting.clone()),

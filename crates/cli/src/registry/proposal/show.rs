@@ -12,6 +12,7 @@ use crate::{
     Failure,
     registry::operation::{action_in_words, resolution_in_words},
     shared::{
+        context::Context,
         keys::key_names::{KeyNames, hex},
         output::Output,
         registry::{RegistryArguments, TypedProposal},
@@ -29,8 +30,8 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let proposal = arguments.proposal.find(&registry)?;
     let shown: AsOf<ProposalShown> = registry.ask(&Query::Proposal(proposal))?;
     let ballots = Checked::read(&registry, proposal)?.ballots().unwrap_or_default();

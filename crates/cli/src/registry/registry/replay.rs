@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::show::describe;
 use crate::{
     Failure,
-    shared::{output::Output, registry::log_choice::LogChoice},
+    shared::{context::Context, output::Output, registry::log_choice::LogChoice},
 };
 
 /// Rebuild the registry from a log alone, and compare it with what the council certified
@@ -71,8 +71,8 @@ struct State {
     proposals: Vec<ProposalShown>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut replayed = arguments.choice.replay(&arguments.log)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let mut replayed = arguments.choice.replay(context, &arguments.log)?;
     if let Some(withheld) = &replayed.withheld {
         output.complain(&crate::shared::log_source::redactions::withheld_warning(withheld));
     }

@@ -7,7 +7,7 @@ use jurat_trust::FederationId;
 
 use crate::{
     Failure,
-    shared::{output::Output, registry::RegistryArguments},
+    shared::{context::Context, output::Output, registry::RegistryArguments},
 };
 
 /// Show the registry's size, the council and the policy in force
@@ -18,8 +18,8 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let summary: AsOf<Summary> = arguments.registry.open()?.ask(&Query::Summary)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let summary: AsOf<Summary> = arguments.registry.open(context)?.ask(&Query::Summary)?;
     output.result(&summary, || {
         let policy = summary.answer.policy.iter();
         let policy: String = policy.map(|(name, value)| format!("\n    {name:<28} {value}")).collect();

@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::{
     Failure,
-    shared::{files, output::Output, registry::RegistryArguments},
+    shared::{context::Context, files, output::Output, registry::RegistryArguments},
 };
 
 /// Draw the graph of trust, with flagged pairs marked
@@ -33,8 +33,8 @@ enum Format {
     Json,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let graph = arguments.registry.open()?.graph()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let graph = arguments.registry.open(context)?.graph()?;
     if output.is_json() && arguments.format.is_some_and(|format| format != Format::Json) {
         output.complain("--json replaces --format: the graph is written as JSON");
     }

@@ -9,6 +9,7 @@ use crate::{
     Failure,
     registry::operation::{AskArguments, ask},
     shared::{
+        context::Context,
         operation_arguments::{By, federation_id},
         output::Output,
         registry::ask_node,
@@ -53,8 +54,12 @@ pub(crate) struct EstablishArguments {
     ask: AskArguments,
 }
 
-pub(super) fn establish(arguments: &EstablishArguments, output: Output) -> Result<(), Failure> {
-    let known = known_trust(arguments)?;
+pub(super) fn establish(
+    context: &Context,
+    arguments: &EstablishArguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let known = known_trust(context, arguments)?;
     let relationship = arguments.relationship.or(known.as_ref().map(|known| known.relationship));
     let said = (arguments.may_witness || arguments.no_witness).then_some(arguments.may_witness);
     if known.is_some() && arguments.score.is_some() {
@@ -70,12 +75,12 @@ pub(super) fn establish(arguments: &EstablishArguments, output: Output) -> Resul
         witness_allowed: said.or(known.map(|known| known.witness_allowed)).unwrap_or(true),
         score: arguments.score.map_or_else(|| score("5000"), Ok).map_err(Failure::Usage)?,
     };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
+    ask(context, &arguments.by.federation, act, &arguments.ask, output)
 }
 
 /// Returns the existing trust. The operation's sequence makes sure that nobody changes it in the meantime.
-fn known_trust(arguments: &EstablishArguments) -> Result<Option<TrustShown>, Failure> {
-    let Some(client) = arguments.ask.client()? else { return Ok(None) };
+fn known_trust(context: &Context, arguments: &EstablishArguments) -> Result<Option<TrustShown>, Failure> {
+    let Some(client) = arguments.ask.client(context)? else { return Ok(None) };
     let (source, target) = (Some(arguments.by.federation.clone()), Some(arguments.target.clone()));
     let query = Query::Trust { source, target, skip: 0, limit: 1 };
     let page: AsOf<TrustPage> = ask_node(&client, &query)?;
@@ -108,7 +113,7 @@ enum InteractionOutcome {
     Failed,
 }
 
-pub(super) fn record(arguments: &RecordArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn record(context: &Context, arguments: &RecordArguments, output: Output) -> Result<(), Failure> {
     let successful = arguments.outcome == InteractionOutcome::WentWell;
     let target = arguments.target.clone();
     let act = if arguments.keep_score {
@@ -116,7 +121,7 @@ pub(super) fn record(arguments: &RecordArguments, output: Output) -> Result<(), 
     } else {
         Act::RecordInteraction { target, successful }
     };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
+    ask(context, &arguments.by.federation, act, &arguments.ask, output)
 }
 
 /// Set a score outright, within what was earned
@@ -137,7 +142,7 @@ pub(crate) struct SetArguments {
     ask: AskArguments,
 }
 
-pub(super) fn set(arguments: &SetArguments, output: Output) -> Result<(), Failure> {
+pub(super) fn set(context: &Context, arguments: &SetArguments, output: Output) -> Result<(), Failure> {
     let act = Act::SetScore { target: arguments.target.clone(), score: arguments.score };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
+    ask(context, &arguments.by.federation, act, &arguments.ask, output)
 }

@@ -7,6 +7,7 @@ use jurat_trust::FederationId;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
         registry::RegistryArguments,
@@ -27,8 +28,8 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let registry = arguments.registry.open()?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let registry = arguments.registry.open(context)?;
     let mut skip = 0;
     loop {
         let (source, target) = (arguments.of.clone(), arguments.target.clone());

@@ -11,6 +11,7 @@ use jurat_trust::{FederationId, OrderedTime};
 use crate::{
     Failure,
     shared::{
+        context::Context,
         operation_arguments::{federation_id, time},
         output::Output,
         registry::RegistryArguments,
@@ -41,13 +42,13 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let (source, target) = (arguments.source.clone(), arguments.target.clone());
     let query = match (arguments.after, arguments.on) {
         (None, None) => Query::Bootstrap { source, target },
         (after, at) => Query::Forecast { source, target, successes: after.unwrap_or(0), at },
     };
-    let status: AsOf<BootstrapShown> = arguments.registry.open()?.ask(&query)?;
+    let status: AsOf<BootstrapShown> = arguments.registry.open(context)?.ask(&query)?;
     if arguments.on.zip(parse_rfc3339(&status.time)).is_some_and(|(on, now)| on.0 < now) {
         output.complain(
             "--on is in the past, which a forecast can't show; --log with --at shows an earlier registry",

@@ -8,6 +8,7 @@ use super::score;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         operation_arguments::federation_id,
         output::{Output, table},
         registry::RegistryArguments,
@@ -33,10 +34,10 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { proposer, exclude, least, registry } = arguments;
     let query = Query::Witnesses { proposer: proposer.clone(), excluded: exclude.clone(), least: *least };
-    let registry = registry.open()?;
+    let registry = registry.open(context)?;
     let eligible: AsOf<EligibleWitnesses> = registry.ask(&query)?;
     // After a typing error, the federation that was meant would be listed as a witness.
     for excluded in exclude {

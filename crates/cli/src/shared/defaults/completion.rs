@@ -8,20 +8,10 @@ use jurat_client::internal::{Servers, is_url};
 use super::{Defaults, Typed};
 use crate::shared::{
     history::{anchor::Refresh, read_history},
+    needs::{Access, AnchorUse},
     node_dir::NodeDir,
     output::Output,
 };
-
-/// Commands that use a node if there is one, but must also work without a network.
-const WORK_OFFLINE: &[&str] = &["verify", "operation sign", "operation show"];
-/// Commands that require a history or a policy.
-const NEED_ANCHOR: &[&str] = &["verify", "log export", "log import", "registry replay"];
-/// Commands that require the remembered witnesses of the remembered node. A writer doesn't: a fresh receipt has none.
-const ASK_WITNESSED_NODE: &[&str] = &["find", "pack"];
-/// Commands that reach no node, and do more with a history.
-const PREFER_HISTORY: &[&str] = &["page", "evidence verify"];
-/// Commands whose only argument is a history.
-const SHOW_HISTORY: &[&str] = &["council show", "council policy"];
 
 const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
     but needs one for anything else: docs/registry.md, \"Who votes\"";
@@ -30,7 +20,7 @@ impl Defaults {
     /// Adds the flags that follow from a node's directory and from the defaults. Returns the update of the pinned history
     /// that is due before the command runs.
     pub(crate) fn complete(&self, typed: &mut Typed<'_>) -> Option<Refresh> {
-        if SHOW_HISTORY.contains(&&*typed.path) {
+        if typed.needs().anchor == AnchorUse::Argument {
             return self.add_history(typed);
         }
         let dirs = node_dirs(typed);
@@ -46,7 +36,12 @@ impl Defaults {
         let file = self.council.clone().filter(|_| !typed.path.starts_with("dm "))?;
         let node = first_url(typed, "node").or_else(|| first_url(typed, "registry"))?;
         // The status helps to find out what is wrong with a node.
-        Some(Refresh { file, node, must_agree: is_pinned && typed.path != "status" })
+        Some(Refresh {
+            file,
+            node,
+            must_agree: is_pinned && typed.path != "status",
+            polls: typed.needs().access != Access::OneNode,
+        })
     }
 
     /// Adds the pinned history as the argument, if none was typed.
@@ -54,7 +49,7 @@ impl Defaults {
         let error = crate::command().try_get_matches_from(&typed.words).err()?;
         let file = self.council.clone().filter(|_| error.kind() == ErrorKind::MissingRequiredArgument)?;
         typed.words.push(file.clone().into());
-        Some(Refresh { file, node: self.node.clone()?, must_agree: true })
+        Some(Refresh { file, node: self.node.clone()?, must_agree: true, polls: true })
     }
 
     /// Returns true if the added node is the one that was remembered with the pinned history.
@@ -82,14 +77,15 @@ impl Defaults {
             return;
         }
         let path = typed.path.as_str();
+        let usage = typed.needs().anchor;
         let reads_log = path != "verify"
             && typed.takes("node")
             && typed.words.iter().any(|word| word.to_string_lossy().split('=').next() == Some("--log"));
-        let is_required = NEED_ANCHOR.contains(&path) || (reads_log && queries_registry(typed));
+        let is_required = usage == AnchorUse::Required || (reads_log && queries_registry(typed));
 
         let takes_policy = is_required || reads_log || path == "witness ask";
         let takes_witnesses =
-            takes_policy || (is_pinned && ASK_WITNESSED_NODE.contains(&path) && !typed.has("size"));
+            takes_policy || (is_pinned && usage == AnchorUse::Witnessed && !typed.has("size"));
         if takes_witnesses && !self.has_policy_of_environment && self.default_pin().witnessed().is_some() {
             typed.add("council", self.council.as_ref());
             return typed.add("policy", self.policy.as_ref());
@@ -104,7 +100,7 @@ impl Defaults {
         // Any other node or log may belong to another network.
         let checks_node = is_pinned && !queries_registry(typed) && !typed.has("prove");
         let signs_offline = typed.has("sign-only") && !typed.has("node");
-        if is_required || checks_node || signs_offline || PREFER_HISTORY.contains(&path) {
+        if is_required || checks_node || signs_offline || usage == AnchorUse::Preferred {
             // An operation's `--council` only names the network, and its `--policy` checks the receipt.
             let submits = typed.takes("sign-only") && !typed.has("sign-only");
             let flag = if typed.takes("council") && !submits { "council" } else { "policy" };
@@ -154,7 +150,7 @@ fn node_dirs(typed: &mut Typed<'_>) -> Vec<NodeDir> {
 /// Returns true if the command needs a node, and nothing that was typed names a source.
 fn wants_node(typed: &Typed<'_>) -> bool {
     let has_other_source = match typed.path.as_str() {
-        path if WORK_OFFLINE.contains(&path) => !typed.has("online"),
+        _ if typed.needs().works_offline => !typed.has("online"),
         // It parses as it is if it has a URL or a directory.
         "status" => crate::command().try_get_matches_from(&typed.words).is_ok(),
         "federation enrol" => typed.has("council"),

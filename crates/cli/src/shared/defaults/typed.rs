@@ -5,6 +5,8 @@ use std::ffi::{OsStr, OsString};
 
 use clap::{Arg, Command};
 
+use crate::shared::needs::Needs;
+
 /// The words that the user typed, and the command that they name.
 pub(crate) struct Typed<'a> {
     pub(crate) command: &'a Command,
@@ -24,6 +26,10 @@ impl<'a> Typed<'a> {
             path.push(below.get_name());
         }
         Self { command, path: path.join(" "), words, added: Vec::new() }
+    }
+
+    pub(crate) fn needs(&self) -> Needs {
+        Needs::of(&self.path)
     }
 
     /// Returns the command's argument with this long name or alias.

@@ -11,24 +11,26 @@ use super::read_history;
 use crate::{
     Failure, names,
     shared::{
-        client::choose_node,
+        context::Context,
         defaults::places::{self, Readers},
         files,
         output::Output,
     },
 };
 
-/// An update of the pinned history, from the nodes that a command is about to reach. It also chooses among them.
+/// An update of the pinned history, from the nodes that a command is about to reach.
 pub(crate) struct Refresh {
     pub(crate) file: PathBuf,
     pub(crate) node: String,
     /// True if the command must stop at another network or a conflicting history.
     pub(crate) must_agree: bool,
+    /// True if the histories come from the poll that opens the command's view.
+    pub(crate) polls: bool,
 }
 
 impl Refresh {
-    pub(crate) fn run(&self, output: Output) -> Result<(), Failure> {
-        match self.update(output) {
+    pub(crate) fn run(&self, context: &Context, output: Output) -> Result<(), Failure> {
+        match self.update(context, output) {
             Err(failure @ Failure::False(_)) if self.must_agree => return Err(failure),
             Err(failure) => output.complain(failure.message()),
             Ok(()) => {}
@@ -36,16 +38,17 @@ impl Refresh {
         Ok(())
     }
 
-    fn update(&self, output: Output) -> Result<(), Failure> {
+    fn update(&self, context: &Context, output: Output) -> Result<(), Failure> {
         // A lost pin is not replaced on a node's word.
         let known = read_history(&self.file)?;
         let ours = known.genesis().network();
         // The command itself reports a node that doesn't answer.
-        let Ok(choice) = choose_node(&self.node, Some(&known.into())) else { return Ok(()) };
-        let mut offered = choice.histories;
-        if offered.is_empty() {
-            offered.extend(read_history(&self.node));
-        }
+        let offered = if self.polls {
+            let view = context.location(&self.node).and_then(|location| location.view(Some(&known.into())));
+            view.map(|view| view.histories().to_vec()).unwrap_or_default()
+        } else {
+            Vec::from_iter(context.history(&self.node))
+        };
         offered.iter().try_for_each(|offered| self.learn(ours, offered, output))
     }
 

@@ -15,7 +15,8 @@ use jurat_verify::{
 use crate::{
     Failure,
     shared::{
-        history::{TypedNetwork, check_network, read_pinned_history},
+        context::Context,
+        history::{TypedNetwork, check_network},
         log_source::{self, LogArguments},
         signers,
     },
@@ -44,10 +45,10 @@ pub(crate) struct LogChoice {
 
 impl LogChoice {
     /// Reads the whole log and rebuilds the registry.
-    pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
+    pub(crate) fn replay(&self, context: &Context, log: &OsStr) -> Result<Replayed, Failure> {
         let mut council = signers::read(None, self.council.as_deref().map(Path::new), self.network)?;
         let mut policy = self.policy.as_deref().map(signers::read_file).transpose()?;
-        council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(anchor, log))?;
+        council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(context, anchor, log))?;
         if let Some((council, policy)) = council.as_ref().zip(policy.as_mut()) {
             *policy = signers::beside(council, policy.clone());
         }
@@ -56,9 +57,9 @@ impl LogChoice {
                 "say who must have signed the log: --policy FILE, or --council council.json".into(),
             )
         })?;
-        let history = history_for(council.as_ref().unwrap_or(anchor), log, self.network)?;
+        let history = history_for(context, council.as_ref().unwrap_or(anchor), log, self.network)?;
 
-        let arguments = LogArguments::of(log, self.checkpoint.clone());
+        let arguments = LogArguments::of(log, self.checkpoint.clone()).within(context);
         let opened = match self.at {
             Some(size) => arguments.open_at(size, policy.as_ref())?,
             None => arguments.open(None)?,
@@ -68,13 +69,14 @@ impl LogChoice {
 }
 
 /// Reads all of the log that `--registry` names.
-pub(crate) fn replay_all(log: &OsStr, anchor: &Anchor) -> Result<Lookup, Failure> {
-    let history = history_for(anchor, log, None)?;
-    Lookup::replay(log_source::source(log)?, anchor, &history)
+pub(crate) fn replay_all(context: &Context, log: &OsStr, anchor: &Anchor) -> Result<Lookup, Failure> {
+    let history = history_for(context, anchor, log, None)?;
+    Lookup::replay(log_source::source_in(context, log)?, anchor, &history)
 }
 
 /// Returns the reader's history, or else the one that is where the log is.
 pub(crate) fn history_for(
+    context: &Context,
     anchor: &Anchor,
     log: &OsStr,
     network: Option<TypedNetwork>,
@@ -82,6 +84,9 @@ pub(crate) fn history_for(
     let advice = |message| format!("{message}; give the genesis with --council, instead of --policy");
     match anchor.history() {
         Some(history) => check_network(history, "your history".as_ref(), network).map(|()| history.clone()),
-        None => read_pinned_history(log, network).map_err(|failure| failure.map(advice)),
+        None => context
+            .history(log)
+            .and_then(|offered| check_network(&offered, log.as_ref(), network).map(|()| offered))
+            .map_err(|failure| failure.map(advice)),
     }
 }

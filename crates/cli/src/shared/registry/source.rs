@@ -1,6 +1,6 @@
 //! Sources of answers about the registry: a node, or a log from which it is rebuilt.
 
-use std::{ffi::OsString, time::Duration};
+use std::ffi::OsString;
 
 use clap::Args;
 use hyper::StatusCode;
@@ -16,12 +16,12 @@ use super::log_choice::LogChoice;
 use crate::{
     Failure,
     shared::{
-        client::{Client, choose_node, pinned_anchor},
+        client::{Client, pinned_anchor},
+        context::Context,
         keys::key_names::hex,
     },
 };
 
-const TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of pages of one federation's attestors. No federation has room for so many keys.
 const MAX_ATTESTOR_PAGES: usize = 1_000;
 
@@ -55,14 +55,14 @@ pub(crate) enum OpenRegistry {
 
 impl RegistrySource {
     /// Opens the registry, if the user gave a source.
-    pub(crate) fn open_if_given(&self) -> Result<Option<OpenRegistry>, Failure> {
+    pub(crate) fn open_if_given(&self, context: &Context) -> Result<Option<OpenRegistry>, Failure> {
         match (&self.node, &self.log) {
             (Some(node), _) => {
-                choose_node(node, pinned_anchor(node).as_ref())?;
-                Ok(Some(OpenRegistry::Node(Client::new(node, TIMEOUT)?)))
+                let view = context.location(node)?.view(pinned_anchor(context, node).as_ref())?;
+                Ok(view.first().client.clone().map(OpenRegistry::Node))
             }
             (None, Some(log)) => {
-                let replayed = self.choice.replay(log)?;
+                let replayed = self.choice.replay(context, log)?;
                 replayed.confirm()?;
                 Ok(Some(OpenRegistry::Replayed(Box::new(replayed))))
             }
@@ -72,8 +72,8 @@ impl RegistrySource {
 }
 
 impl RegistryArguments {
-    pub(crate) fn open(&self) -> Result<OpenRegistry, Failure> {
-        let registry = self.source.open_if_given()?;
+    pub(crate) fn open(&self, context: &Context) -> Result<OpenRegistry, Failure> {
+        let registry = self.source.open_if_given(context)?;
         registry
             .ok_or_else(|| Failure::Usage("say where the registry is: --node URL or --log URL|DIR".into()))
     }

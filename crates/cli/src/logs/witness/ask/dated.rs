@@ -16,6 +16,7 @@ use super::{Witnesses, parse, read_receipt};
 use crate::{
     Failure,
     shared::{
+        context::Context,
         files,
         log_source::{LogArguments, OpenedLog, prove_failure},
         signers::policy_for,
@@ -56,7 +57,7 @@ impl<'a, 'w> Dating<'a, 'w> {
     }
 
     /// Returns the path of a receipt's second one. An existing one stays if it is dated, since its date is earlier.
-    pub(super) fn second_receipt(&mut self, file: &Path) -> Result<PathBuf, Failure> {
+    pub(super) fn second_receipt(&mut self, context: &Context, file: &Path) -> Result<PathBuf, Failure> {
         let first = read_receipt(file)?;
         let checkpoint = parse(&note_of(&first)?)?;
         let entry = format!("ML-DSA {} {}", checkpoint.origin(), first.index());
@@ -69,7 +70,7 @@ impl<'a, 'w> Dating<'a, 'w> {
         }
 
         let output = self.witnesses.output;
-        let log = self.dated_log(&first)?;
+        let log = self.dated_log(context, &first)?;
         log.confirm(&checkpoint)?;
         let proof =
             InclusionProof::generate(&log.reader, first.index(), log.size()).map_err(prove_failure)?;
@@ -89,15 +90,15 @@ impl<'a, 'w> Dating<'a, 'w> {
     }
 
     /// Returns the log at a dated checkpoint that is at least as large as a receipt's.
-    fn dated_log(&mut self, receipt: &Receipt) -> Result<&OpenedLog, Failure> {
+    fn dated_log(&mut self, context: &Context, receipt: &Receipt) -> Result<&OpenedLog, Failure> {
         let size = parse(&note_of(receipt)?)?.size();
         let covers = |log: &OpenedLog| log.size() >= size;
         if !self.has_failed && !self.log.as_ref().is_some_and(covers) {
             // A node with `http.checkpoint_policy` has collected the cosignatures already.
-            let served = LogArguments::latest_of(self.witnesses.source).open(None).ok();
+            let served = LogArguments::latest_of(self.witnesses.source).within(context).open(None).ok();
             self.log = match served.filter(|log| covers(log) && self.is_dated(&log.note)) {
                 Some(served) => Some(served),
-                None => self.ask_for_latest()?,
+                None => self.ask_for_latest(context)?,
             };
             self.has_failed = self.log.is_none();
         }
@@ -106,9 +107,9 @@ impl<'a, 'w> Dating<'a, 'w> {
         self.log.as_ref().ok_or_else(|| Failure::Unreachable(reason.into()))
     }
 
-    fn ask_for_latest(&mut self) -> Result<Option<OpenedLog>, Failure> {
+    fn ask_for_latest(&mut self, context: &Context) -> Result<Option<OpenedLog>, Failure> {
         for _ in 0..ATTEMPTS {
-            let mut log = LogArguments::latest_of(self.witnesses.source).open_certified()?;
+            let mut log = LogArguments::latest_of(self.witnesses.source).within(context).open_certified()?;
             let mut note = log.note.clone();
             let policy = policy_for(self.anchor, &note)?;
             self.witnesses.cosign(&mut note, &log, &policy)?;

@@ -1,0 +1,74 @@
+//! A writer's questions to the view of a log.
+
+use std::{cell::RefCell, collections::BTreeMap};
+
+use jurat_verify::{
+    FederationId,
+    internal::{Candidate, View},
+};
+
+use super::NodeLog;
+use crate::{Anchor, Council, Digest, Failure, Vkey};
+
+/// One thread's access to a view.
+pub(crate) struct Reader {
+    view: Result<View, Failure>,
+    /// The logs of the nodes that were needed so far, by rank.
+    logs: RefCell<BTreeMap<usize, Result<NodeLog, Failure>>>,
+}
+
+impl Reader {
+    /// Takes the council's present view. Each question reports a poll that has failed.
+    pub(crate) fn of(council: &Council) -> Self {
+        Self::new(council.view())
+    }
+
+    pub(super) fn new(view: Result<View, Failure>) -> Self {
+        Self { view, logs: RefCell::default() }
+    }
+
+    /// Returns the first complete answer of any node. Failing that, returns the first answer, or else the first error.
+    pub(crate) fn read<T>(
+        &self,
+        mut ask: impl FnMut(&NodeLog) -> Result<T, Failure>,
+        is_complete: impl Fn(&T) -> bool,
+    ) -> Result<T, Failure> {
+        let view = self.view.as_ref().map_err(Failure::clone)?;
+        let attempt = |node: &Candidate| {
+            let mut logs = self.logs.borrow_mut();
+            let opened = logs.entry(node.rank).or_insert_with(|| open(view, node));
+            let log = opened.as_ref().map_err(Failure::clone)?;
+            let answer = ask(log);
+            // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
+            if answer.is_err()
+                && let Err(failure) = log.list(&Digest::of(b""), None)
+            {
+                *opened = Err(failure);
+            }
+            answer
+        };
+        view.read(attempt, is_complete)
+    }
+
+    /// Returns the federation that has enrolled a key as an attestor.
+    pub(crate) fn enrolment_of(&self, key: &Vkey) -> Result<Option<FederationId>, Failure> {
+        let ask = |log: &NodeLog| Ok((log.enrolment_of(key)?, log.lookup.lag()));
+        Ok(self.read(ask, |(_, lag)| lag.is_none())?.0)
+    }
+}
+
+fn open(view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
+    let under_own = view.anchor()?.and_then(|anchor| Some((view.open(node).ok()?, Some(anchor.clone()))));
+    // Only an anchor proves whose a key is, so the node's history stands in for one that is missing. It also does for a
+    // policy that demands outside witnesses, and so refuses the latest checkpoint.
+    let under_offered = || {
+        let anchor = Anchor::from(node.history().ok()?);
+        Some((node.open_under(Some(&anchor)).ok()?, Some(anchor)))
+    };
+    let (lookup, anchor) = match under_own.or_else(under_offered) {
+        Some(opened) => opened,
+        None => (node.open_under(None)?, None),
+    };
+    // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
+    Ok(NodeLog { source: node.source.clone(), lookup: lookup.with_target(view.polled_size()), anchor })
+}

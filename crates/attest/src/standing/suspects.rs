@@ -1,0 +1,77 @@
+//! The files of which a statement may be withdrawn, from one pass over a log. Only these need a question.
+
+use std::collections::{BTreeSet, HashMap};
+
+use jurat_crypto::KeyCache;
+use jurat_log::{
+    Attestation, Entry,
+    internal::{Redaction, Tombstone, withdrawal_subject},
+};
+use jurat_verify::internal::{Lookup, Seen, each_entry};
+
+use super::digests_in;
+use crate::{Digest, Failure};
+
+/// Number of entries that take as many bytes in bundles as one proof about a file.
+const ENTRIES_PER_QUESTION: u64 = 8;
+
+#[derive(Default)]
+pub(super) struct Suspects {
+    /// Number of entries that were read.
+    read: u64,
+    /// The subjects under which a file's statements would be withdrawn. The start of its digest is enough, since a
+    /// collision only costs a question.
+    statements: HashMap<[u8; 8], Vec<Digest>>,
+    withdrawals: Seen,
+    /// The keys in the subject map of the withheld entries.
+    withheld: BTreeSet<Digest>,
+}
+
+impl Suspects {
+    /// Reads the entries that are new, unless questions about this many files cost less. Returns true if it did.
+    pub(super) fn catch_up(&mut self, lookup: &Lookup, files: usize) -> Result<bool, Failure> {
+        lookup.lag().map_or(Ok(()), Err)?;
+        if lookup.size().saturating_sub(self.read) > ENTRIES_PER_QUESTION.saturating_mul(files as u64) {
+            return Ok(false);
+        }
+        if lookup.size() > self.read {
+            let mut keys = KeyCache::new();
+            each_entry(&mut lookup.log.reopen()?, self.read, |index, entry| {
+                self.note(index, entry, &mut keys);
+                Ok(())
+            })?;
+        }
+        Ok(true)
+    }
+
+    fn note(&mut self, index: u64, entry: &[u8], keys: &mut KeyCache) {
+        self.read = index + 1;
+        self.withdrawals.note(index, entry);
+        // A withheld entry may be a withdrawn one. Its subjects are the node's word, but they decide only about a warning.
+        if let Some(stand_in) = Redaction::decode(entry)
+            && stand_in.decision().is_none()
+        {
+            self.withheld.extend(stand_in.tombstone.keys());
+        }
+        if let Ok(Entry::Attestation(attestation)) = Entry::decode_with(entry, keys) {
+            let subject = withdrawal_subject(&attestation);
+            for file in digests_in(&attestation) {
+                self.statements.entry(start_of(&file)).or_insert_with(|| Vec::with_capacity(1)).push(subject);
+            }
+        }
+    }
+
+    /// Returns true if anybody may have withdrawn a statement about one of the files in a new one.
+    pub(super) fn include(&self, new: &Attestation) -> bool {
+        let is_suspect = |file: &Digest| {
+            let mut subjects = self.statements.get(&start_of(file)).into_iter().flatten();
+            subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
+                || self.withheld.contains(&Tombstone::key_of(file))
+        };
+        !self.withdrawals.is_empty() && digests_in(new).iter().any(is_suspect)
+    }
+}
+
+fn start_of(digest: &Digest) -> [u8; 8] {
+    digest.as_bytes().first_chunk().copied().unwrap_or_default()
+}

@@ -1,0 +1,88 @@
+//! The state that the steps of one command share: the nodes that it knows, their health, and its views of their logs.
+
+use std::{
+    ffi::OsStr,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use jurat_client::{
+    Client,
+    internal::{KnownNodes, Notice, Servers, is_url},
+};
+use jurat_member::CouncilHistory;
+use jurat_verify::Location;
+
+use crate::{
+    Failure,
+    shared::{
+        history::{history_at, read_history},
+        network::{tell_once, tell_wait},
+    },
+};
+
+/// Time limit for a connection through a proxy, such as a circuit of Tor.
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
+
+/// A command's access to nodes. Clones share everything. The default one knows no nodes but those that it is given.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Context {
+    known: Arc<KnownNodes>,
+    /// One location for each list of nodes. Each polls when its view is first needed.
+    locations: Arc<Mutex<Vec<Location>>>,
+}
+
+impl Context {
+    pub(crate) fn new(known: KnownNodes) -> Self {
+        Self { known: known.into(), locations: Arc::default() }
+    }
+
+    /// Returns a client of some nodes and their spares. It asks those last that have lagged, failed or been silent.
+    pub(crate) fn client(&self, nodes: &str, timeout: Duration) -> Result<Client, Failure> {
+        let servers = Servers::parse_with(nodes, &self.known, tell).map_err(Failure::Usage)?;
+        Ok(Client::new(nodes, timeout)?.among(servers))
+    }
+
+    /// Returns the log at some nodes, with the command's view of it.
+    pub(crate) fn location(&self, nodes: &str) -> Result<Location, Failure> {
+        self.location_of(&self.client(nodes, TIMEOUT)?)
+    }
+
+    /// Like [`location`](Self::location), for the nodes of a client.
+    pub(crate) fn location_of(&self, client: &Client) -> Result<Location, Failure> {
+        let mut locations = self.locations.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_same =
+            |known: &&Location| known.client().is_ok_and(|known| known.servers().is_same(client.servers()));
+        if let Some(known) = locations.iter().find(is_same) {
+            return Ok(known.clone());
+        }
+        let location = Location::of_client(client)?.keeping_view();
+        locations.push(location.clone());
+        Ok(location)
+    }
+
+    /// Makes the next step poll again, for a command that watches a log.
+    pub(crate) fn expire_views(&self) {
+        for location in &*self.locations.lock().unwrap_or_else(PoisonError::into_inner) {
+            location.expire_view(0);
+        }
+    }
+
+    /// Like [`read_history`], with failover to the nodes that the command knows.
+    pub(crate) fn history(&self, place: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
+        match place.as_ref().to_str().filter(|text| is_url(text)) {
+            Some(nodes) => history_at(self, nodes),
+            None => read_history(place),
+        }
+    }
+}
+
+fn tell(notice: Notice<'_>) {
+    match notice {
+        Notice::Waiting(awaited) => tell_wait(awaited),
+        Notice::StandIn(node) => tell_once(&format!("{node} answers in place of the node that you named")),
+        Notice::LeftOut(node) => {
+            tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"))
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The nodes that a command knows besides those that were named, and their health.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use super::silence::Lapses;
+
+/// Time after which a command says what it waits for.
+pub const LONG_WAIT: Duration = Duration::from_secs(3);
+
+/// The state that all clients of a command share, so that the command waits for a frozen node only once.
+#[derive(Debug, Default)]
+pub struct KnownNodes {
+    /// The URLs of one log's nodes. Each stands in for the others, and never for a server that is not listed.
+    pub stand_ins: Vec<String>,
+    /// The URLs of the members of each pinned log, by the list of nodes that the user has pinned with it.
+    pub spares: BTreeMap<String, Vec<String>>,
+    pub(super) lapses: Lapses,
+}
+
+/// An event that a waiting user should hear of.
+#[derive(Debug, Clone, Copy)]
+pub enum Notice<'a> {
+    /// A slow request waits for the thing described.
+    Waiting(&'a str),
+    /// The node at this URL has responded without being named.
+    StandIn(&'a str),
+    /// The checkpoint of the named node at this URL came too late to be compared.
+    LeftOut(&'a str),
+}

@@ -1,0 +1,94 @@
+//! Verdicts from the next node, if the chosen one can't prove its answer.
+
+use std::{ops::ControlFlow, time::SystemTime};
+
+use crate::{
+    Log, Outcome, Verdict, Verifier,
+    lookup::{Answers, Keys, Lookup},
+    threads::{OPEN_REQUESTS, in_parallel},
+};
+
+/// One node's verdict, with the reasons to ask another.
+struct Opinion {
+    verdict: Verdict,
+    size: u64,
+    has_gaps: bool,
+    lacks_keys: bool,
+    is_stale: bool,
+}
+
+impl Opinion {
+    /// Returns true if another node may prove more. Under earlier rules no node proves a key's standing, so the others
+    /// needn't learn of the file.
+    fn may_gain_from(&self, other: &Log, now: SystemTime) -> bool {
+        let Ok(lookup) = &other.lookup else { return false };
+        self.has_gaps
+            || (self.lacks_keys && lookup.keys().is_some_and(Keys::has_records))
+            || (self.is_stale && other.staleness(now).is_none())
+    }
+
+    fn of(log: &Log, now: SystemTime, judge: impl Fn(&Log) -> Verdict) -> Self {
+        let lookup = log.lookup.as_ref().ok();
+        let gaps = || lookup.map(Lookup::gaps);
+        let unproven = || lookup.and_then(Lookup::keys).map(Keys::unproven);
+        let gaps_before = gaps();
+        let unproven_before = unproven();
+        Self {
+            verdict: judge(log),
+            size: lookup.map_or(0, Lookup::size),
+            has_gaps: lookup.is_none() || gaps() != gaps_before,
+            lacks_keys: unproven() != unproven_before,
+            is_stale: log.staleness(now).is_some(),
+        }
+    }
+
+    /// Bad news with a gap is not final, since the missing entry may vouch for the file again.
+    fn is_final(&self) -> bool {
+        !(self.has_gaps || self.lacks_keys)
+            || matches!(self.verdict.outcome(), Outcome::Trusted | Outcome::Invalid)
+    }
+
+    /// Bad news counts however old or incomplete its source is, unless a node that has seen as much knows better.
+    fn overrules(&self, other: &Self) -> bool {
+        let gravity = |opinion: &Self| (opinion.verdict.outcome() as u8).min(Outcome::Unchecked as u8);
+        let is_fuller = self.is_final() || (other.has_gaps && !self.has_gaps);
+        gravity(self) < gravity(other)
+            || (is_fuller && (self.size >= other.size || gravity(self) == gravity(other)))
+    }
+}
+
+impl Verifier {
+    /// Has one node after the other judge a file, until a verdict is final.
+    pub(crate) fn confirm_in_view(&self, verdict: &Verdict, log: &Log, now: SystemTime) -> Verdict {
+        let judge =
+            |log: &Log| Opinion::of(log, now, |log| self.confirm_at_one_node(verdict.clone(), log, now));
+        let Some((view, rank)) = &log.view else { return judge(log).verdict };
+        let is_settled = |opinion: &Opinion| opinion.is_final() && !opinion.is_stale;
+        let best = view.fail_over(|node, best| {
+            let mut best = best.unwrap_or_else(|| judge(log));
+            if node.rank != *rank && !is_settled(&best) {
+                let other = Log::new(view.open(node), false);
+                if best.may_gain_from(&other, now) {
+                    let next = judge(&other);
+                    if next.overrules(&best) {
+                        best = next;
+                    }
+                }
+            }
+            if is_settled(&best) { ControlFlow::Break(best) } else { ControlFlow::Continue(best) }
+        });
+        best.verdict
+    }
+
+    /// Like [`confirm`](Self::confirm) for many files, about which a node is asked side by side. They keep their order.
+    pub fn confirm_all(&self, verdicts: Vec<Verdict>, log: &Log, now: SystemTime) -> Vec<Verdict> {
+        let (Ok(lookup), view @ Some(_), 2..) = (&log.lookup, &log.view, verdicts.len()) else {
+            return verdicts.into_iter().map(|verdict| self.confirm(verdict, log, now)).collect();
+        };
+        let snapshot = lookup.snapshot();
+        in_parallel(OPEN_REQUESTS, verdicts, |verdicts| {
+            let log = Log { view: view.clone(), ..Log::new(snapshot.open(), false) };
+            verdicts.iter().map(|verdict| self.confirm_in_view(verdict, &log, now)).collect()
+        })
+    }
+}

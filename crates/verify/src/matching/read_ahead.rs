@@ -1,0 +1,51 @@
+//! Hashing of files on all cores, ahead of the one thread that judges them.
+
+use std::{
+    num::NonZero,
+    sync::{
+        OnceLock,
+        atomic::{AtomicUsize, Ordering},
+    },
+    thread,
+};
+
+use jurat_crypto::Digest;
+
+use crate::{files, targets::Target};
+
+/// Runs `judge` with a function that returns the digest of the target at a position, if that is a readable regular file.
+pub(super) fn with_digests<T>(
+    targets: &[Target],
+    judge: impl FnOnce(&dyn Fn(usize) -> Option<Digest>) -> T,
+) -> T {
+    if targets.len() < 2 {
+        return judge(&|_| None);
+    }
+    let digests = vec![OnceLock::new(); targets.len()];
+    let digest_at = |place: usize| *digests[place].get_or_init(|| hash(&targets[place]));
+    let next = AtomicUsize::new(0);
+    let claim = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|place| *place < targets.len());
+
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get).min(targets.len()) {
+            scope.spawn(|| {
+                while let Some(place) = claim() {
+                    digest_at(place);
+                }
+            });
+        }
+        let result = judge(&digest_at);
+        // After a failure, the remaining files are not needed.
+        next.store(targets.len(), Ordering::Relaxed);
+        result
+    })
+}
+
+/// Leaves pipes, links and errors to the matcher, which knows whether to read them and how to report them.
+fn hash(target: &Target) -> Option<Digest> {
+    if target.digest.is_some() || target.problem.is_some() || !target.file.symlink_metadata().ok()?.is_file()
+    {
+        return None;
+    }
+    files::digest(&target.file).ok()
+}
