@@ -16,12 +16,13 @@ mod promises;
 mod restores;
 mod world;
 
-use rand::{SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use self::{
     operations::{OPERATIONS, Operation},
-    world::World,
+    world::{Disk, World},
 };
+use crate::mail::room::Mailroom;
 
 /// Maximum number of operations in a sequence.
 const STEPS: usize = 12;
@@ -43,15 +44,26 @@ fn play_seed(seed: u64) {
     let mut rng = StdRng::seed_from_u64(seed);
     let mut world = World::new();
     world.trace.push(format!("JURAT_LIFECYCLE_SEEDS={seed}..{}", seed + 1));
+    let mut mail = Mailroom::open(&world.path("HOME"), &world.expand("NODE"));
     for _ in 0..STEPS {
+        if world.disk == Disk::Sound {
+            (0..2).for_each(|_| mail.act(rng.random_range(0..30)));
+        }
         let weight = |operation: &Operation| operation.weight * u32::from((operation.is_possible)(&world));
         let operation = OPERATIONS.choose_weighted(&mut rng, weight).unwrap();
+        if operation.name == "grow" {
+            mail.check();
+        }
         step(&mut world, operation);
         if world.has_ended {
             return;
         }
+        if matches!(operation.name, "lose the disk" | "roll back" | "change the key") {
+            mail.follow(&world.path("HOME"), &world.expand("NODE"));
+        }
     }
     play(&mut world, &["repair the copy", "write"]);
+    mail.check();
 }
 
 #[test]
