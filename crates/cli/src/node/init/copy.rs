@@ -40,6 +40,8 @@ pub(super) fn start(config: &Config, node: NodeFiles, is_reachable: bool) -> Res
     }
     // A node publishes once more when it stops.
     let (stop, stopped) = watch::channel(false);
-    let run = run_with(unlisted(config), LaterSettings::default(), None, node, stopped, |_| { stop.send_replace(true); });
+    let run = run_with(unlisted(config), LaterSettings::default(), None, node, stopped, |_| {
+        stop.send_replace(true);
+    });
     crate::runtime()?.block_on(Box::pin(run)).map_err(Failure::unreachable)
 }
