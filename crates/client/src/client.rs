@@ -98,10 +98,7 @@ impl<'a> Question<'a> {
         } else if answer.price().is_some() || self.path == "/readyz" {
             // A higher price, or "not ready", is the news that the caller asked for.
             Next::Done
-        } else if by_status == Next::Done
-            && answer.status.is_client_error()
-            && matches!(self.kind(), Kind::Submission(_))
-        {
+        } else if by_status == Next::Done && answer.status.is_client_error() && self.may_be_repeated() {
             Next::Refused
         } else {
             self.after_failure(by_status)

@@ -155,7 +155,7 @@ impl Location {
             && let (Some(anchor), Ok(Some(known))) = (anchor, last.view.anchor())
             && anchor.is_same(known)
         {
-            view.raise_target(last.view.target());
+            view.inherit(&last.view);
         }
         *kept =
             Some(KeptView { view: view.clone(), polled_with: anchor.cloned(), polled_at: Instant::now() });

@@ -33,6 +33,8 @@ struct State {
     conflict: Option<Failure>,
     /// The size that the log is known to have, from the poll or a receipt. An answer about fewer entries is incomplete.
     target: AtomicU64,
+    /// The largest size in this poll or an earlier one of the same command.
+    polled_size: AtomicU64,
     is_expired: AtomicBool,
 }
 
@@ -130,8 +132,15 @@ impl View {
             let mut ours = ranking.histories.iter().filter(|offered| offered.genesis().network() == network);
             conflict = ours.find_map(|offered| anchor.extend(offered.clone()).err());
         }
-        let target = ranking.size.into();
-        Self(Arc::new(State { ranking, anchor, conflict, target, is_expired: AtomicBool::new(false) }))
+        let [target, polled_size] = [ranking.size; 2].map(AtomicU64::new);
+        Self(Arc::new(State {
+            ranking,
+            anchor,
+            conflict,
+            target,
+            polled_size,
+            is_expired: AtomicBool::new(false),
+        }))
     }
 
     /// Returns this view for a caller with an anchor, unless the nodes have to be polled again.
@@ -175,9 +184,9 @@ impl View {
         &self.0.ranking.histories
     }
 
-    /// The size of the largest checkpoint in the poll, or 0 if there was nothing to compare.
+    /// The size of the largest checkpoint in any poll, or 0 if there was nothing to compare.
     pub fn polled_size(&self) -> u64 {
-        self.0.ranking.size
+        self.0.polled_size.load(Ordering::Relaxed)
     }
 
     pub(crate) fn target(&self) -> u64 {
@@ -188,6 +197,13 @@ impl View {
     #[cfg(feature = "online")]
     pub(crate) fn raise_target(&self, size: u64) {
         self.0.target.fetch_max(size, Ordering::Relaxed);
+    }
+
+    /// Keeps this view from going back behind an earlier one, whose best node may be gone.
+    #[cfg(feature = "online")]
+    pub(crate) fn inherit(&self, earlier: &Self) {
+        self.raise_target(earlier.target());
+        self.0.polled_size.fetch_max(earlier.polled_size(), Ordering::Relaxed);
     }
 
     /// Makes the next step of a command poll again. Those who hold this view can go on using it.
@@ -264,6 +280,9 @@ impl View {
 
 impl fmt::Debug for View {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("View").field("nodes", &self.count()).field("target", &self.target()).finish()
+        f.debug_struct("View")
+            .field("nodes", &self.count())
+            .field("target", &self.target())
+            .finish_non_exhaustive()
     }
 }

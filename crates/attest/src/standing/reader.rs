@@ -58,16 +58,20 @@ impl Reader {
 }
 
 fn open(view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
-    let under_own = view.anchor()?.and_then(|anchor| Some((view.open(node).ok()?, Some(anchor.clone()))));
-    // Only an anchor proves whose a key is, so the node's history stands in for one that is missing. It also does for a
-    // policy that demands outside witnesses, and so refuses the latest checkpoint.
+    let under_own = |anchor: &Anchor| Ok((view.open(node)?, Some(anchor.clone())));
+    // Only an anchor proves whose a key is, so the first node's history stands in for one that is missing. It also does for a
+    // policy that demands outside witnesses, and so refuses the latest checkpoint. No later node is taken at its word.
     let under_offered = || {
-        let anchor = Anchor::from(node.history().ok()?);
-        Some((node.open_under(Some(&anchor)).ok()?, Some(anchor)))
+        let offered = view.first().history().map(Anchor::from);
+        match offered.and_then(|anchor| Ok((node.open_under(Some(&anchor))?, Some(anchor)))) {
+            Err(_) if node.rank == 0 => Ok((node.open_under(None)?, None)),
+            opened => opened,
+        }
     };
-    let (lookup, anchor) = match under_own.or_else(under_offered) {
-        Some(opened) => opened,
-        None => (node.open_under(None)?, None),
+    let (lookup, anchor) = match view.anchor()? {
+        Some(anchor) if anchor.history().is_some() => under_own(anchor)?,
+        Some(policy) => under_own(policy).or_else(|_: Failure| under_offered())?,
+        None => under_offered()?,
     };
     // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
     Ok(NodeLog { source: node.source.clone(), lookup: lookup.with_target(view.polled_size()), anchor })

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_client::{
     Client,
-    internal::{KnownNodes, Notice, Servers, is_url},
+    internal::{KnownNodes, Notice, is_url},
 };
 use jurat_member::CouncilHistory;
 use jurat_verify::Location;
@@ -39,8 +39,8 @@ impl Context {
 
     /// Returns a client of some nodes and their spares. It asks those last that have lagged, failed or been silent.
     pub(crate) fn client(&self, nodes: &str, timeout: Duration) -> Result<Client, Failure> {
-        let servers = Servers::parse_with(nodes, &self.known, tell).map_err(Failure::Usage)?;
-        Ok(Client::new(nodes, timeout)?.among(servers))
+        let client = Client::new(nodes, timeout)?;
+        Ok(client.among(client.servers().clone().with_known(nodes, &self.known, tell)))
     }
 
     /// Returns the log at some nodes, with the command's view of it.

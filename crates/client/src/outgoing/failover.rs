@@ -51,7 +51,7 @@ pub enum Next {
     Elsewhere,
     /// The server lacks a file, which is no failure. Another of the user's own servers may have it.
     Missing,
-    /// The server refuses a submission. Nothing proves a refusal, so the servers with the same checkpoint are asked too.
+    /// The server refuses the request. Nothing proves that, so a submission also goes to those with the same checkpoint.
     Refused,
     /// The server can't be reached, or is not a node.
     Down,
@@ -159,14 +159,15 @@ impl Servers {
         Ok(servers)
     }
 
-    /// Like [`parse`](Self::parse), with the other nodes that a command knows, and a function that tells its user.
-    pub fn parse_with(list: &str, known: &KnownNodes, notify: fn(Notice<'_>)) -> Result<Self, String> {
-        let mut servers = Self { lapses: known.lapses.clone(), notify, ..Self::parse(list)? };
+    /// Adds the other nodes that a command knows for the `list` that was parsed, and a function that tells its user.
+    #[must_use]
+    pub fn with_known(self, list: &str, known: &KnownNodes, notify: fn(Notice<'_>)) -> Self {
+        let mut servers = Self { lapses: known.lapses.clone(), notify, ..self };
         if let Some(spares) = known.spares.get(list) {
             servers.add_hints(spares, Role::Spare);
         }
         servers.add_stand_ins(&known.stand_ins);
-        Ok(servers)
+        servers
     }
 
     /// Returns true if both have the same URLs in the same roles.
@@ -523,8 +524,19 @@ mod tests {
         ] {
             assert_eq!(raced(kind, equals, [Conduct::Sending(speed), PROMPT, PROMPT]).await, expected);
         }
-        let missing = Conduct::After(0, Next::Missing);
-        assert_eq!(raced(Kind::Read, 3, [Conduct::Sending(0), missing, missing]).await, "abc c 2");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_success_cancels_a_response_that_has_begun() {
+        for (next, first, expected) in [
+            (Next::Missing, Conduct::Sending(0), "abc a 20"),
+            (Next::Refused, Conduct::Sending(0), "ab a 20"),
+            (Next::Missing, SLOW, "abc c 2"),
+            (Next::Refused, SLOW, "ab b 2"),
+        ] {
+            let failing = Conduct::After(0, next);
+            assert_eq!(raced(Kind::Read, 3, [first, failing, failing]).await, expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -22,6 +22,10 @@ impl Progress {
         self.0.send_modify(|mark| *mark = Some(mark.map_or(now, |mark| now.min(mark + earned))));
     }
 
+    pub(super) fn has_begun(&self) -> bool {
+        self.0.borrow().is_some()
+    }
+
     /// Returns when the response has stalled for `limit`, or has not begun by `begin_by`.
     pub(super) async fn until_overdue(&self, begin_by: Option<Instant>, limit: Duration) {
         let mut marks = self.0.subscribe();

@@ -150,19 +150,12 @@ impl Packer {
         report: &(dyn Fn(PackEvent<'_>) + Sync),
     ) -> Result<Draft, PackError> {
         let source: SharedSource = Arc::new(node);
-        let view = View::of(source.clone(), Some(&self.anchor))?;
-        let is_ours = |history: &&CouncilHistory| self.anchor.is_of_same_log(&(*history).clone().into());
-        let longest = view.histories().iter().filter(is_ours).min_by_key(|history| Reverse(history.epoch()));
-        let history = longest.cloned().map_or_else(|| history_at(&*view.first().source), Ok)?;
-        let mut anchor = self.anchor.clone();
-        for offered in view.histories().iter().chain([&history]) {
-            anchor.extend(offered.clone()).map_err(|failure| failure.about(&"the node's history"))?;
-        }
+        let (_, anchor, _) = self.open(&source)?;
+        let selection = Selection::of(paths, self, &Verifier::new(anchor), report)?;
 
-        let verifier = Verifier::new(anchor.clone());
-        let selection = Selection::of(paths, self, &verifier, report)?;
         // Hashing may have taken hours, and the pack must have the withdrawals of that time too.
-        let view = View::of(source, Some(&anchor))?;
+        let (view, anchor, history) = self.open(&source)?;
+        let verifier = Verifier::new(anchor.clone());
         let pack_at = |node: &Candidate| {
             let lookup = view.open(node)?;
             lookup.lag().map_or(Ok(()), Err)?;
@@ -176,6 +169,19 @@ impl Packer {
         let verdicts = pack.verdicts();
         refuse_invalid(&verdicts, &selection)?;
         Ok(Draft { pack, verdicts, sources: selection.sources, store: self.store.clone() })
+    }
+
+    /// Returns the present view, the anchor with its later epochs, and the history that goes into the pack.
+    fn open(&self, source: &SharedSource) -> Result<(View, Anchor, CouncilHistory), Failure> {
+        let view = View::of(source.clone(), Some(&self.anchor))?;
+        let is_ours = |history: &&CouncilHistory| self.anchor.is_of_same_log(&(*history).clone().into());
+        let longest = view.histories().iter().filter(is_ours).min_by_key(|history| Reverse(history.epoch()));
+        let history = longest.cloned().map_or_else(|| history_at(&*view.first().source), Ok)?;
+        let mut anchor = self.anchor.clone();
+        for offered in view.histories().iter().chain([&history]) {
+            anchor.extend(offered.clone()).map_err(|failure| failure.about(&"the node's history"))?;
+        }
+        Ok((view, anchor, history))
     }
 }
 

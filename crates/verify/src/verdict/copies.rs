@@ -23,8 +23,10 @@ use crate::{
 
 /// Number of entries about a content from which grouping them pays.
 const MIN_ENTRIES: usize = 4;
-/// Number of cached entries at which the cache is emptied.
-const MAX_ENTRIES: usize = 100_000;
+/// Size at which the cache is emptied, in bytes. Each list is charged for the most that it can take.
+const MAX_BYTES: usize = 64 << 20;
+/// Maximum size of a grouped name, in bytes. No common file system allows more.
+const MAX_NAME_BYTES: usize = 255;
 /// Maximum number of groups for one content. Each keeps a statement, and strangers can bring any number.
 const MAX_GROUPS: usize = 64;
 /// Maximum size of a grouped statement, in bytes.
@@ -37,7 +39,7 @@ pub(crate) struct CopyCache(Mutex<Lists>);
 #[derive(Default)]
 struct Lists {
     by_content: HashMap<Digest, Arc<List>>,
-    entries: usize,
+    bytes: usize,
 }
 
 /// The complete list of the entries about one content.
@@ -83,10 +85,12 @@ impl CopyCache {
         let mut lists = self.lists();
         let is_known = lists.by_content.contains_key(content);
         if !is_known && indexes.len() >= MIN_ENTRIES {
-            if lists.entries > MAX_ENTRIES {
+            if lists.bytes > MAX_BYTES {
                 *lists = Lists::default();
             }
-            lists.entries += indexes.len();
+            // The factor covers the parsed parts of a statement, and the indexes beside a name.
+            lists.bytes +=
+                2 * (indexes.len() * MAX_NAME_BYTES + indexes.len().min(MAX_GROUPS) * MAX_STATEMENT_BYTES);
             lists
                 .by_content
                 .insert(*content, Arc::new(List { indexes: indexes.into(), copies: OnceLock::new() }));
@@ -129,7 +133,9 @@ impl Copies {
             );
             let has_room = groups.len() < MAX_GROUPS || groups.contains_key(&claim);
             match statement.name().map(comparable_name) {
-                Some(name) if has_room && is_ordinary(&statement, content) => {
+                Some(name)
+                    if has_room && name.len() <= MAX_NAME_BYTES && is_ordinary(&statement, content) =>
+                {
                     let group = groups.entry(claim).or_insert_with(|| Group::new(statement));
                     group.indexes.push(index);
                     group.by_name.entry(name).or_default().push(index);

@@ -104,16 +104,19 @@ impl Servers {
                 continue;
             };
 
-            // An overdue submission may still succeed where a later one has failed.
-            let overtakes =
-                next == Next::Done || (kind == Kind::Read && matches!(next, Next::Elsewhere | Next::Missing));
+            // An overdue submission, or a response that has begun, may still succeed where a later attempt has failed.
+            let is_negative_read =
+                kind == Kind::Read && matches!(next, Next::Elsewhere | Next::Missing | Next::Refused);
+            let overtakes = next == Next::Done
+                || (is_negative_read
+                    && open[..place].iter().all(|(overdue, _)| !overdue.progress.has_begun()));
             if overtakes {
                 for (overdue, _) in open.drain(..place) {
                     self.set_lapse(overdue.turn.server, Some(Lapse::Failed));
                 }
             }
             match next {
-                Next::Done => {
+                Next::Done | Next::Refused if overtakes => {
                     self.prefer(turn.server);
                     return result;
                 }
@@ -236,7 +239,9 @@ impl<'a> Schedule<'a> {
                 _ if other.was_silent && self.has_response => false,
                 Next::Missing => is_within(Role::Own),
                 Next::Elsewhere => is_within(Role::Spare),
-                Next::Refused => servers.equals_after(turn.server).contains(&other.server),
+                Next::Refused => {
+                    self.kind != Kind::Read && servers.equals_after(turn.server).contains(&other.server)
+                }
                 _ => true,
             }
         });
