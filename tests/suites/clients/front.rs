@@ -26,6 +26,10 @@ pub(super) enum Conduct {
     Refusing,
     /// It begins its answers to questions, and never ends them.
     Faltering,
+    /// It begins its responses to the requests that contain this text, and never ends them.
+    FalteringAt(&'static str),
+    /// It shows its history and checkpoint in a poll, and serves the log of this other node afterwards.
+    Swapping(Http),
     /// It finds nothing in any search.
     Hiding,
 }
@@ -75,6 +79,10 @@ fn serve(
     reader.read_exact(&mut body)?;
     requests.lock().unwrap().push(path.into());
 
+    if matches!(conduct, Conduct::FalteringAt(part) if path.contains(part)) {
+        client.write_all(b"HTTP/1.1 200 -\r\nContent-Length: 32\r\n\r\n{")?;
+        return reader.read_to_end(&mut body).map(drop);
+    }
     let node = match (conduct, is_question(path)) {
         (Conduct::Frozen, _) | (Conduct::Stalling, true) => return reader.read_to_end(&mut body).map(drop),
         (Conduct::Faltering, true) => {
@@ -86,6 +94,9 @@ fn serve(
             return write!(client, "HTTP/1.1 403 -\r\nConnection: close\r\n\r\n{problem}");
         }
         (Conduct::Diverting(other), true) => other,
+        (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | "/checkpoint?certified") => {
+            other
+        }
         _ => node,
     };
     let mut answer =

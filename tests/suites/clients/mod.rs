@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod costs;
 mod front;
+mod meter;
 
 use std::{fs, process::Command, thread};
 

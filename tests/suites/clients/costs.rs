@@ -1,0 +1,157 @@
+//! The requests, round trips and bytes that commands need, and the freshness of the view that saves them.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
+use jurat_tests::Attestor;
+
+use super::{
+    Conduct, FOUNDER, Front, Scene,
+    meter::{Meter, Traffic},
+};
+
+/// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
+const RUNS: u64 = 4;
+
+impl Scene {
+    /// Runs commands behind a meter, which is more patient in each later run.
+    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+        let meter =
+            Meter::start(([127, 0, 0, 1], self.port(FOUNDER)).into(), Duration::from_millis(100 * run))
+                .unwrap();
+        self.pin("metered", &[&meter.url]);
+        meter.take();
+        lines.map(|line| {
+            self.run("metered", line).success();
+            meter.take()
+        })
+    }
+
+    /// Logs a statement about each file, by the key with a name.
+    fn log_all(&self, statements: impl Iterator<Item = (String, String)>) {
+        let body: String =
+            statements.map(|(key, file)| Attestor::named(&key).attest(&file).to_envelope() + "\n").collect();
+        let response = self.http(FOUNDER).post(
+            "/api/v1/attestations?wait=receipt",
+            "application/x-ndjson",
+            body.as_bytes(),
+        );
+        assert_eq!(response.unwrap().text().matches("tlog-proof").count(), body.lines().count());
+    }
+
+    fn folder(&self, name: &str, files: usize) {
+        fs::create_dir(self.dir.path().join(name)).unwrap();
+        for file in (0..files).map(|number| format!("{name}/{number}")) {
+            fs::write(self.dir.path().join(&file), &file).unwrap();
+        }
+    }
+}
+
+fn is_within(traffic: &Traffic, round_trips: u32) -> bool {
+    eprintln!("{traffic:#?}");
+    let mut seen = BTreeSet::new();
+    let mut reads = traffic.requests.iter().filter(|line| line.starts_with("GET"));
+    (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line))
+}
+
+#[test]
+fn commands_repeat_no_request_and_send_independent_ones_together() {
+    let scene = Scene::new();
+    fs::write(scene.dir.path().join("desk.pub"), &scene.run("desk", "vkey desk.key").success().stdout)
+        .unwrap();
+    scene.run("desk", "federation add-attestors desk.pub --key lab --key desk.key").success();
+    // The tree then has two levels of tiles.
+    scene.log_all((0..600).map(|number| ("other".into(), number.to_string())));
+
+    assert!((1..=RUNS).any(|run| {
+        fs::write(scene.dir.path().join("photo"), format!("photo {run}")).unwrap();
+        let lines = [
+            "attest photo",
+            "verify photo --online --strict",
+            "attest photo --caption better",
+            "withdraw photo --reason staged",
+        ];
+        scene.traffic(run, lines).iter().zip([4, 6, 10, 10]).all(|(traffic, most)| is_within(traffic, most))
+    }));
+
+    scene.attest("desk", "famous").success();
+    scene.log_all((0..64).map(|number| (format!("stranger-{number}"), "famous".into())));
+    let line = "verify famous --online --strict --federation fed:lab";
+    assert!((1..=RUNS).any(|run| is_within(&scene.traffic(run, [line])[0], 6 + 64 / 8)));
+
+    for (name, files, bundles) in [("few", 20, 0), ("many", 100, 3)] {
+        scene.folder(name, files);
+        let [traffic] = scene.traffic(0, [&format!("attest -r {name}")]);
+        assert_eq!(
+            traffic.requests.iter().filter(|line| line.contains("/tile/entries/")).count(),
+            bundles,
+            "{traffic:#?}"
+        );
+        assert!(traffic.bytes < files * 6000, "{traffic:#?}");
+    }
+}
+
+#[test]
+fn a_node_that_stalls_in_any_response_gives_way() {
+    let scene = Scene::new();
+    for part in ["council", "checkpoint", "tile", "entries"] {
+        scene.pin(
+            part,
+            &[&Front::start(scene.http(FOUNDER), Conduct::FalteringAt(part)).url, &scene.url(FOUNDER)],
+        );
+        scene.assert_outcomes(part, "kept early --online", &["trusted", "withdrawn"]);
+    }
+}
+
+#[test]
+fn a_long_batch_and_a_kept_attester_see_later_withdrawals() {
+    let scene = Scene::new();
+    let path = |name: &str| scene.dir.path().join(name);
+    let signer = Signer::open(path("desk.key")).unwrap();
+    let council = Council::unpinned(&scene.url(FOUNDER)).unwrap();
+
+    let attester = Attester::new(signer.clone(), council.clone());
+    let warnings = || attester.attest_file(path("retracted"), &Claim::plain()).unwrap().warnings;
+    assert_eq!(warnings(), []);
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    assert!(matches!(warnings()[..], [Warning::Withdrawn { .. }]));
+
+    // The first round has only copies of a withdrawn file, so no receipt reveals that the log has grown.
+    let first_round: String =
+        (0..2048).map(|number| format!("{}  {number}\n", Digest::of(b"early"))).collect();
+    fs::write(path("SUMS"), format!("{first_round}{}  kept\n", Digest::of(b"kept"))).unwrap();
+    let mut files = Files::default();
+    files.checksums = Some(path("SUMS"));
+    files.out = Some(path("receipts"));
+    let has_begun = AtomicBool::new(false);
+    let is_skipped = AtomicBool::new(false);
+    let on_event = |event| {
+        let Event::Warning(Warning::Skipped { file, .. }) = event else { return };
+        if !has_begun.swap(true, Ordering::Relaxed) {
+            scene.run("desk", "withdraw kept --reason late").success();
+        }
+        is_skipped.fetch_or(file.ends_with("kept"), Ordering::Relaxed);
+    };
+    Batch::of_files(&signer, &files, &Claim::plain(), &on_event).unwrap().submit(&council).unwrap();
+    assert!(is_skipped.into_inner());
+}
+
+#[test]
+fn a_second_node_can_not_answer_a_writer_from_another_log() {
+    let scene = Scene::new();
+    scene.attest("desk", "late").success();
+    scene.run("desk", "withdraw late --reason staged").success();
+    let other = Scene::new();
+    other.log_all((0..20).map(|number| ("other".into(), number.to_string())));
+
+    let [first, second] = [Conduct::Altering("/tile/entries"), Conduct::Swapping(other.http(FOUNDER))]
+        .map(|conduct| Front::start(scene.http(FOUNDER), conduct).url);
+    scene.pin("writer", &[&first, &second]);
+    let finished = scene.run("writer", "attest late --caption again");
+    assert!(finished.success().stderr.contains("withdrawn"), "{finished:?}");
+}
