@@ -367,7 +367,7 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
         ["--commit"] => {
             // The quick form of `log` leaves out the growth of a tree.
             let quick = measure(&words(
-                "--quick attest bulletin clients consensus etcd folders gossip photos publish trust",
+                "--quick attest bulletin clients commands consensus etcd folders gossip photos publish trust",
             ))?;
             [quick, measure(&words("log"))?].concat()
         }
@@ -394,7 +394,8 @@ fn measure(arguments: &[String]) -> Result<Vec<Step>, String> {
     if consensus.is_empty() || !others.is_empty() {
         let (build, program) = build_release(!profiled.is_empty())?;
         let mut line = benchmarks("tests/bench").args(&flags).args(&others);
-        let is_paired = others.is_empty() || others.iter().any(|name| name == "attest" || name == "compare");
+        let is_paired = others.is_empty()
+            || others.iter().any(|name| ["attest", "commands", "compare"].contains(&name.as_str()));
         if is_paired && std::env::var_os("JURAT_OTHER_BIN").is_none() {
             let (build, release) = releases::build_as_shipped();
             steps.extend(build);

@@ -7,6 +7,7 @@
 mod attest;
 mod bulletin;
 mod clients;
+mod commands;
 mod compare;
 mod council;
 mod etcd;
@@ -29,7 +30,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 12] = [
+const BENCHES: [Bench; 13] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -40,6 +41,11 @@ const BENCHES: [Bench; 12] = [
         "clients",
         "crowds of slow and of busy clients, and `attest -r`, beside the undisturbed council",
         clients::run,
+    ),
+    (
+        "commands",
+        "round trips, downloads and CPU time of the commands for files, beside the last release",
+        commands::run,
     ),
     (
         compare::NAME,

@@ -1,0 +1,233 @@
+//! The costs of the commands for files, beside those of another build. Both use the same nodes.
+
+#[path = "../../suites/clients/meter.rs"]
+mod meter;
+
+use std::{
+    error::Error,
+    fs::{self, File},
+    io::{Read as _, Write as _},
+    net::TcpStream,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    time::{Duration, Instant},
+};
+
+use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
+use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
+
+use self::meter::{Meter, Traffic};
+use crate::{
+    council::{Council, binary, cpu_seconds_of_commands, other_binary},
+    report::Report,
+};
+
+type Fallible<T> = Result<T, Box<dyn Error>>;
+
+const STRANGERS: usize = 1000;
+/// Number of entries for each stranger's statement, so that each is in a bundle of its own.
+const SPACING: usize = 260;
+const LARGE_FILES: usize = 8;
+const LARGE_FILE_MB: usize = 250;
+/// Time without traffic after which the meter takes a command to be waiting.
+const QUIET: Duration = Duration::from_millis(30);
+
+/// A council with an enrolled key, and both builds.
+struct Desk {
+    council: Council,
+    builds: [(&'static str, PathBuf); 2],
+}
+
+/// The times of a command, in seconds.
+struct Times {
+    wall: f64,
+    cpu: f64,
+}
+
+pub fn run(report: &mut Report) -> Result<(), String> {
+    traffic(report).and_then(|()| times(report)).map_err(|error| error.to_string())
+}
+
+fn traffic(report: &mut Report) -> Fallible<()> {
+    let desk = Desk::start(1)?;
+    let address = desk.council.members[0].address();
+    let meter = Meter::start(address.parse()?, QUIET)?;
+    desk.prepare(&format!("use {}", meter.url))?;
+    let metered = |program: &Path, line: &str| -> Fallible<Traffic> {
+        meter.take();
+        desk.run(program, line)?;
+        Ok(meter.take())
+    };
+
+    for (build, _) in &desk.builds {
+        desk.folder(build, 2, None)?;
+        desk.prepare(&format!("attest {build}/1"))?;
+    }
+    for (what, line) in [
+        ("attest", "attest BUILD/0"),
+        ("online verify", "verify BUILD/0 --online --strict"),
+        ("withdraw", "withdraw BUILD/1 --reason staged"),
+        ("correct", "attest BUILD/0 --caption better"),
+    ] {
+        desk.compare(report, &format!("round trips, {what}"), "", |build, program| {
+            Ok(metered(program, &line.replace("BUILD", build))?.round_trips.into())
+        })?;
+    }
+
+    desk.folder("famous", 1, Some("famous"))?;
+    desk.prepare("attest famous/0")?;
+    for stranger in 0..STRANGERS {
+        let others = (1..SPACING).map(|number| format!("{stranger}-{number}"));
+        submit(address, &format!("stranger-{stranger}"), others.chain(["famous".to_owned()]))?;
+    }
+    desk.compare(report, "round trips, 1000 strangers", "", |_, program| {
+        Ok(metered(program, "verify famous/0 --online --strict --federation fed:node-1")?.round_trips.into())
+    })?;
+    desk.compare(report, "download for 4200 files", "MB", |build, program| {
+        desk.folder(&format!("{build}-import"), 4200, None)?;
+        Ok(metered(program, &format!("attest -r {build}-import"))?.bytes as f64 / 1e6)
+    })
+}
+
+fn times(report: &mut Report) -> Fallible<()> {
+    let desk = Desk::start(4)?;
+    desk.compare(report, "attest -r again, to its first run", "", |build, program| {
+        // Each build gets a log of its own, since the size of the log decides how much of it is read.
+        let desk = Desk::start(4)?;
+        desk.folder(build, 10_000, None)?;
+        let first = desk.run(program, &format!("attest -r {build}"))?;
+        Ok(desk.run(program, &format!("attest -r {build}"))?.cpu / first.cpu)
+    })?;
+
+    desk.folder("small", 10_000, None)?;
+    desk.prepare("attest -r small")?;
+    for (what, line) in [
+        ("verify -r", "verify -r small"),
+        ("verify -r --online", "verify -r small --online --strict"),
+        ("pack", "pack small -o BUILD.zip"),
+    ] {
+        desk.compare(report, &format!("CPU time, {what}"), "s", |build, program| {
+            Ok(desk.run(program, &line.replace("BUILD", build))?.cpu)
+        })?;
+    }
+
+    for files in [100, 200] {
+        let name = format!("equal-{files}");
+        desk.folder(&name, files, Some(&name))?;
+        desk.prepare(&format!("attest -r {name}"))?;
+        desk.compare(report, &format!("CPU time, {files} equal files"), "s", |_, program| {
+            Ok(desk.run(program, &format!("verify -r {name} --online --strict"))?.cpu)
+        })?;
+    }
+
+    desk.folder("large", LARGE_FILES, None)?;
+    let names: Vec<_> = (0..LARGE_FILES).map(|number| format!("large/{number}")).collect();
+    let megabyte = vec![1; 1_000_000];
+    for name in &names {
+        let mut file = File::options().append(true).open(desk.council.path().join(name))?;
+        (0..LARGE_FILE_MB).try_for_each(|_| file.write_all(&megabyte))?;
+        file.sync_all()?;
+    }
+    desk.prepare("attest -r large")?;
+    desk.compare(report, "wall time, large files", "s", |_, program| {
+        Ok(desk.run(program, "verify -r large")?.wall)
+    })?;
+    desk.compare(report, "hashing 2 GB, to OpenSSL", "", |_, program| {
+        let openssl = desk.run(Path::new("openssl"), &format!("dgst -sha256 {}", names.join(" ")))?;
+        // One file at a time keeps both on one core.
+        let mut cpu = 0.0;
+        for name in &names {
+            cpu += desk.run(program, &format!("verify {name}"))?.cpu;
+        }
+        Ok(cpu / openssl.cpu)
+    })
+}
+
+impl Desk {
+    fn start(members: u8) -> Fallible<Self> {
+        let desk = Self {
+            council: Council::of(members)?,
+            builds: [("other", other_binary()?), ("this", binary()?)],
+        };
+        let first = &desk.council.members[0];
+        fs::write(
+            desk.council.path().join("desk.pub"),
+            desk.council.command("keygen --name bench/desk -o desk.key")?,
+        )?;
+        desk.prepare(&format!("use http://{} --key desk.key", first.address()))?;
+        desk.prepare(&format!(
+            "federation add-attestors desk.pub --key {} --key desk.key",
+            first.dir().display()
+        ))?;
+        Ok(desk)
+    }
+
+    /// Reports one figure of both builds. `measure` gets the name and the path of each.
+    fn compare(
+        &self,
+        report: &mut Report,
+        what: &str,
+        unit: &'static str,
+        measure: impl Fn(&str, &Path) -> Fallible<f64>,
+    ) -> Fallible<()> {
+        let [other, this] = self.builds.each_ref().map(|(name, program)| measure(name, program));
+        let other = report.figure(format!("{what}: the other build"), other?, unit);
+        report.ratio(what, this?, unit, "the other build", other);
+        Ok(())
+    }
+
+    /// Creates a folder whose files have one content, or else their paths.
+    fn folder(&self, name: &str, files: usize, content: Option<&str>) -> Fallible<()> {
+        fs::create_dir(self.council.path().join(name))?;
+        for file in (0..files).map(|number| format!("{name}/{number}")) {
+            fs::write(self.council.path().join(&file), content.unwrap_or(&file))?;
+        }
+        Ok(())
+    }
+
+    fn prepare(&self, line: &str) -> Fallible<()> {
+        self.run(&binary()?, line).map(drop)
+    }
+
+    fn run(&self, program: &Path, line: &str) -> Fallible<Times> {
+        let dir = self.council.path();
+        let mut command = Command::new(program);
+        command.args(line.split(' ')).current_dir(dir).env("JURAT_CONFIG", dir.join("config.toml"));
+        let cpu_before = cpu_seconds_of_commands();
+        let start = Instant::now();
+        let output = command
+            .stdout(Stdio::null())
+            .output()
+            .map_err(|error| format!("{}: {error}", program.display()))?;
+        if !output.status.success() {
+            return Err(format!("{line}: {:.600}", String::from_utf8_lossy(&output.stderr)).into());
+        }
+        Ok(Times { wall: start.elapsed().as_secs_f64(), cpu: cpu_seconds_of_commands() - cpu_before })
+    }
+}
+
+/// Logs a key's statements about files whose contents are their names.
+fn submit(address: &str, signer: &str, files: impl Iterator<Item = String>) -> Fallible<()> {
+    let key = SigningKey::from_seed(Digest::of(signer.as_bytes()).as_bytes());
+    let name = KeyName::new(signer)?;
+    let vkey = Vkey::new(name.clone(), SignatureType::Ed25519, key.verifying_key());
+    let mut body = String::new();
+    for file in files {
+        let subject = Subject::file(&file, &Digest::of(file.as_bytes()));
+        let payload = Statement::compose(&[subject], "https://example.com/seen", None, &vkey)?;
+        body += &Attestation::sign(&key, name.clone(), STATEMENT_PAYLOAD_TYPE, payload)?.to_envelope();
+        body.push('\n');
+    }
+
+    let head = "POST /api/v1/attestations?wait=receipt HTTP/1.0\r\nContent-Type: application/x-ndjson";
+    let mut node = TcpStream::connect(address)?;
+    node.write_all(
+        format!("{head}\r\nHost: {address}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes(),
+    )?;
+    let mut response = String::new();
+    node.read_to_string(&mut response)?;
+    if response.matches("tlog-proof").count() != body.lines().count() {
+        return Err(format!("the node did not log every statement: {response:.600}").into());
+    }
+    Ok(())
+}
