@@ -81,7 +81,8 @@ impl Needs {
             ("log", "prune") => confirming(one_node),
             ("log", "fsck" | "withhold") | ("mirror", "add" | "list" | "remove") => one_node,
             ("mirror", "serve" | "sync") => like_node,
-            ("evidence", "make" | "show" | "submit") | ("witness", "ask") => reads,
+            ("evidence", "submit") => writes,
+            ("evidence", "make" | "show") | ("witness", "ask") => reads,
             ("witness", "forget" | "keys" | "list" | "trust") => one_node,
 
             ("federation", "dissolve" | "retire-key" | "revoke-key" | "rotate-key")
