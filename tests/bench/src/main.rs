@@ -7,6 +7,7 @@
 mod attest;
 mod bulletin;
 mod clients;
+mod commands;
 mod compare;
 mod council;
 mod etcd;
@@ -31,7 +32,7 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 14] = [
+const BENCHES: [Bench; 15] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -42,6 +43,11 @@ const BENCHES: [Bench; 14] = [
         "clients",
         "crowds of slow and of busy clients, and `attest -r`, beside the undisturbed council",
         clients::run,
+    ),
+    (
+        "commands",
+        "round trips, downloads and CPU time of the commands for files, beside the last release",
+        commands::run,
     ),
     (
         compare::NAME,
