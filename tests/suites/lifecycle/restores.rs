@@ -92,7 +92,10 @@ fn a_snapshot_with_a_waiting_change_does_not_hand_over_a_fork() {
     let mut world = World::new();
     let next = prepare_successor(&world);
     world.run(&format!("council submit {next}/paper.change --node NODE --timeout 0"));
-    play(&mut world, &["take a snapshot", "write", "unmount the copy", "roll back"]);
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.start();
+    play(&mut world, &["write", "unmount the copy", "roll back"]);
     let _successor = world.launch(&next);
     until_true("the change to be ordered", || world.status()["epoch"] == 1);
     play(&mut world, &["repair the copy", "write"]);
