@@ -155,7 +155,7 @@ impl Driver {
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
             (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced),
             (Frame::Decided(batch, proof, bundles), Some(from)) => {
-                self.on_decided(from, batch, proof, bundles)?
+                self.on_decided(from, batch, proof, bundles)?;
             }
             (Frame::Truncated(first), Some(from)) => self.step(Input::Answered(from, Some(first)))?,
         }

@@ -148,7 +148,7 @@ impl Publisher {
                 // A node that is behind reports that as the reason for its stop.
                 Ok(()) | Err(PublishError::Behind(_)) => {}
                 Err(error) => {
-                    warn!(to = %self.place, %error, "the published log may be behind until the next start")
+                    warn!(to = %self.place, %error, "the published log may be behind until the next start");
                 }
             }
         })

@@ -33,7 +33,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("take a snapshot", 2, always, take_snapshot),
     operation("roll back", 3, always, roll_back),
     operation("unmount the copy", 2, has_copy, |world| {
-        world.under_load(|world| world.set_disk(Disk::Unmounted))
+        world.under_load(|world| world.set_disk(Disk::Unmounted));
     }),
     operation("fill the copy", 2, has_copy, |world| world.under_load(|world| world.set_disk(Disk::Full))),
     operation("repair the copy", 8, |world| !has_copy(world), repair_copy),

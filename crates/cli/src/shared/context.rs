@@ -82,7 +82,7 @@ fn tell(notice: Notice<'_>) {
         Notice::Waiting(awaited) => tell_wait(awaited),
         Notice::StandIn(node) => tell_once(&format!("{node} answers in place of the node that you named")),
         Notice::LeftOut(node) => {
-            tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"))
+            tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"));
         }
     }
 }

@@ -47,9 +47,8 @@ struct Group {
 impl Group {
     fn new(root: &Command, heading: &'static str, path: &str, flags: &str) -> Self {
         let command = path.split(' ').fold(root, |parent, name| parent.find_subcommand(name).unwrap());
-        let find = |flag| {
-            command.get_arguments().find(|arg| label(arg).trim_start_matches("--") == flag).expect(flag)
-        };
+        let find =
+            |flag| command.get_arguments().find(|arg| label(arg).trim_start_matches("--") == flag).unwrap();
         Self { heading, rows: flags.split(' ').map(find).map(row).collect() }
     }
 

@@ -227,7 +227,8 @@ impl Harness {
     /// Runs three clients at each node, until it stops or the result is dropped.
     pub(crate) fn load(&self) -> JoinSet<()> {
         let mut tasks = JoinSet::new();
-        for node in self.nodes.values().flat_map(|node| [node; 3]).cloned() {
+        for node in self.nodes.values().flat_map(|node| [node; 3]) {
+            let node = node.clone();
             let clients = self.clients.clone();
             tasks.spawn(async move { while clients.append(&node).await.is_ok() {} });
         }

@@ -143,7 +143,7 @@ impl Servers {
             let url = others.remove(turn.server);
             match probe {
                 Some(probe) if !turn.was_silent && !others.is_empty() => {
-                    until_silent(probe, &url, &others).await
+                    until_silent(probe, &url, &others).await;
                 }
                 _ => pending().await,
             }

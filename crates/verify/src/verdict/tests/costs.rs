@@ -10,7 +10,7 @@ impl Story {
     fn copy(&mut self, who: Who, predicate: Option<&str>) {
         let name = KeyName::new("desk").unwrap();
         let vkey = Vkey::new(name.clone(), SignatureType::Ed25519, who.key().verifying_key());
-        let subject = Subject::file(&self.said.len().to_string(), &photo());
+        let subject = Subject::file(self.said.len().to_string(), &photo());
         let payload = jurat_log::Statement::compose(&[subject], PLAIN_TYPE, predicate, &vkey).unwrap();
         let attestation = Attestation::sign(&who.key(), name, STATEMENT_PAYLOAD_TYPE, payload).unwrap();
         let index = self.log.entries.len();
