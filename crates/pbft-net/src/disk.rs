@@ -20,6 +20,9 @@ use crate::{
 };
 
 const SNAPSHOT_PREFIX: &str = "snapshot-";
+/// Size of the parts of a snapshot that are synced one by one, in bytes. A sync of the journal, and so every vote, may
+/// have to wait for all data that is on its way to the same disk.
+const SYNC_BYTES: usize = 4 << 20;
 
 /// A random number that is created with a directory, and lost with it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -88,8 +91,10 @@ impl Directory {
 
     pub(crate) fn write_snapshot(&self, snapshot: &Snapshot) -> Result<(), DiskError> {
         let file = self.vfs.create(&self.snapshot_path(snapshot.head.sequence))?;
-        file.write_at(0, &snapshot.bytes)?;
-        file.sync()?;
+        for (index, part) in snapshot.bytes.chunks(SYNC_BYTES).enumerate() {
+            file.write_at((index * SYNC_BYTES) as u64, part)?;
+            file.sync()?;
+        }
         self.vfs.sync_dir(&self.path)
     }
 

@@ -7,6 +7,7 @@ mod consensus;
 mod fetches;
 mod peers;
 mod recovery;
+mod timeouts;
 mod transfer;
 
 use std::{
@@ -114,6 +115,7 @@ impl Driver {
             let turn = Instant::now();
             self.handle(event)?;
             while turn.elapsed() < MAX_TURN
+                && !self.writer.needs_flush()
                 && let Ok(event) = events.try_recv()
             {
                 self.handle(event)?;

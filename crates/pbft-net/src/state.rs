@@ -41,7 +41,8 @@ pub(crate) struct Applied {
     /// The outputs of each bundle whose caller waits here.
     pub(crate) outputs: Vec<(Bundle, Vec<AnyOutput>)>,
     pub(crate) change: Option<Change>,
-    pub(crate) snapshot: Option<Snapshot>,
+    /// True if the caller must [take a snapshot](State::take_snapshot) before it uses the state's digest.
+    pub(crate) needs_snapshot: bool,
 }
 
 impl State {
@@ -117,9 +118,7 @@ impl State {
         let is_due =
             sequence.0.is_multiple_of(CHECKPOINT_INTERVAL) && self.weight_since_snapshot >= self.period();
         // A new member starts from the snapshot at the end of the previous epoch.
-        if is_due || applied.change.is_some() {
-            applied.snapshot = Some(self.take_snapshot());
-        }
+        applied.needs_snapshot = is_due || applied.change.is_some();
         Ok(applied)
     }
 

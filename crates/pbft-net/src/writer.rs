@@ -18,6 +18,8 @@ use crate::{
 
 /// Maximum number of jobs that wait for the journal. The driver blocks at this limit, and so stops reading its links.
 const MAX_JOBS: usize = 64;
+/// Size of the bundles at which a job is full, in bytes. The waiting jobs must fit into a journal that is due for a rewrite.
+const JOB_BYTES: usize = 1 << 20;
 /// Growth of the journal after which it is rewritten even without a new snapshot, in bytes.
 const MAX_GROWTH: u64 = 256 << 20;
 
@@ -26,6 +28,7 @@ struct Job {
     /// If set, the entries replace the journal, which then continues from the snapshot at this sequence.
     rewrite: Option<Sequence>,
     entries: Vec<Entry>,
+    bundle_bytes: usize,
     /// Actions that wait until the entries of this job and of all earlier ones are durable.
     sealed: Vec<Box<dyn FnOnce() + Send>>,
 }
@@ -33,6 +36,7 @@ struct Job {
 /// The driver's handle to the disk. Dropping it waits until the directory is released.
 pub(crate) struct Writer {
     job: Job,
+    is_suspended: bool,
     // Fields are dropped in order: each queue closes before its thread is joined, and the journal holds the lock.
     snapshots: SyncSender<Snapshot>,
     _snapshot_thread: Worker,
@@ -59,6 +63,7 @@ impl Writer {
         match started {
             Ok(journal_thread) => Ok(Self {
                 job: Job::default(),
+                is_suspended: false,
                 snapshots,
                 _snapshot_thread: snapshot_thread,
                 jobs,
@@ -73,7 +78,14 @@ impl Writer {
     }
 
     pub(crate) fn append(&mut self, entry: Entry) {
+        if let Entry::Bundle(bundle) = &entry {
+            self.job.bundle_bytes += bundle.size();
+        }
         self.job.entries.push(entry);
+    }
+
+    pub(crate) const fn needs_flush(&self) -> bool {
+        self.job.bundle_bytes >= JOB_BYTES
     }
 
     /// Runs an action once everything appended until the next flush is durable. If the disk fails, it never runs.
@@ -81,14 +93,21 @@ impl Writer {
         self.job.sealed.push(Box::new(action));
     }
 
+    /// Makes [`flush`](Self::flush) do nothing until the next [`rewrite`](Self::rewrite).
+    pub(crate) const fn suspend_until_rewrite(&mut self) {
+        self.is_suspended = true;
+    }
+
     /// Replaces all entries so far, and then deletes the snapshots before `snapshot`.
     pub(crate) fn rewrite(&mut self, snapshot: Sequence, entries: Vec<Entry>) {
         self.job.rewrite = Some(snapshot);
         self.job.entries = entries;
+        self.is_suspended = false;
     }
 
     pub(crate) fn flush(&mut self) {
-        if !self.job.entries.is_empty() || !self.job.sealed.is_empty() {
+        let has_work = !self.job.entries.is_empty() || !self.job.sealed.is_empty();
+        if has_work && !self.is_suspended {
             // A failed thread has already told the driver to stop.
             let _ = self.jobs.send(mem::take(&mut self.job));
         }
@@ -172,5 +191,38 @@ impl Drop for Worker {
         if let Some(thread) = self.0.take() {
             let _ = thread.join();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, mpsc::channel};
+
+    use jurat_crypto::{Digest, NetworkId, SigningKey};
+    use jurat_pbft::ReplicaId;
+    use jurat_store::MemFs;
+
+    use super::*;
+    use crate::bundle::Bundle;
+
+    #[test]
+    fn a_full_job_asks_for_a_flush_and_a_suspended_writer_writes_nothing() {
+        let key = SigningKey::from_seed(&[0; 32]);
+        let network = NetworkId(Digest::of(b"test"));
+        let half = Bundle::sign(&key, network, ReplicaId(0), 0, &[vec![0; JOB_BYTES / 2]]);
+        let directory = Directory { vfs: Arc::new(MemFs::new()), path: "/data".into() };
+        let open = |is_new| directory.open(network, &key.verifying_key(), is_new).unwrap();
+        let mut writer = Writer::start(open(true).0, &directory, &Events(channel().0)).unwrap();
+        for _ in 0..2 {
+            for is_full in [false, true] {
+                writer.append(Entry::Bundle(half.clone()));
+                assert_eq!(writer.needs_flush(), is_full);
+            }
+            writer.when_durable(|| ());
+            writer.flush();
+            writer.suspend_until_rewrite();
+        }
+        drop(writer);
+        assert_eq!(open(false).1.len(), 2);
     }
 }

@@ -79,6 +79,11 @@ impl Driver {
             decision.batch.requests.iter().map(|digest| self.pool.get(digest).cloned()).collect();
         let bundles = bundles.ok_or_else(|| StopReason::Damaged(format!("a bundle of batch {sequence}")))?;
         let applied = self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle))?;
+        if applied.needs_snapshot {
+            // Others may need this member's vote for the batch. Without it, they would begin their pause after this one.
+            self.writer.flush();
+            self.snapshots.add_candidate(self.state.take_snapshot());
+        }
         let digest = self.state.digest();
         // The replica does not compare states while it replays batches up to its stable checkpoint.
         if let Some(stable) = &self.snapshots.stable
@@ -90,9 +95,6 @@ impl Driver {
 
         for (bundle, outputs) in applied.outputs {
             self.respond(&decision, &bundle, outputs);
-        }
-        if let Some(snapshot) = applied.snapshot {
-            self.snapshots.add_candidate(snapshot);
         }
         self.history.push(decision, bundles);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.

@@ -138,6 +138,8 @@ impl Driver {
 
     /// Replaces the replica with one that continues from the current state, and keeps the promises in `records`.
     fn resume(&mut self, records: Vec<Record>) -> Result<(), StopReason> {
+        // The new replica's records don't continue the journal on disk.
+        self.writer.suspend_until_rewrite();
         for record in &records {
             self.observe(record);
         }

@@ -2,15 +2,12 @@
 //!
 //! A node polls its peers in turn, and downloads from one at a time. A faulty peer can waste only its own turn.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    mem,
-};
+use std::{collections::BTreeMap, mem};
 
 use jurat_codec::EntryBytes;
 use jurat_pbft::{EpochChain, Sequence};
 
-use super::Driver;
+use super::{Driver, is_former, timeouts::Timeouts};
 use crate::{
     Counter, Role, VerifyingKey,
     frame::Frame,
@@ -28,8 +25,6 @@ const POLL_INTERVAL: u64 = 300;
 const STALL_TIMEOUT: u64 = 3_000;
 /// Lowest average rate of a download, in bytes per millisecond.
 const MIN_RATE: u64 = 1_000;
-/// Maximum number of times that the timeouts of a download double.
-const MAX_DOUBLINGS: usize = 6;
 /// Time for which an offered snapshot stays available after the last request for it, in milliseconds.
 const OFFER_LIFETIME: u64 = 30_000;
 
@@ -48,13 +43,12 @@ pub(super) struct Transfer {
     download: Option<Download>,
     /// The councils up to the snapshot of the latest download.
     pub(super) chain: Option<EpochChain>,
-    /// The peers that have timed out since the timeouts last changed.
-    late: BTreeSet<VerifyingKey>,
-    doublings: usize,
+    timeouts: Timeouts,
     next_poll: u64,
     last_polled: Option<VerifyingKey>,
     /// The peer whose turn it is. Others can't make an offer, or a fast liar could take every turn.
     polled: Option<LinkId>,
+    polled_at: u64,
     /// The snapshot offered to each peer, and the time of its last request.
     offered: BTreeMap<LinkId, (Snapshot, u64)>,
 }
@@ -62,23 +56,15 @@ pub(super) struct Transfer {
 impl Transfer {
     pub(super) fn forget(&mut self, link: LinkId) {
         self.offered.remove(&link);
-        if self.polled.take_if(|polled| *polled == link).is_some() {
-            self.next_poll = 0;
-        }
+        self.polled.take_if(|polled| *polled == link);
     }
 
-    /// Records that the peer whose turn it is has timed out. Faulty peers alone can't lengthen the timeouts.
-    fn record_timeout(&mut self, max_faulty: usize) {
-        self.late.extend(self.last_polled);
-        if self.late.len() > max_faulty {
-            self.late.clear();
-            self.doublings = MAX_DOUBLINGS.min(self.doublings + 1);
+    /// Ends the turn of a peer that has timed out.
+    fn record_timeout(&mut self, doublings: u32) {
+        self.polled = None;
+        if let Some(peer) = self.last_polled {
+            self.timeouts.record_late(peer, doublings);
         }
-    }
-
-    fn reset_timeouts(&mut self) {
-        self.late.clear();
-        self.doublings = 0;
     }
 }
 
@@ -104,8 +90,11 @@ impl Driver {
     pub(super) fn maintain_transfer(&mut self) {
         let now = self.elapsed();
         self.transfer.offered.retain(|_, (_, requested_at)| now < *requested_at + OFFER_LIFETIME);
-        let max_faulty = self.chain.last().max_faulty();
-        let doublings = self.transfer.doublings;
+        // A former member has nothing newer, and may lie in addition to f current ones.
+        let peers = self.peers.linked.values();
+        let sources = peers.filter(|peer| !peer.id.is_some_and(|id| is_former(&self.chain, id)));
+        let keys = sources.clone().map(|peer| peer.link.key);
+        let doublings = self.transfer.timeouts.doublings(keys, self.chain.last().max_faulty());
         if let Some(download) = &self.transfer.download {
             let allowed = STALL_TIMEOUT + download.bytes.len() as u64 / MIN_RATE;
             let is_slow = now - download.advanced_at > STALL_TIMEOUT << doublings
@@ -114,22 +103,23 @@ impl Driver {
             if is_slow || is_useless || !self.peers.linked.contains_key(&download.source) {
                 self.counters.add(Counter::AbandonedDownloads);
                 if is_slow {
-                    self.transfer.record_timeout(max_faulty);
+                    self.transfer.record_timeout(doublings);
                 }
                 self.transfer.download = None;
             }
         }
-        if self.may_download() && now >= self.transfer.next_poll {
-            let links = self.peers.linked.values().map(|peer| &peer.link);
+        if self.transfer.polled.is_some() && now - self.transfer.polled_at > STALL_TIMEOUT << doublings {
+            self.transfer.record_timeout(doublings);
+        }
+        if self.may_download() && self.transfer.polled.is_none() && now >= self.transfer.next_poll {
+            let links = sources.map(|peer| &peer.link);
             // Turns go by key, so reconnecting gains a peer none.
             let next = links.min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
             let Some(link) = next else { return };
             link.send(&Frame::FetchOffer(self.useful_after()).encode());
-            if self.transfer.polled.replace(link.id).is_some() {
-                self.transfer.record_timeout(max_faulty);
-            }
+            self.transfer.polled = Some(link.id);
             self.transfer.last_polled = Some(link.key);
-            self.transfer.next_poll = now + (STALL_TIMEOUT << doublings);
+            self.transfer.polled_at = now;
         }
     }
 
@@ -142,7 +132,7 @@ impl Driver {
         let Some(offer) = offer else {
             let is_current = self.role() == Role::Member && self.replica.reached() <= self.replica.executed();
             if is_current {
-                self.transfer.reset_timeouts();
+                self.transfer.timeouts = Timeouts::default();
             }
             return;
         };
@@ -190,7 +180,7 @@ impl Driver {
         let snapshot = Snapshot::new(sequence, mem::take(&mut download.bytes));
         let certificate = self.transfer.download.take().map(|download| download.offer.certificate);
         if snapshot.head == head {
-            self.transfer.reset_timeouts();
+            self.transfer.timeouts = Timeouts::default();
             self.snapshots.downloaded = Some(Snapshot { certificate, ..snapshot });
         } else {
             self.counters.add(Counter::InvalidFrames);

@@ -1,10 +1,12 @@
 //! A cluster in one process, on simulated disks, that checks every acknowledgement against the final state.
 
 use std::{
+    cell::Cell,
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering},
+        mpsc::Receiver,
     },
     time::{Duration, Instant},
 };
@@ -55,6 +57,9 @@ pub(crate) enum Update {
 pub(crate) struct List {
     pub(crate) items: Vec<(u64, u64)>,
     pub(crate) ballast: String,
+    /// The next snapshot takes until this channel closes.
+    #[serde(skip)]
+    pub(crate) pause: Cell<Option<Receiver<()>>>,
 }
 
 impl StateMachine for List {
@@ -78,6 +83,9 @@ impl StateMachine for List {
     }
 
     fn snapshot(&self) -> Vec<u8> {
+        if let Some(pause) = self.pause.take() {
+            pause.recv().unwrap_err();
+        }
         jurat_codec::encode(self)
     }
 

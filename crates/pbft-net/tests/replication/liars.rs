@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    path::Path,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -14,7 +15,7 @@ use jurat_pbft_net::{
     Counter,
     internal::{Bundle, Frame, Operation},
 };
-use jurat_store::Survivors;
+use jurat_store::{Survivors, Vfs};
 use tokio::time::timeout;
 
 use crate::harness::{Harness, TIMEOUT, Update, eventually, key};
@@ -120,6 +121,59 @@ async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
 }
 
 #[tokio::test]
+async fn a_flood_of_invalid_bundles_is_dropped_unchecked_for_a_while() {
+    let harness = Harness::start_with_steady_primary().await;
+    let invalid = bundle(harness.cluster.first_council(), 0, 1, &Update::Forbidden);
+    let mut floods = vec![vec![invalid; 100]; 4];
+    harness.network.filter(move |from, to, frame| {
+        let mut frames = if from == LIAR { std::mem::take(&mut floods[to]) } else { Vec::new() };
+        frames.push(frame);
+        Some(frames)
+    });
+    // This bundle follows the flood, so it commits only because the penalty ends.
+    harness.append(LIAR, 1).await;
+    let checked = async || harness.count(1, Counter::InvalidFrames).await;
+    eventually("the flood", async || {
+        checked().await + harness.count(1, Counter::DroppedBundles).await >= 100
+    })
+    .await;
+    assert!((1..50).contains(&checked().await));
+}
+
+#[tokio::test]
+async fn a_proposal_of_all_earlier_bundles_adds_only_one_batch_to_the_journal() {
+    // The third of these exceeds a batch.
+    const BYTES: usize = 350_000;
+    const BUNDLES: usize = 6;
+    let harness = Harness::start_with_steady_primary().await;
+    let council = harness.cluster.first_council().clone();
+    let mut proposed = BTreeMap::new();
+    harness.network.filter(move |from, to, frame| {
+        if let (LIAR, 1, Frame::Consensus(message)) = (from, to, &frame)
+            && let Message::PrePrepare(vote, batch) = &**message
+        {
+            if vote.statement.sequence.0 > BUNDLES as u64 {
+                let requests = proposed.values().copied().collect();
+                return Some(vec![propose(&council, vote, Batch { time: batch.time, requests })]);
+            }
+            proposed.insert(vote.statement.sequence, batch.requests[0]);
+        }
+        Some(vec![frame])
+    });
+    for _ in 0..BUNDLES {
+        harness.nodes[&1].commit(Update::Grow("x".repeat(BYTES))).await.unwrap();
+    }
+    harness.append(1, 1).await;
+
+    let disk = &harness.disks[1];
+    let folder = Path::new("/data/journal");
+    let read = |name: String| disk.read(&folder.join(name), 1 << 30).unwrap();
+    let journal = disk.list(folder).unwrap().into_iter().flat_map(read);
+    let copies = journal.filter(|byte| *byte == b'x').count() / BYTES;
+    assert!((BUNDLES..=BUNDLES + 3).contains(&copies), "{copies}");
+}
+
+#[tokio::test]
 async fn false_snapshots_are_rejected() {
     let mut harness = Harness::start(4).await;
     harness.cut_power(&[3], Survivors::Nothing).await;
@@ -183,15 +237,16 @@ async fn a_replaced_key_is_served_nothing_new() {
             return Some(vec![frame]);
         }
         let batches = Frame::Consensus(Box::new(Message::FetchDecided(Sequence(2), Sequence(4))));
-        Some(vec![frame, Frame::FetchOffer(None), batches])
+        let requests = vec![[Frame::FetchOffer(None), batches]; 4].concat();
+        Some([vec![frame], requests].concat())
     });
     harness.open(&[0]).await;
     // Each response to the request for batches begins with the link.
     let mut links = 0;
     while links < 4 {
-        match timeout(TIMEOUT, responses.recv()).await.unwrap().unwrap() {
-            Frame::Consensus(message) => links += usize::from(matches!(*message, Message::Epoch(_))),
-            other => assert!(matches!(other, Frame::FetchOffer(_)), "{other:?}"),
-        }
+        let frame = timeout(TIMEOUT, responses.recv()).await.unwrap().unwrap();
+        assert!(matches!(frame, Frame::Consensus(_)), "{frame:?}");
+        links +=
+            usize::from(matches!(frame, Frame::Consensus(message) if matches!(*message, Message::Epoch(_))));
     }
 }

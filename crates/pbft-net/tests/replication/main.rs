@@ -9,3 +9,4 @@ mod liars;
 mod mistakes;
 mod network;
 mod replacement;
+mod snapshots;
