@@ -64,6 +64,8 @@ fn a_guest_that_is_let_in_as_advised_cannot_speak_for_the_newsroom() {
         let ports = Ports::reserve();
         let (mut guide, _node) = public_log(include_str!("../../../docs/guests.md"), &ports);
         let printed = guide.shell("jurat init desk --name ana --guest --council $URL --follow $URL").stdout;
+        // The shell in which a public log was made still has its passphrase, which encrypts new keys.
+        guide.set("JURAT_PASSPHRASE", "open sesame");
         if follows_page {
             guide.replace(
                 "ADDRESS",
