@@ -13,6 +13,7 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note};
+use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
@@ -44,6 +45,9 @@ pub struct StoredBatch {
     pub(crate) record: String,
     /// The certified checkpoint of the log after the batch.
     pub checkpoint: Option<String>,
+    /// The council's history as JSON, in a published batch that ends an epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) history: Option<String>,
 }
 
 impl StoredBatch {
@@ -53,7 +57,7 @@ impl StoredBatch {
         let first = stored.first.value();
         let end = first + stored.count;
         let record = BASE64.encode(&stored.record);
-        let mut batch = Self { sequence, first, end, time: 0, record, checkpoint: None };
+        let mut batch = Self { sequence, first, end, time: 0, record, checkpoint: None, history: None };
 
         if end > first
             && let Ok(last) = LeafIndex::new(end - 1)
@@ -159,9 +163,23 @@ pub fn published_batches(
 
 /// Returns the last checkpoint in a published copy's batches, unverified. The search begins at the batch of `from`.
 pub fn last_decided(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Option<Note> {
+    Note::parse(search(from, get).filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
+}
+
+/// Returns the last history in a published copy's batches, if it is valid. The search begins at the batch of `from`.
+pub fn decided_history(
+    from: Option<&Checkpoint>,
+    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
+) -> Option<CouncilHistory> {
+    CouncilHistory::from_json(search(from, get).filter_map(|batch| batch.history).last()?.as_bytes()).ok()
+}
+
+fn search(
+    from: Option<&Checkpoint>,
+    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
+) -> impl Iterator<Item = StoredBatch> {
     let sequence = from.and_then(|from| BatchStamp::of(from).ok()?).map_or(1, |stamp| stamp.sequence);
-    let batches = published_batches(sequence, get).take(MAX_SEARCHED_BATCHES);
-    Note::parse(batches.filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
+    published_batches(sequence, get).take(MAX_SEARCHED_BATCHES)
 }
 
 /// The file of batches beside the tiles of a backup.
@@ -196,6 +214,7 @@ mod tests {
     #[test]
     fn no_damage_yields_a_wrong_batch() {
         let batch = |sequence, first, end| StoredBatch {
+            history: None,
             sequence,
             first,
             end,

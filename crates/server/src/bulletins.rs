@@ -31,7 +31,7 @@ use std::{
     net::IpAddr,
     sync::{
         Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
 
@@ -76,6 +76,8 @@ pub(crate) struct Bulletins {
     patience: Arc<Patience>,
     /// The other parts of a member's node, whose alarms the owner sees.
     services: OnceLock<Weak<Shared>>,
+    /// True from the discovery of a rollback until its gap is recorded.
+    is_rolled_back: AtomicBool,
     streams: AtomicU64,
     missed: AtomicU64,
     syncs: AtomicU64,
@@ -220,6 +222,11 @@ impl Bulletins {
     /// Lets the owner see the alarms of a member's node.
     pub(crate) fn show_alarms_of(&self, services: &Arc<Shared>) {
         self.services.get_or_init(|| Arc::downgrade(services));
+    }
+
+    /// Reports that this run began with an old snapshot of the node's disk.
+    pub(crate) fn report_rollback(&self) {
+        self.is_rolled_back.store(true, Relaxed);
     }
 
     /// Returns a receiver that is notified when there may be news for the owner.

@@ -37,8 +37,8 @@ pub(crate) mod writers;
 
 pub(crate) use bulletin_metrics::private_metrics;
 pub(crate) use pages::HTML;
-pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, alarms, empty_checkpoint, fork_alarms};
-pub(crate) use registry::upkeep;
+pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, empty_checkpoint, fork_alarms, own_alarms};
+pub(crate) use registry::{last_held_operation, upkeep};
 pub(crate) use state::{LogView, Shared};
 
 use std::sync::Arc;

@@ -93,7 +93,8 @@ pub mod internal {
     pub use jurat_engine::internal::DiskSpace;
 
     pub use crate::batches::{
-        BatchFile, StoredBatch, last_decided, published_batches, read_batches, stored_batches,
+        BatchFile, StoredBatch, decided_history, last_decided, published_batches, read_batches,
+        stored_batches,
     };
     pub use crate::directory::council_files::policy_for_epoch;
     pub use crate::directory::last_stop::last_stop;

@@ -24,7 +24,7 @@ use crate::{
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
     photos::PhotoLists,
     problems::{MemberProblems, keep_logging},
-    publisher::{Place, Publisher},
+    publisher::{Place, Publisher, RollbackCheck},
     sockets::{listen, local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
@@ -86,8 +86,10 @@ pub async fn run_with(
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
+    let last_date = core.position().signed.map(|(_, _, date)| date);
     let engine = Engine::start_with(core, journal, &dir, setup, later.replication(&config))?;
     let member = engine.handle();
+    let held_operation = http::last_held_operation(&member.reader)?;
     let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));
     let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
     let (bulletins, bulletins_thread) =
@@ -106,8 +108,13 @@ pub async fn run_with(
         OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), signer, later.witness_interval());
     let photos = PhotoLists::new(reader.clone(), &config.data);
     let publisher = place.map(|place| {
+        let rollback = last_date.map(|journaled| RollbackCheck {
+            key: own.cosign.clone(),
+            journaled,
+            bulletins: bulletins.clone(),
+        });
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
-            .replicating(member.replication.clone(), &later)
+            .replicating(member.replication.clone(), &later, rollback)
     });
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
@@ -123,6 +130,7 @@ pub async fn run_with(
         ),
         council,
         plain_signer,
+        held_operation,
         member,
         log: LogView {
             reader,

@@ -17,6 +17,7 @@ mod photos;
 mod place;
 mod progress;
 mod redactions;
+mod rollback;
 mod solo;
 mod source;
 mod transport;
@@ -40,6 +41,7 @@ use tracing::{debug, info, warn};
 pub use bucket_reader::{BucketReader, BucketTrial};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
+pub(crate) use rollback::RollbackCheck;
 
 use crate::{
     Config,
@@ -148,7 +150,7 @@ impl Publisher {
                 // A node that is behind reports that as the reason for its stop.
                 Ok(()) | Err(PublishError::Behind(_)) => {}
                 Err(error) => {
-                    warn!(to = %self.place, %error, "the published log may be behind until the next start");
+                    warn!(to = %self.place, %error, "the published copy may be behind until the next start");
                 }
             }
         })

@@ -23,10 +23,14 @@ const MACHINE: &str = r#"
     echo 'The report' > report.pdf"#;
 
 /// Starts a node as its unit does, with the passphrase only in a credential.
-fn start(guide: &Guide, dir: &str) -> Node {
-    let node = Node::start(&[], &guide.path(dir), &guide.path("node.log"), |command| {
+fn launch(guide: &Guide, dir: &str) -> Node {
+    Node::start(&[], &guide.path(dir), &guide.path("node.log"), |command| {
         command.env("CREDENTIALS_DIRECTORY", guide.path("etc"));
-    });
+    })
+}
+
+fn start(guide: &Guide, dir: &str) -> Node {
+    let node = launch(guide, dir);
     until_true("the node", || guide.shell(&format!("jurat status {dir}")).code == Some(0));
     node
 }
@@ -80,11 +84,14 @@ fn the_page_leads_to_a_verdict_over_https() {
     assert_files_are_listed(&guide.path(NODE));
 
     guide.follow("Put nginx in front");
-    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
-    let site = site.replace(" /etc/", " etc/").replacen("listen ", "listen 127.0.0.1:", 1);
     let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
-    let site = site.replace("listen [::]", if has_ipv6 { "listen [::1]" } else { "#" });
-    let _nginx = Nginx::serve(&site, &guide.path(""));
+    let serve = |guide: &Guide| {
+        let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
+        let site = site.replace(" /etc/", " etc/").replacen("listen ", "listen 127.0.0.1:", 1);
+        let site = site.replace("listen [::]", if has_ipv6 { "listen [::1]" } else { "#" });
+        Nginx::serve(&site, &guide.path(""))
+    };
+    let nginx = serve(&guide);
     guide.set("SSL_CERT_FILE", path(&guide.path("etc/letsencrypt/live/localhost/fullchain.pem")));
     until_true("nginx", || guide.shell(&format!("jurat status {url}")).code == Some(0));
     assert_eq!(std::net::TcpStream::connect(("::1", ports.base())).is_ok(), has_ipv6);
@@ -98,7 +105,7 @@ fn the_page_leads_to_a_verdict_over_https() {
     // The page's second disk is only a folder here, so its backup doesn't satisfy `doctor`.
     let disk = tempfile::tempdir_in("/dev/shm").unwrap();
     guide.shell(&format!("jurat backup {NODE} {}/backup", path(disk.path()))).success();
-    assert_eq!(lacks(&guide, &format!("--strict {NODE}")), ["its continuous copy is on the node's own disk"]);
+    assert_eq!(lacks(&guide, &format!("--strict {NODE}")), ["its published copy is on the node's own disk"]);
 
     // Only the timer's backup has this entry.
     let index =
@@ -120,8 +127,23 @@ fn the_page_leads_to_a_verdict_over_https() {
     let restored = guide.follow("If the disk is lost");
     assert!(restored.contains(&format!("entry {index} stays withheld")), "{restored}");
     assert!(guide.path(NODE).join("nginx.conf").is_file());
-    let _node = start(&guide, NODE);
+    let node = start(&guide, NODE);
     assert_eq!(outcome(&guide, "--online"), "withdrawn");
+
+    // The successor gets its predecessor's port, as it does at every second change behind a proxy.
+    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
+    let taken = site.split("proxy_pass ").nth(1).unwrap().split(';').next().unwrap();
+    guide.replace(&format!("--http {url}"), &format!("--http {taken}"));
+    guide.follow("Change the key");
+    let _successor = launch(&guide, "var/lib/jurat/paper-2");
+    until_true("the successor", || {
+        guide.shell("jurat status var/lib/jurat/paper-2").stdout.contains("newcomer")
+    });
+    guide.follow("Hand over");
+    drop((node, nginx));
+    let _nginx = serve(&guide);
+    until_true("nginx", || guide.shell(&format!("jurat status {url}")).code == Some(0));
+    guide.shell("echo sequel > sequel; jurat attest sequel --key desk.key").success();
 }
 
 #[test]
@@ -165,7 +187,7 @@ fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
     let guide = Guide::new("");
     guide.shell("jurat init DIR --name lab; jurat keygen --name you; jurat keygen --name spare").success();
     let all = lacks(&guide, "DIR");
-    let expected = ["enrolled", "open to all writers", "no spare", "not sealed", "no continuous copy"];
+    let expected = ["enrolled", "open to all writers", "no spare", "not sealed", "no published copy"];
     assert!(
         all.len() == 5 && all.iter().zip(expected).all(|(found, words)| found.contains(words)),
         "{all:?}"

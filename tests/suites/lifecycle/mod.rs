@@ -10,6 +10,7 @@
     reason = "a test fails by panicking, and prints its steps"
 )]
 
+mod mail;
 mod operations;
 mod outages;
 mod promises;

@@ -82,6 +82,25 @@ fn nothing_beyond_the_copy_leaves_the_node_until_the_setting_is_off() {
     assert!(world.run("doctor HOME").stdout.contains("synchronous = true"));
 }
 
+#[test]
+fn a_restart_does_not_show_a_held_operation_as_done() {
+    let mut world = World::new();
+    world.attest();
+    world.run("keygen --name new").success();
+    world.set_disk(Disk::Full);
+    let held = world.run("federation register fed:held --name Held --admin new.key --key new.key --key HOME");
+    assert!(held.stderr.contains(OUTAGE), "{held:?}");
+    let shown = |world: &World| world.http().get("/api/v1/federations/fed:held").unwrap().status;
+    assert_eq!(shown(&world), 404);
+
+    world.stop();
+    world.start();
+    assert_eq!(shown(&world), 503);
+    assert_eq!(world.outcome("file-1"), "trusted");
+    play(&mut world, &["repair the copy"]);
+    assert_eq!(shown(&world), 200);
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn the_copied_size_gets_fresh_dates_unless_the_node_may_be_a_snapshot() {

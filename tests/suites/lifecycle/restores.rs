@@ -121,3 +121,34 @@ fn a_rollback_does_not_release_a_withheld_entry_but_the_operator_does() {
     world.start();
     assert_eq!(world.http().get(&format!("/records?start={index}&count=1")).unwrap().status, 200);
 }
+
+#[test]
+fn a_key_change_that_only_the_decisions_show_is_restored_with_the_new_key() {
+    let mut world = World::new();
+    play(&mut world, &["withdraw"]);
+    let next = prepare_successor(&world);
+    let successor = world.launch(&next);
+    until_true("the successor", || world.run(&format!("status {next}")).stdout.contains("newcomer"));
+    world.run(&format!("backup {next} next-backup")).success();
+    drop(successor);
+    world.run(&format!("council submit {next}/paper.change --node NODE --timeout 0"));
+    world.replace("earlier", COPY);
+    let successor = world.launch(&next);
+    until_true("the change", || world.run("council show NODE --json").json()["epoch"] == 1);
+    drop(successor);
+    world.kill();
+
+    // The disk with both nodes was lost before these files were written.
+    for name in ["checkpoint", "api/v1/council"] {
+        fs::copy(world.path("earlier").join(name), world.path(COPY).join(name)).unwrap();
+    }
+    world.replace("HOME", "backup");
+    let refused = world.run("council rejoin HOME --accept-risk");
+    assert!(refused.code == Some(1) && refused.stderr.contains("the log's current key"), "{refused:?}");
+
+    world.generation += 1;
+    world.backed_up = world.generation;
+    world.replace("HOME", "next-backup");
+    world.restore();
+    play(&mut world, &["grow"]);
+}

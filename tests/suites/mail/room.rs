@@ -201,7 +201,7 @@ impl Mailroom {
         self.in_gate = PEOPLE.into();
     }
 
-    pub(super) fn tip(&mut self, to: Person) -> Result<(), String> {
+    pub(crate) fn tip(&mut self, to: Person) -> Result<(), String> {
         self.send(&format!("dm write --node URL --to {}", self.address(to)), &[to], View::Inbox)
     }
 
@@ -226,25 +226,25 @@ impl Mailroom {
         Ok(())
     }
 
-    pub(super) fn switch_on(&mut self, guest: Person) {
+    pub(crate) fn switch_on(&mut self, guest: Person) {
         if guest != Person::Host && !self.online.contains_key(&guest) {
             self.online.insert(guest, self.start(&self.path(&format!("{guest:?}"))));
             self.insist(&format!("gate list {guest:?}"));
         }
     }
 
-    pub(super) fn switch_off(&mut self, guest: Person) {
+    pub(crate) fn switch_off(&mut self, guest: Person) {
         self.online.remove(&guest);
     }
 
     /// Switches the guests off, and sets the day of all later processes.
-    pub(super) fn set_day(&mut self, day: i64) {
+    pub(crate) fn set_day(&mut self, day: i64) {
         self.online.clear();
         self.may_have_gaps |= day >= 7;
         self.calendar = Some(Calendar { ahead: day * 86_400 });
     }
 
-    pub(super) fn start(&self, dir: &Path) -> Node {
+    pub(crate) fn start(&self, dir: &Path) -> Node {
         Node::start(&[], dir, &dir.with_extension("log"), |command| {
             self.set_clock(command.args(["--mirror-interval", "1"]));
         })
@@ -292,13 +292,13 @@ impl Mailroom {
 
     /// Repeats a command until it succeeds.
     #[track_caller]
-    pub(super) fn insist(&self, line: &str) -> Finished {
+    pub(crate) fn insist(&self, line: &str) -> Finished {
         until(line, || self.attempt(line))
     }
 
     /// Repeats a command until it prints a text, and returns all that it printed then.
     #[track_caller]
-    pub(super) fn until_prints(&self, line: &str, text: &str) -> String {
+    pub(crate) fn until_prints(&self, line: &str, text: &str) -> String {
         until(line, || {
             let ran = self.run(line);
             let printed = ran.stdout + &ran.stderr;

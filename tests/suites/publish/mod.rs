@@ -330,7 +330,7 @@ fn a_lagging_copy_raises_an_alarm_and_a_silent_store_does_not_prevent_a_stop() {
     let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
     node.start(SECRET);
     attest(node.http, 0..1);
-    let has_alarm = || node.status()["alarms"].to_string().contains("the published log has been behind");
+    let has_alarm = || node.status()["alarms"].to_string().contains("the published copy has been behind");
     until_true("the alarm", has_alarm);
     store.state().trick = Trick::Honest;
     until_published(|| node.status(), 1);

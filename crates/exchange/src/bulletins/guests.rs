@@ -12,6 +12,7 @@ mod gaps;
 mod intake;
 mod notice;
 mod notices;
+mod orders;
 mod sources;
 mod ticket;
 mod visit;
@@ -72,8 +73,10 @@ pub(super) struct Guests {
     sessions: BTreeMap<ReplicaId, (Session, Budget)>,
     /// The limits of each guest on visits, and on entries for the log.
     budgets: BTreeMap<Key, (Budget, Budget)>,
-    /// The commitments and tags that a guest's gates last asked to have ordered, and the time of that.
+    /// The commitments and tags that a guest last asked to have ordered, and the time of that.
     orders: (Vec<(Digest, Digest)>, u64),
+    /// Time at which a guest next looks for letters whose commitments the log lacks.
+    repeat_orders_at: u64,
     /// Time until which a guest expects more items of gates.
     fetching_until: u64,
     /// The link keys of former members.
@@ -103,6 +106,7 @@ impl Guests {
             sessions: BTreeMap::new(),
             budgets: BTreeMap::new(),
             orders: (Vec::new(), 0),
+            repeat_orders_at: 0,
             fetching_until: 0,
             former_members: BTreeSet::new(),
             emptied: BTreeMap::new(),
@@ -269,14 +273,6 @@ impl BulletinExchange {
                 // The gates count bad packages, which only keep their owner from being invited.
                 let _ = self.gates.accept_packages(owner, &card.packages);
             }
-        }
-    }
-
-    fn collect_orders(&mut self, now: Now) {
-        let orders: BTreeSet<_> =
-            self.gates.take_order().iter().map(|order| (order.commitment, order.tag)).collect();
-        if !orders.is_empty() {
-            self.guests.orders = (orders.into_iter().collect(), now.elapsed);
         }
     }
 }

@@ -34,7 +34,7 @@ use super::{
     transfers::Transfers,
 };
 
-/// Maximum number of commitments that wait for a quorum. Mail and gates repeat the others.
+/// Maximum number of commitments that wait for a quorum, or for a synchronous copy. Mail and gates repeat the others.
 const MAX_UNSUBMITTED: usize = 256;
 
 /// State of the thread that keeps the bulletins.
@@ -54,7 +54,7 @@ pub(super) struct ExchangeThread {
     /// The epoch up to which the council's history was checked for gaps.
     pub(super) checked_epoch: Option<Epoch>,
     pub(super) commitments: Commitments,
-    /// Commitments that wait for a quorum.
+    /// Commitments that wait for a quorum, or for a synchronous copy.
     pub(super) unsubmitted: Vec<PrivateCommitment>,
     pub(super) standing: Standing,
     pub(super) transfers: Transfers,
@@ -112,6 +112,7 @@ impl ExchangeThread {
 
         let has_more = self.follow_log(&mut exchange, now);
         let renewed = self.storage_keys.renew(&mut exchange, now);
+        exchange.repeat_orders(|order| matches!(self.commitments.place_of(order), Ok(None)), now);
         exchange.wake(now);
         let deadline = if has_more { now.elapsed } else { exchange.next_wake(now) };
         if exchange.confirm_files(|id| bulletins.files.have(id) == Some(id.chunks()), now) {
@@ -143,6 +144,9 @@ impl ExchangeThread {
     fn prepare(&mut self, jobs: &[Job], exchange: &mut BulletinExchange, now: Now) {
         self.company.update_council(&self.standing, &self.name, exchange, now);
         exchange.set_left(self.standing.is_former_member(&self.own));
+        if self.bulletins.is_rolled_back.swap(false, Relaxed) {
+            exchange.note_lost_store(now);
+        }
         let history = self.standing.history();
         let checked = self.checked_epoch.replace(history.epoch());
         if checked != Some(history.epoch()) {
@@ -245,7 +249,11 @@ impl ExchangeThread {
     fn submit(&mut self, mut order: Vec<PrivateCommitment>) {
         order.retain(|commitment| !self.unsubmitted.contains(commitment));
         self.unsubmitted.append(&mut order);
-        if self.standing.member().is_none_or(|member| member.detail().status.has_quorum) {
+        if self
+            .standing
+            .member()
+            .is_none_or(|member| member.detail().status.has_quorum && member.copy_outage().is_none())
+        {
             self.commitments.submit(self.unsubmitted.drain(..));
         }
         self.unsubmitted.truncate(MAX_UNSUBMITTED);

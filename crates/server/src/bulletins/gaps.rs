@@ -84,8 +84,8 @@ pub(super) fn to_json(id: &Digest, gap: &Gap) -> LossJson {
     let (items, cause) = match gap.cause {
         GapCause::Restored => (
             BOTH,
-            "this node was restored, or lost its stored mail. If it was in a gate, it also misses later posts until it is \
-             removed and invited again",
+            "this node was restored, or lost its stored mail. If it was in a gate, later posts from and to it may be lost \
+             until it is removed and invited again",
         ),
         GapCause::Replaced => (
             BOTH,

@@ -131,7 +131,10 @@ impl ExchangeThread {
             Standing::Guest(guest) => guest.following.alarms(),
             Standing::Member(member) => {
                 let services = self.bulletins.services.get().and_then(Weak::upgrade);
-                let mut alarms = services.map(|services| crate::http::alarms(&services)).unwrap_or_default();
+                let mut alarms =
+                    services.map(|services| crate::http::own_alarms(&services)).unwrap_or_default();
+                // Changes of gates and ordered messages wait for a synchronous copy. No other copy concerns mail.
+                alarms.extend(member.copy_outage());
                 alarms.extend(member.detail().status.clock.clone());
                 alarms
             }

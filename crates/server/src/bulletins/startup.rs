@@ -103,6 +103,7 @@ impl Bulletins {
             queue: Queue::default(),
             patience: dir.patience(),
             services: OnceLock::new(),
+            is_rolled_back: false.into(),
             streams: AtomicU64::default(),
             missed: AtomicU64::default(),
             syncs: AtomicU64::default(),

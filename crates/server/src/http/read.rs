@@ -69,6 +69,13 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
 
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
 pub(crate) fn alarms(shared: &Shared) -> Vec<String> {
+    let mut alarms = own_alarms(shared);
+    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm));
+    alarms
+}
+
+/// Returns the alarms about the node itself, without that about its published copy.
+pub(crate) fn own_alarms(shared: &Shared) -> Vec<String> {
     let mut alarms = shared.member.detail().status.alarms.clone();
     let against = shared.member.evidence_stats.files.load(Ordering::Relaxed);
     if against > 0 {
@@ -80,7 +87,6 @@ pub(crate) fn alarms(shared: &Shared) -> Vec<String> {
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
     alarms.extend(shared.log.alarms());
-    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm));
     alarms
 }
 

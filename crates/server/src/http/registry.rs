@@ -21,7 +21,8 @@ use jurat_http::{
     Problem,
     internal::{Lane, Reads},
 };
-use jurat_log::Entry;
+use jurat_log::{Entry, LeafIndex, is_attestation};
+use jurat_store::{LogError, LogReader};
 use jurat_trust::{Act, Registry, Rejection, SignedOperation};
 use serde_json::Value;
 
@@ -37,8 +38,25 @@ pub(crate) async fn answer(
     reads: Reads,
     uri: Uri,
 ) -> Result<Response, Problem> {
+    if shared.held_operation.is_some_and(|index| !shared.member.reader.public_size().contains(index)) {
+        let detail = "the registry's last operation is not in this log's synchronous copy yet";
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", detail).retry_after(2));
+    }
     let answer = reads.run(Lane::Registry, move || ask(&shared, &uri)).await?;
     Ok(([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], answer).into_response())
+}
+
+/// Finds the last operation beyond the log's public size. A node starts with a registry that has applied it, although
+/// the loss of its disk would undo it.
+pub(crate) fn last_held_operation(log: &LogReader) -> Result<Option<LeafIndex>, LogError> {
+    let held = log.public_size().value()..log.head().size.value();
+    for index in held.rev().filter_map(|index| LeafIndex::new(index).ok()) {
+        let entry = log.entry(index)?;
+        if !is_attestation(&entry) && matches!(Entry::decode(&entry), Ok(Entry::RegistryOperation(_))) {
+            return Ok(Some(index));
+        }
+    }
+    Ok(None)
 }
 
 fn ask(shared: &Shared, uri: &Uri) -> Result<String, Problem> {

@@ -6,7 +6,7 @@ use axum::extract::FromRef;
 use jurat_crypto::SigningKey;
 use jurat_engine::Handle;
 use jurat_http::{Destination, HttpStats};
-use jurat_log::TreeSize;
+use jurat_log::{LeafIndex, TreeSize};
 use jurat_store::LogReader;
 
 use crate::{
@@ -30,6 +30,8 @@ pub(crate) struct Shared {
     pub(crate) mirrors: Mirrors,
     /// Progress of publishing, if the node publishes its log.
     pub(crate) publishing: Option<Progress>,
+    /// The last registry operation that waited for a synchronous copy at the start.
+    pub(crate) held_operation: Option<LeafIndex>,
     pub(crate) bulletins: Arc<Bulletins>,
     /// The key to which guests seal their visits.
     pub(crate) link_key: SigningKey,

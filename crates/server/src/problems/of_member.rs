@@ -121,6 +121,10 @@ impl Shared {
         } else if let Some(outage) = self.member.copy_outage() {
             let advice = "bring the copy back. For an urgent withdrawal, set 'synchronous = false' under [publish] in \
                           node.toml and restart the node, unless its disk may have been rolled back";
+            // The publisher's own note and alarm would repeat the cause.
+            if let Some(cause) = status.publishing.as_ref().and_then(|copy| copy.last_error.as_ref()) {
+                problems.retain(|problem| !problem.found.contains(cause));
+            }
             problems.insert(0, Urgency::Wrong.of("publishing", outage, advice));
         } else if detail.lacking_quorum().is_none() && !self.member.entrance.is_paused() {
             // A missing quorum and a full disk are in the list already.

@@ -109,6 +109,14 @@ impl Source {
             }
         }
 
+        // The history's own file is written later. A restore without it would continue an epoch that has ended.
+        if let Some(history) = self.history()
+            && let Some(step) = history.steps().last()
+            && let Some(batch) = batches.iter_mut().find(|batch| batch.end == step.size.value())
+        {
+            batch.history = Some(history.to_json());
+        }
+
         // The hashes of pruned entries are not public.
         batches.retain(|batch| batch.first >= self.minimum.value());
         file.lines.extend(batches.iter().map(StoredBatch::to_line));

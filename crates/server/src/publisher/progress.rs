@@ -67,7 +67,7 @@ impl Progress {
             .lag()
             .filter(|lag| *lag > ALARM_AFTER || report.status.failures >= ALARM_FAILURES.into())?;
         let reason = report.status.last_error.as_deref().unwrap_or("the node is still copying");
-        Some(format!("the published log has been behind for {} s: {reason}", lag.as_secs()))
+        Some(format!("the published copy has been behind for {} s: {reason}", lag.as_secs()))
     }
 
     /// Records that a round has something to publish or to check.

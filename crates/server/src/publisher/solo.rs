@@ -17,7 +17,9 @@ use tokio::{
     time::timeout,
 };
 
-use super::{CHECKPOINT, Place, Publisher, comparison::Found, decisions::OpenFile, place::PublishError};
+use super::{
+    CHECKPOINT, Place, Publisher, RollbackCheck, comparison::Found, decisions::OpenFile, place::PublishError,
+};
 use crate::{Config, config::later::LaterSettings, directory::new_copy::NewCopy};
 
 /// Time for which a node's start waits for its copy.
@@ -36,6 +38,8 @@ pub(super) struct Comparison {
     is_new_log: bool,
     /// The state of the copy; `None` at the start and after a failure.
     found: Option<Found>,
+    /// The check for a rollback; `None` once this run may have written its own dates to the copy.
+    rollback: Option<RollbackCheck>,
     /// Lets the node start when it is dropped, or receives the reason why it must not.
     start: Option<oneshot::Sender<String>>,
 }
@@ -49,6 +53,7 @@ impl Comparison {
             reached: TreeSize::EMPTY,
             is_new_log: log.head().size == TreeSize::EMPTY,
             found: None,
+            rollback: None,
             start: None,
         }
     }
@@ -60,7 +65,9 @@ impl Publisher {
         mut self,
         replication: Option<Arc<Replication>>,
         later: &LaterSettings,
+        rollback: Option<RollbackCheck>,
     ) -> Self {
+        self.comparison.rollback = rollback;
         self.comparison.is_strict = later.synchronous.is_some();
         self.source.replication = replication;
         self
@@ -121,6 +128,7 @@ impl Publisher {
             return Ok(());
         }
         self.comparison.start = None;
+        self.comparison.rollback = None;
 
         let outcome = self.publish_among_others(tasks, stop);
         if matches!(outcome, Err(PublishError::OtherHistory(_))) {
@@ -148,6 +156,11 @@ impl Publisher {
         }
         let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop))?;
         if let Found::Checkpoint(size, note) = &found {
+            if let Some(rollback) = &self.comparison.rollback
+                && let Some(checkpoint) = self.place.read(CHECKPOINT, &self.progress, tasks, stop)?
+            {
+                rollback.run(&checkpoint);
+            }
             if self.comparison.is_strict
                 && let Some(list) = self.place.read(super::redactions::LIST, &self.progress, tasks, stop)?
             {

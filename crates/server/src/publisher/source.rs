@@ -10,6 +10,7 @@ use jurat_log::{
     Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
     internal::redacted_path,
 };
+use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
@@ -149,11 +150,13 @@ impl Source {
 
     /// Returns the number of epochs that the [pages](Self::pages) would cover.
     pub(super) fn epochs(&self) -> usize {
-        match (&self.unreplicated.history, &self.cosigners) {
-            (Some(history), _) => history.steps().len(),
-            (None, Cosigners::Council(history)) => history.borrow().steps().len(),
-            (None, Cosigners::Policy(_)) => 0,
-        }
+        self.history().map_or(0, |history| history.steps().len())
+    }
+
+    /// Returns the history to publish, unless the node follows its log by a policy.
+    pub(super) fn history(&self) -> Option<Arc<CouncilHistory>> {
+        let Cosigners::Council(shown) = &self.cosigners else { return None };
+        Some(self.unreplicated.history.clone().unwrap_or_else(|| shown.borrow().clone()))
     }
 
     /// Creates the files that readers need besides the log: the log's policy or the council's history, and a

@@ -309,8 +309,13 @@ fn lost_members(
     let council = history.council();
     let own = &files.member.name;
     if history.seat_with_link(files.member.link.key()).is_none_or(|seat| seat.left.is_some()) {
+        let advice = if council.size() == 1 {
+            "restore a backup of the node that has the log's current key"
+        } else {
+            "a removed member can't rejoin"
+        };
         return Err(Failure::False(format!(
-            "this key of {own} is not a member's in epoch {}: a removed member can't rejoin. If it joined later, name a newer history with --council",
+            "this key of {own} is not a member's in epoch {}: {advice}. If this key joined later, name a newer history with --council",
             history.epoch()
         )));
     }

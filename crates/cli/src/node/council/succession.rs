@@ -6,6 +6,7 @@
 mod admin_keys;
 mod inheritance;
 mod mail;
+mod proxy;
 
 use std::path::{Path, PathBuf};
 

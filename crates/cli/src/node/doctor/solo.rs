@@ -52,11 +52,10 @@ pub(super) fn notes(node: &NodeDir) -> Vec<Finding> {
     let advice = "publish it to another disk or a bucket: docs/mirrors.md, \"Publishing a log\"";
     match &config.publish {
         None => {
-            notes
-                .push(note("it has no continuous copy, so losing the disk between backups forks it", advice));
+            notes.push(note("it has no published copy, so losing the disk between backups forks it", advice));
         }
         Some(copy) if is_same_disk(&copy.to, &config.data) => {
-            notes.push(note("its continuous copy is on the node's own disk", advice));
+            notes.push(note("its published copy is on the node's own disk", advice));
         }
         Some(_) => {}
     }

@@ -7,14 +7,14 @@ use std::{
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
-    MAX_ENTRY_BYTES, TILE_WIDTH, TileCoord, TreeSize,
+    Checkpoint, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TreeSize,
     internal::{Cause, redacted_path},
     split_bundle,
 };
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_server::{
     Config,
-    internal::{BucketReader, Withheld},
+    internal::{BucketReader, Withheld, decided_history},
 };
 use jurat_verify::{Location, Source};
 
@@ -60,7 +60,13 @@ impl Published {
 
     /// Returns the council's history, if the copy has a valid one.
     pub(crate) fn history(&self) -> Option<CouncilHistory> {
-        CouncilHistory::from_json(&self.get("api/v1/council", MAX_HISTORY_BYTES).ok()??).ok()
+        let get = |path: &str, limit| self.get(path, limit).ok()?;
+        let shown =
+            get("api/v1/council", MAX_HISTORY_BYTES).and_then(|json| CouncilHistory::from_json(&json).ok());
+        let note = get("checkpoint", MAX_NOTE_BYTES).and_then(|note| Note::parse(&note).ok());
+        let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
+        // The node may have died after it stored the last decision of an epoch.
+        decided_history(checkpoint.as_ref(), get).into_iter().chain(shown).max_by_key(CouncilHistory::epoch)
     }
 
     /// Says why this copy can't be used.

@@ -12,7 +12,7 @@ use jurat_server::{
 };
 use jurat_store::{StdFs, WitnessDir};
 
-use super::Successor;
+use super::{Successor, proxy};
 use crate::{
     Failure, names,
     node::backup::{add_withheld, carry_over, losses, sync_folders, timer},
@@ -50,6 +50,7 @@ impl Successor<'_> {
         let has_run = NodeDir::at(self.dir).is_some_and(|own| own.config.data.exists());
         let node = self.inherit_settings(from, &former.config, has_run)?;
         let withheld = carry_over(&former, &node, |file| file.successor)?;
+        proxy::redirect(&former, &node, self.output)?;
         timer::keep_disk(from, &node, self.output);
         let config = node.config;
         let witnessed = self.adopt_witness_records(&config)?;

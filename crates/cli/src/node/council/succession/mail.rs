@@ -4,13 +4,14 @@ use jurat_member::{CouncilHistory, Newcomer};
 
 use crate::shared::{keys::key_names::hex, output::Output};
 
-/// Names the mail that a solo log can save only before the change.
+/// Names the mail and the key that a solo log can save only before the change.
 pub(super) fn warn_before_change(history: &CouncilHistory, output: Output) {
     if history.council().size() == 1 {
         output.say(
             "note: mail that waits for guests or sources may stay on the old node: let them collect it before you submit. \
              'jurat doctor' on that node counts the guests' messages",
         );
+        output.say("note: back up the new node once it runs, and before you submit: only its key can continue the log");
     }
 }
 
@@ -27,6 +28,6 @@ pub(super) fn tell_after_change(successor: &Newcomer, history: &CouncilHistory, 
     if history.council().size() == 1 {
         output
             .say(&format!("note: a guest that doesn't follow {http} yet needs 'jurat peer add DIR {http}'"));
-        output.say("note: no earlier backup has the new key: back up the new node with 'jurat backup'");
+        output.say("note: the old node's backups lack the new key: back up the new node with 'jurat backup'");
     }
 }
