@@ -2,12 +2,10 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { after, before, test } from "node:test";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
-import { expectAccessible, get, runNode, settled, visit } from "./explored.js";
+import { expectAccessible, freeAddresses, get, runNode, settled, visit } from "./explored.js";
 
 const council = new Council();
 let browser, page, desk;
@@ -135,14 +133,6 @@ test("operations and decisions read as the commands that made them", async () =>
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 320);
 });
 
-async function freeAddresses(length) {
-  const servers = Array.from({ length }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return addresses;
-}
-
 test("an open page follows the log into a council", async (t) => {
   const names = ["press", "court", "archive"];
   const [, founder] = /\[peer\].*?^listen = "(.*?)"/ms.exec(council.read("council/node.toml"));
@@ -159,4 +149,5 @@ test("an open page follows the log into a council", async (t) => {
   await visit(page, "overview");
   await page.getByText(/was asked to add( (press|court|archive),?){3}$/).waitFor();
   await page.getByText("3 of 4 needed").waitFor();
+  await page.getByText(/^((press|court|archive),? ){3}joined$/).waitFor();
 });

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { digest, fingerprint } from "jurat";
 import { hex } from "../../js/src/bytes.js";
-import { parseVkey } from "../../js/src/vkey.js";
+import { LOG, parseVkey, writeVkey } from "../../js/src/vkey.js";
 import { drop, launch, open, picture, save } from "./browser.js";
 import { Council } from "./council.js";
-import { expectAccessible, fillLog, get, MARKUP, runNode, settled, visit } from "./explored.js";
+import { alterRecords, expectAccessible, fillLog, get, MARKUP, runNode, settled, visit } from "./explored.js";
 
 const PHONE = { width: 390, height: 800 };
 const council = new Council();
@@ -36,14 +36,6 @@ const vkeyOf = (name) => String(council.read(`${name}.pub`));
 const marksOf = (index, where = page) => where.locator(`#entry-${index} .mark`).allInnerTexts();
 const panel = (name) => page.locator(".panel", { has: page.getByRole("heading", { name, exact: true }) });
 const linkTo = (name) => page.getByRole("link", { name, exact: true }).first();
-
-/** Lets the node lie about the entries in its lists. */
-const alterRecords = (alter) =>
-  page.route(/\/records\?/, async (route) => {
-    const json = await (await get(route.request().url())).json();
-    json.records = json.records.map((record) => alter(Buffer.from(record, "base64")).toString("base64"));
-    await route.fulfill({ json });
-  });
 
 test("the overview has the council, a verified checkpoint, the writers, a plot and the pin", async () => {
   await settled(page);
@@ -116,14 +108,14 @@ test("an entry's page proves its inclusion, and tells the file's history", async
   await save(page.getByRole("button", { name: "Save the receipt" }), council.path("saved.jurat"));
   assert.equal(council.run("verify harbour.png --receipt saved.jurat --council council.json")[0].index, at.corrected);
 
-  assert.match(await visit(page, `entry/${at.erased}`), /Proof of the erasure\s+Verified/);
+  assert.match(await visit(page, `entry/${at.erased}`), /Proof of the erasure\s+Verified.*The decision hashes/s);
   assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*No proof/s);
   assert.equal(await page.locator(".proven").count(), 0);
 });
 
 test("invented words get no verdict, even with a genuine receipt", async () => {
   const receipt = String(council.read("saved.jurat"));
-  await alterRecords((entry) => Buffer.from(entry.toString("latin1").replace("Monday", "Sunday"), "latin1"));
+  await alterRecords(page, (entry) => Buffer.from(entry.toString("latin1").replace("Monday", "Sunday"), "latin1"));
   await page.route(/v1\/receipts/, (route) => route.fulfill({ json: { receipt } }));
   assert.match(await visit(page, `entry/${at.corrected}`), /Not checked.*Sunday.*another entry's.*tiles don't match/s);
   assert.equal(await page.locator("#explorer :is(.proven, .good)").count(), 0);
@@ -135,8 +127,40 @@ test("a node that proves no history gets no green mark", async () => {
   for (const index of [at.current, at.withdrawn, at.stolen]) assert.deepEqual(await marksOf(index), ["Not confirmed"]);
 });
 
+test("a theft that a node invents is shown as its word", async () => {
+  await page.route(RegExp(`subjects/${Buffer.from("standing").toString("hex")}`), (route) => route.abort());
+  await page.route(/registry\/keys/, async (route) => {
+    const json = await (await get(route.request().url())).json();
+    const lie = { standing: "revoked", revoked_by: "itself", revoked_at: "2020-01-01T00:00:00Z", proven: true };
+    await route.fulfill({ json: { ...json, ...lie } });
+  });
+  assert.match(await visit(page, `entry/${at.current}`), /Stolen, says this node.*This node says, without proof/s);
+  assert.equal(await page.locator("#explorer :is(.revoked, .good)").count(), 0);
+});
+
+test("an old proof of a standing says that it is old", async (t) => {
+  const { page } = await open(browser, `${council.url}/#entry/0`);
+  t.after(() => page.close());
+  for (const [hours, warnings] of [
+    [0, 0],
+    [2, 1],
+  ]) {
+    await page.clock.setSystemTime(Date.now() + hours * 3_600_000);
+    for (const view of [`key/${encodeURIComponent(vkeyOf("facts"))}`, "federation/fed:wire"]) {
+      assert.match(await visit(page, view), /Proven as of/);
+      assert.equal(await page.locator(".hint", { hasText: "Proven as of" }).locator("strong").count(), warnings);
+    }
+  }
+});
+
+test("a link can't rename an enrolled key unnoticed", async () => {
+  const renamed = writeVkey("court.example", LOG, parseVkey(vkeyOf("facts")).key);
+  assert.match(await visit(page, `key/${encodeURIComponent(renamed)}`), /another name: “lab.example\/facts”/);
+  assert.doesNotMatch(await visit(page, `key/${encodeURIComponent(vkeyOf("facts"))}`), /another name/);
+});
+
 test("refused and damaged entries keep their rows", async () => {
-  await alterRecords((entry) => (entry[1] <= 2 ? entry.fill(entry[1] | 0x80, 1, 2) : entry));
+  await alterRecords(page, (entry) => (entry[1] <= 2 ? entry.fill(entry[1] | 0x80, 1, 2) : entry));
   assert.match(await visit(page, `entries?from=${at.current}`), /no effect: .*attested.*no effect: fed:lab approved/s);
   assert.equal(await page.locator(".mark").count(), 0);
 
@@ -145,7 +169,7 @@ test("refused and damaged entries keep their rows", async () => {
     seed = (seed * 48_271) % 2_147_483_647;
     return seed % bound;
   }
-  await alterRecords((entry) => {
+  await alterRecords(page, (entry) => {
     entry[below(Math.min(entry.length, 40))] = below(22);
     return below(2) ? entry : entry.subarray(0, below(entry.length));
   });

@@ -5,7 +5,7 @@ import { brief } from "../statement.js";
 import { optional } from "./cache.js";
 import { entries, PAGE_ROWS } from "./data.js";
 import { address, choice, indexIn, keyLink, link, pager } from "./links.js";
-import { marksOfEntry, ownerOf } from "./marks.js";
+import { marksOfEntry, olderRulesHint, ownerOf } from "./marks.js";
 import { attempt, box, dotted, entryCount, heading, panel, reported } from "./parts.js";
 import { describeEntry, isWithdrawal } from "./sentences.js";
 import { rulingOnEntry } from "./verification.js";
@@ -25,11 +25,14 @@ const KINDS = [
 /** @param {string | null | undefined} text */
 export const quotation = (text) => text && element("p", { className: "quote" }, prose(brief(text, QUOTED_CHARACTERS)));
 
+/** @param {Entry} entry */
+const hasMarks = ({ attestation }) => attestation && !isWithdrawal(attestation);
+
 /** @param {Entry} entry @param {Hints} hints */
 function row(entry, hints) {
   const { index, time, attestation } = entry;
   const { kind, sentence, quote, isMinor } = describeEntry(entry, hints);
-  const isChecked = attestation && !isWithdrawal(attestation);
+  const isChecked = hasMarks(entry);
   const owner = isChecked && optional(() => ownerOf(rulingOnEntry(entry).statement));
   return element(
     "li",
@@ -50,10 +53,15 @@ function row(entry, hints) {
 export function entryList(rows, status, empty = "No entries yet.", id = "") {
   const hints = { neighbours: rows, hasRegistry: !status.following };
   if (rows.length === 0) return hint(empty);
+  const marked = rows.find(hasMarks);
   return box(
     "",
     element("ol", { id, className: "log" }, ...rows.map((entry) => row(entry, hints))),
-    hint("Coloured marks are your browser's own checks. Open an entry for its proof. Each key chooses its own name."),
+    marked && olderRulesHint(optional(() => rulingOnEntry(marked).ruling)),
+    hint(
+      marked && "Filled marks are your browser's own checks. ",
+      "Open an entry for its proof. Each key chooses its own name.",
+    ),
   );
 }
 
@@ -71,6 +79,9 @@ export function entriesView({ query, status }) {
     const oldest = rows[rows.length - 1]?.index;
     return [
       entryList(rows, status, kind && "No such entries in this part of the log.", "latest"),
+      next !== null &&
+        rows.length < PAGE_ROWS &&
+        hint(`This page covers the log back to entry ${next + 1}. Older pages may have more.`),
       !kind && next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`),
       pager(
         ["Newest", !isLive && pageAt()],

@@ -20,6 +20,7 @@ import {
 import { pins } from "../signer.js";
 import { folded } from "../statement.js";
 import { optional } from "./cache.js";
+import { councilHistory } from "./council.js";
 import { entries, recentStatements, SLOW_MS } from "./data.js";
 import { entryList } from "./entries.js";
 import { fileHistory } from "./file.js";
@@ -53,7 +54,7 @@ const SHOWN_FILES = 5;
 const SCANNED_OF_SIGNER = 256;
 
 /** @param {ReturnType<typeof inclusionOf>} proof */
-function showProof({ leaf, hashes, checkpoint, cosigners, note }) {
+function showProof({ leaf, hashes, checkpoint, cosigners, note }, subject = "entry") {
   /** @param {string} title @param {Child[]} parts */
   const step = (title, ...parts) => element("li", {}, paragraph(element("strong", {}, title)), ...parts);
   const path = element("ol", { className: "hashes" }, ...hashes.map((one) => element("li", {}, code(hex(one)))));
@@ -61,7 +62,7 @@ function showProof({ leaf, hashes, checkpoint, cosigners, note }) {
     element(
       "ol",
       { className: "timeline proof" },
-      step("The entry hashes to this leaf", hint(code(hex(leaf)))),
+      step(`The ${subject} hashes to this leaf`, hint(code(hex(leaf)))),
       step(`The leaf leads to the root of ${entryCount(Number(checkpoint.size))}`, hint(code(hex(checkpoint.root)))),
       step(
         cosigners.length > 0 ? "The root is cosigned by" : "The log has signed the root",
@@ -93,7 +94,7 @@ function proofPanel({ index, bytes }) {
     const cause = new Reader(standIn.cause, "registry");
     const decision = cause.u64();
     const proof = erasureOf(decision, cause.bytes(32), standIn.tombstone);
-    return [paragraph(words`The council's decision is ${entryLink(decision)}.`), ...showProof(proof)];
+    return [paragraph(words`The council's decision is ${entryLink(decision)}.`), ...showProof(proof, "decision")];
   });
 }
 
@@ -182,6 +183,7 @@ function showEntry(entry, status) {
       [
         content,
         ...history,
+        kind === "Council" && councilHistory(status),
         hasOthers && hint("This is the history of the first file. Each file's link leads to its own."),
         attestation && !isAboutFiles && targetPanel(index, attestation, status),
       ],

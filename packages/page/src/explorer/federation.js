@@ -5,7 +5,7 @@ import { notice } from "../explain.js";
 import { optional } from "./cache.js";
 import { attestors, get, PAGE_ROWS, rings } from "./data.js";
 import { keyState, vkeysOf } from "./key.js";
-import { address, federationLink, indexIn, keyLink, memberWith, pager, signerLink } from "./links.js";
+import { address, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
 import {
   attempt,
   box,
@@ -14,6 +14,7 @@ import {
   few,
   heading,
   percent,
+  provenAt,
   reportedPanel,
   table,
   tag,
@@ -38,7 +39,7 @@ const standing = (federation) => [
 function provenStanding(id) {
   const proven = standingOfFederation(id);
   if (!proven) throw new Error("the node proves no record of this federation");
-  return standing(proven);
+  return [...standing(proven), provenAt(proven.as_of)];
 }
 
 /** @param {string} id @param {number} skip */
@@ -60,7 +61,7 @@ function attestorTable(id, skip) {
 /** @param {Federation} federation */
 function groupTable({ admin_keys: admins, threshold, teams, retired_keys: retired }) {
   /** @param {string} key */
-  const show = (key) => box("", keyLink(key), memberWith(key) && ` (the node ${memberWith(key)})`);
+  const show = (key) => box("", keyLink(key), nodeWith(key) && ` (${nodeWith(key)})`);
   /** @param {string} name @param {string[]} keys @param {number} needed */
   const group = (name, keys, needed) => [name, box("", ...keys.map(show)), `${needed} of ${keys.length}`];
   return table(

@@ -7,7 +7,7 @@ import { headlineOf, signed } from "../headline.js";
 import { signerOf } from "../signer.js";
 import { quotation } from "./entries.js";
 import { entryLink, link, shortHex, signerLink } from "./links.js";
-import { marksOf, ownerOf } from "./marks.js";
+import { hearsayIn, marksOf, olderRulesHint, ownerOf } from "./marks.js";
 import { attempt, box, dotted, entryCount, heading, panel, verified, words } from "./parts.js";
 import { describeAttestation } from "./sentences.js";
 import { rulingOnFile } from "./verification.js";
@@ -29,19 +29,21 @@ function stepsOf(statement, ruling) {
   const verdict = signed(claim.verdict);
   const { sentence, quote } = describeAttestation(claim.signed.attestation);
   const { no_later_than: time, withdrawal } = claim.verdict;
+  const end = verdict && revocation(verdict, signerOf(verdict));
+  const verb = hearsayIn(statement).withdrawal ? "signed a withdrawal of" : "withdrew";
   const own = {
     index,
     parts: [
       box("line", paragraph(sentence), box("marks", ...marksOf(statement, ruling))),
       quotation(quote),
-      verdict && revocation(verdict, signerOf(verdict)),
+      end && !verdict.attestor_key?.proven ? hint("This node says, without proof: ", ...end.childNodes) : end,
     ],
     note: dotted(time ? words`On record by ${localTime(time)}` : "No proven time", ownerOf(statement)),
   };
   const first = withdrawal?.status === "withdrawn" ? [withdrawal] : [];
   const withdrawals = (claim.withdrawals?.length ? claim.withdrawals : first).map((one) => ({
     index: Number(one.index),
-    parts: [paragraph(words`${signerLink(String(one.by))} withdrew ${entryLink(index)}`), quotation(one.reason)],
+    parts: [paragraph(words`${signerLink(String(one.by))} ${verb} ${entryLink(index)}`), quotation(one.reason)],
   }));
   return [own, ...withdrawals];
 }
@@ -51,6 +53,23 @@ const stepOfGap = ({ index, decision, reason }) => ({
   index,
   parts: [paragraph(decision === null ? "This node says that a statement is " : "A statement was ", prose(reason))],
 });
+
+/** @param {Ruling} ruling @returns {import("../headline.js").Headline} */
+function headlineOfDigest(ruling) {
+  const decisive = ruling.statements.find(({ claim }) => claim === ruling.decisive);
+  const hearsay = decisive && hearsayIn(decisive);
+  if (hearsay && (decisive.withdrawn === "no" ? hearsay.theft : hearsay.withdrawal)) {
+    return {
+      tone: "unchecked",
+      title: `This node says that ${hearsay.withdrawal ? "an admin withdrew the statement" : "the key was stolen"}`,
+      advice: "It gave no proof. Ask the signer before you rely on the file.",
+    };
+  }
+  const headline = headlineOf({ path: "", ruling });
+  // The usual advice says that the reader's copy is unchanged, but only a digest was checked here.
+  if (headline.tone === "good") headline.advice = "This holds for the file with exactly this digest.";
+  return headline;
+}
 
 /** @param {Ruling} ruling @param {number} [current] The index of the entry whose page this is. */
 export function fileHistory(ruling, current) {
@@ -62,16 +81,14 @@ export function fileHistory(ruling, current) {
     return element("li", { className: index === current ? "current" : "" }, ...parts, hint(dotted(place, note)));
   });
 
-  const headline = headlineOf({ path: "", ruling });
-  // The usual advice says that the reader's copy is unchanged, but only a digest was checked here.
-  if (headline.tone === "good") headline.advice = "This holds for the file with exactly this digest.";
   const verdict = decisive && signed(decisive.verdict);
   const total = list?.entries ?? 0;
   const isAbridged = steps.length > shown.length || statements.length + (list?.redacted.length ?? 0) < total;
   return panel(
     "History of the file",
     list?.complete && verified("Proven complete"),
-    card(headline),
+    card(headlineOfDigest(ruling)),
+    olderRulesHint(ruling),
     items.length > 0 && element("ol", { className: "timeline" }, ...items),
     list?.complete
       ? hint(words`The log proves ${entryCount(total)} about this digest ${asOf(list.as_of)}`)

@@ -9,8 +9,20 @@ import { describeRevocation, nameIn } from "../signer.js";
 import { optional } from "./cache.js";
 import { entries, get, PAGE_ROWS, recentStatements } from "./data.js";
 import { entryList } from "./entries.js";
-import { address, entryLink, federationLink, indexIn, keyLink, memberWith, pager, signerLink } from "./links.js";
-import { box, capitalised, columns, few, heading, panel, reportedPanel, tag, verifiedPanel, words } from "./parts.js";
+import { address, entryLink, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
+import {
+  box,
+  capitalised,
+  columns,
+  few,
+  heading,
+  panel,
+  provenAt,
+  reportedPanel,
+  tag,
+  verifiedPanel,
+  words,
+} from "./parts.js";
 import { standingTags } from "./registry.js";
 import { standingOfKey } from "./verification.js";
 
@@ -98,20 +110,26 @@ export function keyView(context) {
     : verifiedPanel("Standing", () => {
         const proven = standingOfKey(key);
         if (!proven) throw new Error("the node proves no standing of this key");
-        return showStanding(proven);
+        return [...showStanding(proven), provenAt(proven.as_of ?? null)];
       });
+  // Anyone can write a link that puts any name on a trusted key.
+  const enrolledName = optional(registered)?.name;
+  const enrolled = enrolledName && writeVkey(enrolledName, LOG, key);
   const identity = definitions([
     ["Fingerprint", code(fingerprintOf(key))],
     ["With its name", vkey && code(vkey)],
     ["In hex", code(hex(key))],
-    ["Node", memberWith(hex(key))],
+    ["Held by", nodeWith(hex(key))],
   ]);
   return [
     heading(
       "Key",
       vkey ? words`\u201c${isolated(nameIn(vkey))}\u201d` : code(fingerprintOf(key)),
-      hint("Each key chooses its own name, so compare the whole fingerprint"),
+      hint("Anyone can put any name on a key, so compare the whole fingerprint"),
     ),
+    enrolled &&
+      enrolled !== vkey &&
+      notice(words`This node has the key enrolled under another name: ${signerLink(enrolled)}.`),
     columns([standing], [panel("Public key", null, identity)]),
     reportedPanel("Statements", () => statements(vkeys(), context)),
   ];

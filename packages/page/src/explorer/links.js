@@ -54,11 +54,26 @@ export function fileLink({ name, sha256 }) {
   return sha256 ? link(address("file", sha256), text) : text;
 }
 
+/** Returns the council's verified epochs. A follower that has only a policy knows none. */
+export const epochs = () => council.anchor?.history?.epochs ?? [];
+
 /** Returns the present and former members of the council. */
-export const allMembers = () => council.anchor?.history?.epochs.flatMap(({ members }) => members) ?? [];
+const allMembers = () => epochs().flatMap(({ members }) => members);
+
+export const presentMembers = () => epochs().slice(-1)[0]?.members ?? [];
+
+/** @param {number} id */
+export const memberName = (id) => allMembers().find((one) => one.id === id)?.name ?? `member ${id}`;
 
 /** Returns the name of the member with this link key. @param {string} [key] In hex. */
 export const memberWith = (key) => allMembers().find(({ keys }) => hex(keys[0]) === key)?.name;
+
+/** Names the node with this link key. A replacement may have taken over its name. @param {string} key In hex. */
+export function nodeWith(key) {
+  const name = memberWith(key);
+  const isPresent = presentMembers().some(({ keys }) => hex(keys[0]) === key);
+  return name && `the ${isPresent ? "" : "former "}node ${name}`;
+}
 
 /** A row of links to other pages of a list. @param {[string, string | false][]} pages */
 export function pager(...pages) {

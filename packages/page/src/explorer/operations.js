@@ -5,10 +5,10 @@ import { Reader } from "../../../js/src/reader.js";
 import { formatMilliseconds } from "../../../js/src/time.js";
 import { LOG, writeVkey } from "../../../js/src/vkey.js";
 import { isolated, localTime } from "../dom.js";
-import { count } from "../text.js";
 import { council } from "../trust.js";
 import { describeAction, readFederationLink, readKeys, readList } from "./actions.js";
-import { address, federationLink, keyLink, link, memberWith, signerLink } from "./links.js";
+import { optional } from "./cache.js";
+import { address, federationLink, keyLink, link, memberName, memberWith, signerLink } from "./links.js";
 import { few, percent, words } from "./parts.js";
 
 /** @import { Child } from "../dom.js" */
@@ -20,6 +20,8 @@ const RELATIONSHIPS = ["none", "peer", "parent", "child", "trusted", "allied"];
 /** A revocation has terms in place of a grace period if that field begins with one of these numbers. */
 const TERMS = 0xa5a0n;
 const TERMS_WITH_SUCCESSORS = 0xa5a1n;
+/** Evidence has a label, the network id, a kind, the epoch and the council's digest before the member's id. */
+const ACCUSED_OFFSET = "jurat/v1/evidence\n".length + 32 + 1 + 8 + 32;
 
 /** @param {bigint} milliseconds */
 export const timeAt = (milliseconds) => localTime(formatMilliseconds(milliseconds));
@@ -69,7 +71,8 @@ function register(reader, { by }) {
 function changeKeys(reader) {
   const group = reader.number(1) ? `team ${reader.text()}` : "admins";
   const { keys, threshold } = readKeySet(reader);
-  return words`added ${count(keys.length, "key")} to its ${group}, of which ${threshold} must sign`;
+  const added = keys.length > 0 && words`added ${few(keys, (key) => words`the key ${keyLink(key)}`)} to its ${group}`;
+  return added ? words`${added}, of whom ${threshold} must sign` : `set the threshold of its ${group} to ${threshold}`;
 }
 
 /** @param {Reader} reader @param {Context} context */
@@ -120,6 +123,17 @@ function propose(reader, { by, id }) {
   };
 }
 
+/** @param {Reader} reader */
+function accuse(reader) {
+  const evidence = new Reader(reader.block(2), "registry");
+  // A refused accusation may hold any bytes.
+  const member = optional(() => {
+    evidence.bytes(ACCUSED_OFFSET);
+    return isolated(memberName(evidence.number(2)));
+  });
+  return words`submitted evidence that ${member ?? "a member"} equivocated`;
+}
+
 /** By the operation's kind. @type {Record<number, Describe>} */
 const OPERATIONS = {
   1: register,
@@ -142,7 +156,7 @@ const OPERATIONS = {
   15: onProposal("approved"),
   16: onProposal("rejected"),
   17: onProposal("witnessed"),
-  18: simple("Council", () => "submitted evidence that a member of the council equivocated"),
+  18: simple("Council", accuse),
   19: interaction("noted"),
   20: propose,
 };

@@ -8,6 +8,7 @@ import { count } from "../text.js";
 import { council } from "../trust.js";
 import { lacksQuorum } from "./banners.js";
 import { optional } from "./cache.js";
+import { councilHistory } from "./council.js";
 import { entries, PAGE_ROWS, summary } from "./data.js";
 import { entryList } from "./entries.js";
 import { showNote } from "./entry.js";
@@ -193,6 +194,7 @@ export function overviewView({ status, query }) {
     reportedPanel("Who may write", () => (following ? askMembers(status) : writers())),
     pinPanel(),
   ];
+  const history = status.epoch > 0 && councilHistory(status);
   const main = [
     following ? reportedPanel("Sources", () => sources(following)) : reportedPanel("Council", () => members(status)),
     reportedPanel("Activity", () => plot(query.get("period"), latest().slice(-1)[0]?.time)),
@@ -212,5 +214,6 @@ export function overviewView({ status, query }) {
         pager(["See all", "#entries"]),
       ];
     }),
+    history,
   ];
 }

@@ -1,6 +1,7 @@
 // The building blocks of the explorer's views.
 
 import { element, hint, messageOf, span } from "../dom.js";
+import { asOf } from "../explain.js";
 import { Pending } from "./cache.js";
 
 /** @import { Child } from "../dom.js" */
@@ -37,6 +38,9 @@ export const tag = (text, stress = "") => element("span", { className: `tag ${st
 
 export const reported = () => element("span", { className: "source" }, "Reported by this node");
 export const verified = (text = "Verified in your browser") => element("span", { className: "source proven" }, text);
+
+/** A node can replay a proof from before a theft or a suspension, so a standing needs its date. @param {string | null} time */
+export const provenAt = (time) => hint(words`Proven ${asOf(time)}`);
 
 /** @param {string} kind @param {Child} title @param {Child[]} rest */
 export const heading = (kind, title, ...rest) =>

@@ -4,12 +4,11 @@ import { hex, parseHexHash } from "../../../js/src/bytes.js";
 import { code, definitions, details, element, hint, isolated, localTime, paragraph } from "../dom.js";
 import { notice } from "../explain.js";
 import { folded } from "../statement.js";
-import { council } from "../trust.js";
 import { effectOf } from "./actions.js";
 import { optional } from "./cache.js";
 import { get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { quotation } from "./entries.js";
-import { address, federationLink, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { address, federationLink, indexIn, keyLink, link, memberWith, pager, presentMembers } from "./links.js";
 import {
   box,
   capitalised,
@@ -161,7 +160,7 @@ function votes(shown) {
     ];
   });
   // A decided vote lists only the seats that voted.
-  const present = (tally.vote && council.anchor?.history?.epochs.slice(-1)[0].members) || [];
+  const present = tally.vote ? presentMembers() : [];
   const absent = present.filter(({ keys }) => !tally.ballots.some(({ link }) => link === hex(keys[0])));
   return [
     shown.status === "pending" && progress(tally),
@@ -174,13 +173,22 @@ function votes(shown) {
 
 /** @param {Proposal} shown */
 function instructions(shown) {
-  const { vote, having, lacksWitness } = tallyOf(shown);
+  const { vote, having, needed, lacksWitness } = tallyOf(shown);
   const node = ["--node", nodeUrl.slice(0, -1)];
   const missing = having("missing");
   /** @param {string | null | false} federation */
   const admin = (federation) => [`--as=${federation || "FEDERATION"}`, "--key", "ADMIN_KEY", ...node];
   const team = ["--team", "TEAM", "--key", "TEAM_KEY"];
   const voterOptions = vote ? ["--key", "NODE_DIR"] : admin(missing.length === 1 && missing[0].federation);
+  const witness = command("proposal", "witness", shown.id, ...admin(null), ...team);
+  if (lacksWitness && having("approved").length >= needed) {
+    return panel(
+      "How to witness",
+      null,
+      paragraph("It has all its approvals, and waits for an outside federation:"),
+      witness,
+    );
+  }
   return panel(
     "How to vote",
     null,
@@ -191,7 +199,7 @@ function instructions(shown) {
     ),
     command("proposal", "approve", shown.id, ...voterOptions, ...(vote ? [] : team)),
     details("Vote against it", command("proposal", "reject", shown.id, ...voterOptions)),
-    lacksWitness && details("Witness it", command("proposal", "witness", shown.id, ...admin(null), ...team)),
+    lacksWitness && details("Witness it", witness),
     hint("A vote can't be changed. Read the proposal at your own node first."),
   );
 }

@@ -10,24 +10,15 @@ import { readFederation, readKey } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { withdrawalSubject } from "../../../js/src/statement.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
-import { element, isolated } from "../dom.js";
+import { element } from "../dom.js";
 import { count } from "../text.js";
 import { effectOf } from "./actions.js";
 import { optional } from "./cache.js";
+import { describeChange } from "./council.js";
 import { attestationIn, proposal, SLOW_MS } from "./data.js";
-import {
-  address,
-  allMembers,
-  entryLink,
-  federationLink,
-  fileLink,
-  keyLink,
-  link,
-  proposalLink,
-  signerLink,
-} from "./links.js";
+import { address, entryLink, federationLink, fileLink, keyLink, link, proposalLink, signerLink } from "./links.js";
 import { describeOperation, timeAt } from "./operations.js";
-import { few, joined, words } from "./parts.js";
+import { few, words } from "./parts.js";
 
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Child } from "../dom.js" */
@@ -95,36 +86,6 @@ export function describeAttestation(attestation, neighbours = []) {
   const { attestor: _, ...fields } = said;
   const quote = Object.keys(fields).length > 0 ? JSON.stringify(fields) : predicateType;
   return { kind: "Statement", sentence: words`${signer} made a statement about ${files}`, quote };
-}
-
-/** A change takes effect only if it is the first allowed one of its epoch, so it reads as a request. @param {Reader} reader */
-function describeChange(reader) {
-  const epoch = reader.u64();
-  function member() {
-    const id = reader.number(2);
-    return isolated(allMembers().find((one) => one.id === id)?.name ?? `member ${id}`);
-  }
-  function newcomer() {
-    const name = reader.text();
-    // Four keys, two addresses and four signatures follow the name.
-    reader.bytes(4 * 32);
-    reader.text();
-    reader.text();
-    reader.bytes(4 * 64);
-    return isolated(name);
-  }
-  /** @type {Record<number, () => Child>} */
-  const requests = {
-    1: () => words`add ${newcomer()}`,
-    2: () => words`remove ${member()}`,
-    3: () => words`replace ${member()} with ${newcomer()}`,
-    4: () => words`let ${member()} rejoin after a loss of data`,
-    5: () => {
-      reader.u64();
-      return words`add ${joined([newcomer(), newcomer(), newcomer()])}`;
-    },
-  };
-  return words`The council of epoch ${String(epoch)} was asked to ${requests[reader.number(1)]()}`;
 }
 
 /** @param {import("./types.js").Voucher} federation */

@@ -60,6 +60,7 @@ export interface Voucher {
 }
 
 export interface Summary {
+  rules: number;
   federations: number;
   trusts: number;
   known_federations: Voucher[];

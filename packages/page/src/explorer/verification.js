@@ -12,6 +12,7 @@ import { Tiles } from "../../../js/src/tiles.js";
 import { pins } from "../signer.js";
 import { lookupAt, refreshHistory, underAnchor } from "../trust.js";
 import { Cache } from "./cache.js";
+import { epochs } from "./links.js";
 
 /** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Entry } from "./data.js" */
@@ -54,6 +55,14 @@ async function verifyCheckpoint(lookup, path) {
 }
 
 export const latestCheckpoint = () => check("checkpoint", (lookup) => verifyCheckpoint(lookup, "checkpoint"), 0);
+
+/** Returns the council's verified epochs, up to the one that the node reports. @param {number} latest */
+export const epochsUpTo = (latest) =>
+  check(`epoch ${latest}`, async ({ source }) => {
+    if (!epochs()[latest]) await refreshHistory(source);
+    if (!epochs()[latest]) throw new Error(`the page has no proof of epoch ${latest}`);
+    return epochs();
+  });
 
 /** Proves that the council's latest checkpoint has these bytes at this index. @param {bigint} index @param {Uint8Array} bytes */
 export const inclusionOf = (index, bytes) =>
@@ -105,7 +114,7 @@ export const standingOfKey = (key) =>
 /** Returns a federation's standing, if the log proves it. @param {string} id */
 export const standingOfFederation = (id) =>
   check(`federation ${id}`, async (lookup) => {
-    const { records } = await lookup.open(subjectOf(topics.start));
+    const { records, proven } = await lookup.open(subjectOf(topics.start));
     const last = await records?.last(topics.federation(id));
-    return last?.body && readFederation(id, last.body);
+    return last?.body && { ...readFederation(id, last.body), as_of: proven.as_of };
   });
