@@ -42,6 +42,9 @@ fn assert_nothing_beyond(world: &World, size: u64) {
     ] {
         assert_eq!(get(&path).json()["log_size"], size, "{path}");
     }
+    let page = get(&format!("/records?order=newest&start={next}&count=1&interval=60")).json();
+    assert_eq!(page["start"], size - 1);
+    assert_eq!(page["newest"]["growth"]["sizes"][60], size);
     for path in [
         format!("/api/v1/receipts/{}", leaf_hash(&Attestor::named("load").attest("held"))),
         format!("/api/v1/subjects/{file}/proof?size={next}"),

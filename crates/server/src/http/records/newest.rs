@@ -53,7 +53,7 @@ pub(super) fn read(
     attestor: Option<&Vkey>,
 ) -> Result<Stretch, LogError> {
     let reader = &log.reader;
-    let log_size = reader.head().size.value();
+    let log_size = reader.public_size().value();
     let range = log.minimum_index.value()..log_size.min(span.start.saturating_add(1));
     let mut count = usize::try_from(span.count).unwrap_or(MAX_SCANNED);
 
@@ -125,7 +125,7 @@ fn growth(log: &LogView, seconds: NonZeroU32) -> Result<SizeSeries, LogError> {
     let until = (jurat_engine::unix_millis() + 1).next_multiple_of(interval);
     let sizes = (0..=INTERVALS).rev().map(|back| {
         let size = log.reader.size_before(UnixMillis(until.saturating_sub(back * interval)))?;
-        Ok(size.max(log.minimum_index).value())
+        Ok(size.min(log.reader.public_size()).max(log.minimum_index).value())
     });
     Ok(SizeSeries { until: rfc3339(until), sizes: sizes.collect::<Result<_, LogError>>()? })
 }
