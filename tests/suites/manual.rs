@@ -44,12 +44,21 @@ fn the_page_on_verifying_works() {
     let files = format!(
         "for file in photo.jpg report.pdf draft.pdf; do echo $file > $file; done
          jurat keygen --name paper.example/desk > desk.pub
+         jurat keygen --name paper.example/admin -o admin.key > admin.pub
+         jurat federation register fed:paper --name Paper --admin admin.pub --key admin.key --node {node}
+         jurat federation add-attestors desk.pub --as fed:paper --key admin.key --key desk.key --node {node}
          jurat attest photo.jpg --caption 'The bridge on Monday' --node {node}
          jurat attest report.pdf --node {node}"
     );
     guide.shell(&files).success();
 
-    for section in ["Checking a file", "When the council changes", "In scripts", "Withdrawing a statement"] {
+    for section in [
+        "Checking a file",
+        "Single keys, and checking offline",
+        "When the council changes",
+        "In scripts",
+        "Withdrawing a statement",
+    ] {
         guide.follow(section);
     }
     assert!(guide.follow("Searching the log").contains("The scene was staged"));

@@ -59,13 +59,30 @@ pub fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
 
 /// Returns a predicate for people, unless it only names the attestor or has an empty caption.
 pub fn claim(predicate: &str, attestor: &Vkey) -> Option<String> {
+    let claim = without_attestor(predicate, attestor);
+    (claim != "{}" && claim != r#"{"caption":""}"#).then(|| shortened(&claim))
+}
+
+/// Returns a lone finding or caption as labelled words. Any other [`claim`] stays JSON, so that no member is hidden.
+pub(crate) fn claim_in_words(predicate: &str, attestor: &Vkey) -> Option<String> {
+    let json = claim(predicate, attestor)?;
+    let whole = without_attestor(predicate, attestor);
+    let words = [(r#"{"finding":"#, "FINDING"), (r#"{"caption":"#, "caption")].into_iter().find_map(
+        |(start, label)| {
+            let text: String = serde_json::from_str(whole.strip_prefix(start)?.strip_suffix('}')?).ok()?;
+            Some(format!("{label} \"{}\"", shortened(&text)))
+        },
+    );
+    Some(words.unwrap_or(json))
+}
+
+fn without_attestor(predicate: &str, attestor: &Vkey) -> String {
     let predicate = compact(predicate);
     let naming = format!("{{\"attestor\":{}", Value::from(attestor.to_string()));
-    let claim = match predicate.strip_prefix(&naming) {
+    match predicate.strip_prefix(&naming) {
         Some(rest) => format!("{{{}", rest.trim_start_matches(',')),
         None => predicate,
-    };
-    (claim != "{}" && claim != r#"{"caption":""}"#).then(|| shortened(&claim))
+    }
 }
 
 /// Returns the start of someone's text on one line, with a note if there is more.

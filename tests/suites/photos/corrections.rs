@@ -108,6 +108,13 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
         json!(["a.png.jurat", "a-s.png.jurat"].map(|name| Path::new("archive").join(name)))
     );
     assert_eq!(desk.news(), json!(["trusted", "Saturday", [], ["doubts"]]));
+    if let Some(shown) = desk.on_terminal("verify reader/a-s.png --online") {
+        assert!(
+            shown.stdout.starts_with("reader/a-s.png: trusted, but a statement was WITHDRAWN"),
+            "{shown:?}"
+        );
+        assert_eq!(shown.stdout.matches("withdrawn").count(), 1, "only the reason follows: {shown:?}");
+    }
 
     let rest = desk.run("withdraw archive/a.png --reason staged --key lab --json").success().json();
     assert_eq!((&rest["withdrawn_index"], &rest["still_standing"]), (&json!(correction), &json!([])));
@@ -137,6 +144,10 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
     assert_eq!(desk.outcome("reader/a-s.png --online"), "withdrawn");
     desk.run("attest archive/a-s.png archive/0.txt --finding staged --key day.key").success();
     assert_eq!(desk.outcome("reader/a-s.png --online"), "disputed");
+    assert!(desk.run("find archive/0.txt").stdout.contains(r#"{"finding":"staged"}"#));
+    if let Some(shown) = desk.on_terminal("find archive/0.txt") {
+        assert!(shown.stdout.contains(r#"FINDING "staged""#), "{shown:?}");
+    }
 
     // A withheld entry may be the one that was withdrawn.
     desk.run(&format!("log withhold lab {correction} --reason order")).success();

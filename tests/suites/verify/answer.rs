@@ -18,6 +18,7 @@ fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
         ("good/file", "desk", r#"{"caption":"The bridge\nfile: trusted"}"#),
         ("blank/file", "desk", r#"{"caption":""}"#),
         ("false/file", "desk", r#"{"finding":"staged"}"#),
+        ("mixed/file", "desk", r#"{"finding":"staged","part":"left"}"#),
         ("remark/file", "desk", r#"{"result":"FAILED"}"#),
         ("stranger/file", "eve", r#"{"caption":"Real"}"#),
         ("changed/file", "desk", "{}"),
@@ -45,7 +46,8 @@ fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
             "no later than 2026-01-01T00:00:01Z, in log.example/paper",
             4,
         ),
-        ("false/file --attestor desk.pub", "DISPUTED", "staged", 4),
+        ("false/file --attestor desk.pub", "DISPUTED", r#"FINDING "staged""#, 4),
+        ("mixed/file --attestor desk.pub", "DISPUTED", r#""part":"left""#, 4),
         ("remark/file --attestor desk.pub", "trusted signer, but", "FAILED", 5),
         ("renamed --attestor desk.pub", "trusted (", "under another name: file", 5),
         ("renamed --attestor desk.pub --strict", "REFUSED", "under another name: file", 6),
@@ -72,4 +74,45 @@ fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
         let line = format!("blank/file {flag}");
         assert_eq!(on_terminal(&verify(&line)).unwrap().stdout, finish(verify(&line)).stdout.trim());
     }
+}
+
+#[test]
+fn a_folder_gets_its_exceptions_and_a_total() {
+    let paper = Paper::new("log.example/paper", 1);
+    let attest = |file: &str, predicate| {
+        let claim = Claim { by: Attestor::named("desk"), kind: PLAIN_TYPE, predicate: Some(predicate) };
+        paper.attest(file, format!("{file}.jurat"), &claim);
+    };
+    for number in 0..30 {
+        attest(&format!("box/{number}/file"), "{}");
+    }
+    let desk = Attestor::named("desk").vkey().to_string();
+    let verify = || {
+        let mut command = command();
+        command.current_dir(paper.path(".")).args([
+            "verify",
+            "box",
+            "--policy",
+            "policy",
+            "--attestor",
+            &desk,
+        ]);
+        command
+    };
+
+    let Some(shown) = on_terminal(&verify()) else { return };
+    assert!(shown.success().stdout.contains("30 files: all trusted"), "{shown:?}");
+    assert!(shown.stdout.contains("not checked") && shown.stdout.lines().count() <= 5, "{shown:?}");
+
+    fs::write(paper.path("box/7/file"), "changed").unwrap();
+    attest("box/remark/file", r#"{"result":"FAILED"}"#);
+    attest("box/renamed", "{}");
+    let shown = on_terminal(&verify()).unwrap();
+    for words in
+        ["7/file: NOT VALID", "FAILED", "under another name", "32 files: 3 shown above, 29 more trusted"]
+    {
+        assert!(shown.stdout.contains(words), "{shown:?}");
+    }
+    let piped = finish(verify());
+    assert_eq!((shown.code, piped.stdout.matches(": valid").count()), (piped.code, 31));
 }

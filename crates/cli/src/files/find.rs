@@ -149,6 +149,9 @@ impl Arguments {
 
 fn print(found: &Found, output: Output) {
     match found {
+        Found::Statement(listing) if std::io::stdout().is_terminal() => {
+            output.result(listing, || with_flags(&format!("{listing:#}")));
+        }
         Found::Statement(listing) => output.result(listing, || with_flags(&listing.to_string())),
         Found::Missing(missing) => output.result(missing, || missing.to_string()),
         Found::Operation(index) => {

@@ -11,6 +11,7 @@ mod pack;
 mod paths;
 mod printing;
 mod subject;
+mod total;
 mod trust;
 mod words;
 

@@ -16,7 +16,7 @@ use crate::{
     Failure, PLAIN_TYPE, Statement,
     lookup::{AttestorKey, Lookup},
     names::printable,
-    statement::{claim, predicate_json},
+    statement::{claim, claim_in_words, predicate_json},
     withdrawal::{Status, Withdrawal},
 };
 
@@ -152,7 +152,7 @@ impl From<Listing> for Found {
 }
 
 /// Describes the statement on one line, with control characters escaped. The log's facts come before all text that the
-/// signer chose, which therefore can't imitate them.
+/// signer chose, which therefore can't imitate them. With `{:#}`, a finding or caption is in words instead of JSON.
 impl fmt::Display for Listing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let withdrawal = self
@@ -175,7 +175,8 @@ impl fmt::Display for Listing {
         cells.push(format!("\"{}\"", self.attestor.name()));
         cells.push(names.join(", "));
         cells.extend(self.predicate_type.clone().filter(|kind| kind != PLAIN_TYPE));
-        cells.extend(self.predicate.as_ref().and_then(|predicate| claim(predicate.get(), &self.attestor)));
+        let describe = if f.alternate() { claim_in_words } else { claim };
+        cells.extend(self.predicate.as_ref().and_then(|predicate| describe(predicate.get(), &self.attestor)));
         f.write_str(&printable(&cells.join("  ")))
     }
 }

@@ -198,6 +198,7 @@ impl Statement {
 }
 
 /// Describes the statement on one line, with control characters escaped.
+/// With `{:#}`, a finding or caption is in words instead of JSON.
 impl fmt::Display for Statement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "entry {}", self.index)?;
@@ -211,7 +212,8 @@ impl fmt::Display for Statement {
         if self.predicate_type != PLAIN_TYPE {
             write!(f, ", of the type {}", shortened(&self.predicate_type))?;
         }
-        let claim = self.predicate().and_then(|predicate| claim(predicate, self.attestor()));
+        let describe = if f.alternate() { super::claim_in_words } else { claim };
+        let claim = self.predicate().and_then(|predicate| describe(predicate, self.attestor()));
         claim.map_or(Ok(()), |claim| write!(f, ": {claim}"))
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     names,
     outcome::Fate,
     report::Report,
-    statement::{claim, shortened},
+    statement::{claim_in_words, shortened},
     withdrawal::Status,
 };
 
@@ -97,7 +97,7 @@ impl Verdict {
             warnings.push(format!("the file was attested under another name: {name}"));
         }
         if let Some(finding) = self.finding().filter(|_| self.outcome() != Outcome::Disputed) {
-            warnings.push(format!("its signer logged a finding: {finding}"));
+            warnings.push(format!("its signer logged a finding: {finding:#}"));
         }
         // The deciding statement doesn't have the last word if that is another author's, or vouches less well.
         if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
@@ -162,7 +162,7 @@ impl Statement {
         fingerprint(self.attestor().key())
     }
 
-    /// The signer's words for people, on one line: the caption of a plain statement, or else the whole claim.
+    /// The signer's words for people, on one line: the caption of a plain statement, a finding, or else the whole claim.
     pub fn words(&self) -> Option<String> {
         let predicate = self.predicate()?;
         if self.is_plain()
@@ -171,6 +171,6 @@ impl Statement {
         {
             return (!caption.trim().is_empty()).then(|| format!("\"{}\"", shortened(caption)));
         }
-        claim(predicate, self.attestor())
+        claim_in_words(predicate, self.attestor())
     }
 }

@@ -1,6 +1,9 @@
 //! The short answer about a file, for a person at a terminal.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::{
+    collections::BTreeSet,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use jurat_client::time::rfc3339_seconds;
 use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
@@ -23,7 +26,7 @@ pub(super) struct Context<'a> {
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     let file = names::shown(verdict.path());
-    let reason = with_flags(verdict.reason());
+    let reason = reason(verdict);
     if let Some(explanation) = context.explanation.filter(|_| verdict.outcome() == Outcome::Invalid) {
         return format!("{file}: CAN'T CHECK\n{}", line("reason", explanation).trim_end());
     }
@@ -47,15 +50,44 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     } else {
         text += &account(verdict);
     }
-    text +=
-        &limited(verdict.warnings().iter().map(|warning| line("WARNING", &with_flags(warning))).collect());
+    text += &warnings(verdict);
 
     match verdict.outcome() {
-        Outcome::Trusted => text += &basis(verdict),
+        Outcome::Trusted => text.extend(checked(verdict).into_iter().chain(not_checked(verdict))),
         Outcome::UnknownSigner => text += &line("advice", context.advice.unwrap_or(COMPARE)),
         _ => {}
     }
     text.trim_end().into()
+}
+
+/// Returns the reason for the outcome, with any finding that it quotes in words.
+fn reason(verdict: &Verdict) -> String {
+    let mut reason = verdict.reason().to_owned();
+    for finding in verdict.account().into_iter().flat_map(|account| &account.doubtful_findings) {
+        reason = reason.replace(&finding.to_string(), &format!("{finding:#}"));
+    }
+    with_flags(&reason)
+}
+
+/// Returns the indexes of the statements that the file's authors have withdrawn.
+pub(super) fn withdrawn_entries(verdict: &Verdict) -> BTreeSet<u64> {
+    let authors = verdict.account().into_iter().flat_map(|account| &account.authors);
+    let withdrawals = authors.flat_map(|author| &author.withdrawals);
+    withdrawals.flat_map(|withdrawal| &withdrawal.statements).map(Statement::index).collect()
+}
+
+/// Returns the warnings, except for the withdrawals that the account already shows.
+fn warnings(verdict: &Verdict) -> String {
+    let withdrawn = withdrawn_entries(verdict);
+    let mut warnings = verdict.warnings();
+    for report in verdict.reports() {
+        if let (Some(index), Some(reason)) = (report.index, report.reason)
+            && withdrawn.contains(&index)
+        {
+            warnings.retain(|warning| !warning.ends_with(&reason));
+        }
+    }
+    limited(warnings.iter().map(|warning| line("WARNING", &with_flags(warning))).collect())
 }
 
 const COMPARE: &str =
@@ -75,7 +107,13 @@ fn trusted(verdict: &Verdict, file: &str, is_strict: bool) -> String {
             format!("{file}: REFUSED by --strict\n{}", line("reason", &reason.to_string()))
         }
         _ if is_remark => format!("{file}: trusted signer, but READ WHAT THEY SAY\n"),
-        _ => format!("{file}: trusted ({})\n", verdict.reason()),
+        _ => match withdrawn_entries(verdict).len() {
+            0 => format!("{file}: trusted ({})\n", verdict.reason()),
+            1 => format!("{file}: trusted, but a statement was WITHDRAWN (another still stands)\n"),
+            count => {
+                format!("{file}: trusted, but {count} statements were WITHDRAWN (another still stands)\n")
+            }
+        },
     }
 }
 
@@ -138,7 +176,7 @@ fn rest_of(author: &Author, shown: Option<&Statement>) -> String {
     text
 }
 
-fn signer(statement: &Statement, is_known: bool) -> String {
+pub(super) fn signer(statement: &Statement, is_known: bool) -> String {
     let caution = if is_known { "" } else { "a key that calls itself " };
     format!("{caution}{} ({})", shortened(statement.attestor().name().as_str()), statement.fingerprint())
 }
@@ -158,15 +196,16 @@ fn statement(verdict: &Verdict, statement: &Statement) -> String {
     text + &line("logged", &(when + &place)) + &backers(statement.dated_by())
 }
 
-/// Says up to when the answer holds, and what it leaves open.
-fn basis(verdict: &Verdict) -> String {
-    let mut text = String::new();
-    if let Some(time) = verdict.as_of() {
-        let source = if verdict.log_asked() { "the log" } else { "the pack" };
-        let backers = verdict.answer_dated_by().clauses();
-        text += &line("checked", &format!("against {source}, as of {}{backers}", in_words(time)));
-    }
+/// Says up to when the answer holds.
+pub(super) fn checked(verdict: &Verdict) -> Option<String> {
+    let time = in_words(verdict.as_of()?);
+    let source = if verdict.log_asked() { "the log" } else { "the pack" };
+    let backers = verdict.answer_dated_by().clauses();
+    Some(line("checked", &format!("against {source}, as of {time}{backers}")))
+}
 
+/// Says what the answer leaves open.
+pub(super) fn not_checked(verdict: &Verdict) -> Option<String> {
     let open = verdict.not_asked().iter().map(|question| match question {
         Question::Findings => "corrections, findings",
         Question::Withdrawals => "withdrawals",
@@ -174,19 +213,15 @@ fn basis(verdict: &Verdict) -> String {
         _ => "other news",
     });
     let open = open.collect::<Vec<_>>().join(", ");
-    if !open.is_empty() {
-        let flag =
-            if verdict.log_asked() { "--registry reads the whole log" } else { "--online asks the log" };
-        text += &line("not checked", &format!("{open} ({flag})"));
-    }
-    text
+    let flag = if verdict.log_asked() { "--registry reads the whole log" } else { "--online asks the log" };
+    (!open.is_empty()).then(|| line("not checked", &format!("{open} ({flag})")))
 }
 
 fn in_words(time: SystemTime) -> String {
     rfc3339_seconds(time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs())
 }
 
-fn limited(mut lines: Vec<String>) -> String {
+pub(super) fn limited(mut lines: Vec<String>) -> String {
     if lines.len() > MAX_SHOWN {
         let more = lines.split_off(MAX_SHOWN).len();
         lines.push(line("and", &format!("{more} more (see --details or --json)")));

@@ -8,7 +8,11 @@ use std::{
 
 use jurat_verify::{Doubt, Log, Outcome, Question, Tally, Verdict, Verifier, internal::Report};
 
-use super::{Arguments, answer, indirect, words};
+use super::{
+    Arguments, answer, indirect,
+    total::{Total, is_ordinary},
+    words,
+};
 use crate::{
     Failure, names,
     shared::{advice::with_flags, network::tell_once, output::Output},
@@ -27,6 +31,8 @@ pub(super) struct Printer<'a> {
     /// The log that confirms the verdicts of a pack.
     log: Option<&'a Log>,
     tally: Tally,
+    /// The ordinary files of folders, if they get a total instead of short answers.
+    total: Option<Total>,
     /// The number of answers and reports so far.
     printed: usize,
     /// True if the last answer has said why its file fails.
@@ -39,12 +45,14 @@ impl<'a> Printer<'a> {
     pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
         let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
         let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
+        let has_folder = !arguments.pack && arguments.files.iter().any(|path| path.is_dir());
         Self {
             arguments,
             output,
             is_brief,
             log: None,
             tally,
+            total: (is_brief && has_folder).then(Total::default),
             printed: 0,
             is_explained: false,
             advice_on_copy: None,
@@ -83,16 +91,28 @@ impl<'a> Printer<'a> {
             {
                 tell_once(&format!("the receipt is genuine, but {advice}"));
             }
-            if line.report.failed == Some("withdrawn") && verdict.trusted().is_ok() && !is_strict {
+            if line.report.failed == Some("withdrawn")
+                && verdict.trusted().is_ok()
+                && !is_strict
+                && !self.is_brief
+            {
                 tell_once(REPLACED);
             }
             add_advice(&mut line.report);
         }
 
         if self.is_brief {
-            self.is_explained = is_strict || verdict.outcome() != Outcome::Trusted;
+            self.is_explained = is_strict
+                || verdict.outcome() != Outcome::Trusted
+                || !answer::withdrawn_entries(&verdict).is_empty();
             let context = answer::Context { is_strict, explanation: explanation.as_deref(), advice };
-            return self.output.say(&answer::describe(&verdict, &context));
+            let text = answer::describe(&verdict, &context);
+            let is_named = || self.arguments.files.iter().any(|path| path == verdict.path());
+            match &mut self.total {
+                Some(total) if is_ordinary(&verdict) && !is_named() => total.add(&verdict, text),
+                _ => self.output.say(&text),
+            }
+            return;
         }
         let refused = verdict.trusted().err().filter(|_| is_strict);
         for (line, text) in lines.iter().zip(words::texts(&verdict, &lines, refused.as_ref())) {
@@ -121,6 +141,9 @@ impl<'a> Printer<'a> {
     }
 
     pub(super) fn finish(&self) -> Result<(), Failure> {
+        if let Some(text) = self.total.as_ref().and_then(|total| total.describe(self.printed)) {
+            self.output.say(&text);
+        }
         self.output.complain_of(self.advice_on_copy.clone());
         let reword = |message| match self.tally.refused() {
             // One answer needs no summary.
