@@ -8,6 +8,7 @@ import { ReaderError } from "./language.js";
 import { inspect, MAX_FILE_BYTES, MAX_PIXELS, PictureError } from "./photo/file.js";
 import { readPicture } from "./photo/picture.js";
 
+/** @import { Area } from "./photo/area.js" */
 /** @import { Picture } from "./photo/picture.js" */
 
 /**
@@ -71,6 +72,18 @@ export async function decode(file, signal, { isExact = false, maxPixels = MAX_PI
   } finally {
     bitmap.close();
   }
+}
+
+/** Returns a part of a picture as a PNG file, without metadata. @param {Blob} file @param {Area} area @returns {Promise<Blob>} */
+export async function cropToPng(file, { left, top, right, bottom }) {
+  const { signal } = new AbortController();
+  const { picture } = await decode(file, signal, { isExact: true });
+  const whole = await inSlices(canvasOf(picture), signal);
+  const part = contextOf(Math.round((right - left) * whole.width), Math.round((bottom - top) * whole.height));
+  part.drawImage(whole, -Math.round(left * whole.width), -Math.round(top * whole.height));
+  return new Promise((resolve, reject) => {
+    part.canvas.toBlob((png) => (png ? resolve(png) : reject(new ReaderError("picture.falsified"))));
+  });
 }
 
 /** @param {Partial<Header>} header */
@@ -152,8 +165,8 @@ async function canvasNoise() {
   }
 }
 
-/** Readers see the pixels that were compared, even if the file is animated. @param {Picture} picture */
-function* previewOf({ colours }) {
+/** @param {Picture} picture */
+function* canvasOf({ colours }) {
   const [{ width, height }] = colours;
   const [red, green, blue] = colours.map(({ values }) => values);
   const image = new ImageData(width, height);
@@ -170,9 +183,15 @@ function* previewOf({ colours }) {
   const whole = contextOf(width, height);
   whole.putImageData(image, 0, 0);
   yield;
+  return whole.canvas;
+}
 
+/** Readers see the pixels that were compared, even if the file is animated. @param {Picture} picture */
+function* previewOf(picture) {
+  const whole = yield* canvasOf(picture);
+  const { width, height } = whole;
   const scale = Math.min(1, PREVIEW_SIDE / Math.max(width, height));
   const small = contextOf(Math.ceil(width * scale), Math.ceil(height * scale));
-  small.drawImage(whole.canvas, 0, 0, small.canvas.width, small.canvas.height);
+  small.drawImage(whole, 0, 0, small.canvas.width, small.canvas.height);
   return small.canvas;
 }

@@ -1,5 +1,6 @@
 // The worker that searches and compares, so that the page stays usable meanwhile. It sends no request.
 
+import { innerPicture } from "./photo/frames.js";
 import { hasRendition } from "./photo/rendition.js";
 import { startSearch } from "./photo/search.js";
 import { finish } from "./photo/steps.js";
@@ -26,6 +27,8 @@ const jobs = {
   distance: (hash, shape) => finish(search.distance(hash, shape)),
   /** @param {Picture} signed */
   compare: (signed) => finish(search.compare(signed)),
+  /** @param {Picture} picture */
+  innerPicture: (picture) => finish(innerPicture(picture)),
   /** @param {Picture} original @param {Picture} rendition */
   hasRendition: (original, rendition) => finish(hasRendition(original, rendition)),
 };

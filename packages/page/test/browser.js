@@ -31,6 +31,17 @@ export async function open(browser, url, options = {}) {
   return { page, surprises };
 }
 
+/** Answers the page's next question, and returns its text. */
+export async function answer(page, agrees) {
+  const usual = page.listeners("dialog");
+  const asked = page.waitForEvent("dialog");
+  for (const listener of usual) page.off("dialog", listener);
+  const dialog = await asked;
+  for (const listener of usual) page.on("dialog", listener);
+  await (agrees ? dialog.accept() : dialog.dismiss());
+  return dialog.message();
+}
+
 /** Goes to a view of a node's page. */
 export async function goTo(page, name) {
   await page.getByRole("link", { name, exact: true }).click();

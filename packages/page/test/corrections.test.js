@@ -5,9 +5,10 @@ import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { expectVerdict, goTo, launch, open, picture } from "./browser.js";
+import { WHOLE } from "../src/photo/area.js";
+import { answer, expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
-import { draw, png } from "./drawing.js";
+import { draw, paint, paste, png } from "./drawing.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
 
@@ -45,6 +46,13 @@ after(async () => {
 
 const press = (page, name) => page.getByRole("button", { name }).click();
 const leading = (page) => page.locator(".verdict").first();
+
+async function expectReaders(sizes, pattern) {
+  await editor.getByText("Readers now see").waitFor();
+  const rows = await editor.locator(".readers li").allInnerTexts();
+  assert.equal(rows.length, sizes, String(rows));
+  for (const row of rows) assert.match(row, pattern);
+}
 
 async function read(file = "harbour-360.png") {
   await reader.reload();
@@ -116,6 +124,7 @@ test("the night desk corrects the original, and readers of any size get the word
   await picture(editor, "week-form");
   await correct("On Saturday");
   await editor.getByText("takes these sizes from a colleague: harbour-360.png").waitFor();
+  await expectReaders(2, /On Saturday.*in place of.*On Sunday/s);
 
   await read();
   const account = /Corrected.*On Saturday.*Replaced caption\s+On Sunday.*first on record.*Sizes of this photo: 2/s;
@@ -156,7 +165,7 @@ test("a pack's own page gives colleagues one account, if its records prove them"
 test("the day desk can't repeat its words, and learns what its withdrawal leaves standing", async () => {
   await checkAs("day");
   await editor.getByText("Correct the caption").click();
-  await correct("On Sunday");
+  await Promise.all([answer(editor, true), correct("On Sunday")]);
   await editor.getByText("the later caption stays").waitFor();
   assert.equal(await editor.getByText("Go back to the earlier caption").count(), 0);
   await withdraw("Wrong day");
@@ -247,4 +256,92 @@ test("new sizes don't shed a finding, in the log's answer or in a pack", async (
 
   assert.match(await rowInPack("ship-300.png"), /A finding about this file may still hold/);
   await picture(reader, "week-pack");
+});
+
+async function attestPhoto(key, file, words) {
+  await useKey(key);
+  await editor.locator("#caption").fill(words);
+  await editor.getByLabel("These are photos").check();
+  await editor.locator("#attested").setInputFiles(council.path(file));
+}
+
+test("the Attest form corrects every size, and asks before a replaced caption returns", async () => {
+  for (const width of [480, 360]) council.write(`man-${width}.png`, png(draw(3, width, width / 1.5)));
+  council.submit("attest --photo man-480.png --rendition man-360.png --caption 'The suspect' --key day.key");
+  await attestPhoto("night", "man-480.png", "A witness");
+  await press(editor, "Attest 1 photo");
+  await expectReaders(2, /A witness.*in place of.*The suspect/s);
+
+  await editor.locator("#caption").fill("The suspect");
+  const [question] = await Promise.all([answer(editor, false), press(editor, "Attest 1 photo")]);
+  assert.match(question, /The suspect.*replaced by.*A witness/);
+  await editor.getByText("Nothing was published").waitFor();
+  assert.equal(council.submit("find man-480.png").length, 2);
+});
+
+test("a desk is warned that an older caption returns, and an admin retracts what was logged meanwhile too", async () => {
+  await checkAs("night", ["man-360.png"]);
+  const warning = await editor.getByText("will stay signed").textContent();
+  assert.match(warning, /The suspect. will return.*--colleagues/);
+  await withdraw("No consent");
+  await expectReaders(2, /signed and unchanged.*The suspect/s);
+  await picture(editor, "week-returned");
+
+  await checkAs("admin", ["man-360.png", "index.txt"]);
+  await editor.getByText("Withdraw your").waitFor();
+  for (const file of ["man-480.png", "index.txt"]) council.submit(`attest ${file} --key late.key`);
+  await editor.getByText("Withdraw your").click();
+  await editor.getByLabel("Reason").fill("Retracted");
+  await press(editor, "Withdraw for good");
+  await expectReaders(3, /: withdrawn.*Retracted/s);
+});
+
+test("an unknown key's own last caption leads, however many statements come between", async () => {
+  council.write("story.txt", "story");
+  council.makeKey("heckler", "heckler");
+  council.submit("attest story.txt --caption Monday --key guest.key");
+  for (let n = 0; n < 10; n++) council.submit(`attest story.txt --caption Noise${n} --key heckler.key`);
+  council.submit("attest story.txt --caption Tuesday --key guest.key");
+  council.submit("attest story.txt --caption Friday --key heckler.key");
+  await checkAs("day", ["story.txt"]);
+  const text = await expectVerdict(editor, "unsure", /unknown key.*Tuesday.*Replaced caption\s+Monday/s);
+  assert.doesNotMatch(text, /Friday|Noise/);
+});
+
+test("a checker crops a screenshot, and the bare fake then finds her finding", async () => {
+  const fake = draw(4, 360, 240);
+  const screen = paint(draw(5, 400, 800), WHOLE, [255, 255, 255]);
+  council.write("fake.png", png(fake));
+  council.write("phone.png", png(paste(screen, { left: 0.05, top: 0.25, right: 0.95, bottom: 0.55 }, fake)));
+  await attestPhoto("day", "fake.png", "Generated");
+  await editor.getByLabel("This is a finding").check();
+  await editor.getByRole("button", { name: "Dispute 1 photo" }).waitFor();
+  assert.equal(await editor.getByText("may be a screenshot").count(), 0);
+
+  await editor.locator("#attested").setInputFiles(council.path("phone.png"));
+  await editor.getByText("Crop the screenshot").click();
+  await picture(editor, "week-screenshot");
+  await press(editor, "Use this part");
+  await press(editor, "Dispute 1 photo");
+  await editor.getByRole("link", { name: "Save 1 file with its receipt" }).waitFor();
+  await reader.locator("#document").setInputFiles(council.path("fake.png"));
+  await press(reader, "Search for similar photos");
+  await reader.locator(".match").getByText("Generated").first().waitFor();
+});
+
+test("a correction of a renamed download reaches the published file, from either form", async () => {
+  for (const name of ["paper.pdf", "paper (1).pdf"]) council.write(name, "paper");
+  council.submit("attest paper.pdf --caption Final --key day.key");
+  await checkAs("night", ["paper (1).pdf"]);
+  await editor.getByText("Correct the caption").click();
+  await correct("Revised");
+  await expectReaders(1, /Revised.*in place of.*Final/s);
+
+  await useKey("night");
+  await editor.locator("#caption").fill("Table 2 is wrong");
+  await editor.locator("#attested").setInputFiles(council.path("paper (1).pdf"));
+  await press(editor, "Attest 1 file");
+  await expectReaders(1, /Table 2 is wrong.*in place of.*Revised/s);
+  await read("paper.pdf");
+  await expectVerdict(reader, "good", /Corrected.*Table 2 is wrong.*Revised.*Final/s);
 });

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { generateKey } from "jurat";
 import { concat, hash, utf8 } from "../../js/src/bytes.js";
-import { closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
+import { answer, closePages, drop, dropPaths, expectVerdict, goTo, launch, open, picture, save } from "./browser.js";
 
 const JURAT = process.env.JURAT_BIN ?? new URL("../../../target/debug/jurat", import.meta.url).pathname;
 
@@ -163,7 +163,8 @@ test("a statement is withdrawn in the browser, and attesting it again doesn't hi
   await page.getByRole("button", { name: "Withdraw for good" }).click();
   await page.locator("#found .withdrawn").getByText("Wrong date").waitFor();
   await goTo(page, "Attest");
-  await attest();
+  const [question] = await Promise.all([answer(page, true), attest()]);
+  assert.match(question, /withdrawn.*Wrong date.*Vouch for it again/);
   await page.locator("#attested-result .withdrawn").waitFor();
 });
 

@@ -33,12 +33,16 @@ import { remarksOn } from "./correction.js";
 import { download } from "./download.js";
 import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
 import { ownKey, showKey } from "./key.js";
+import { confirmRevival, hasOtherSizes } from "./past.js";
 import { describePhotos, flawOf, photoOptions, readPhotos, warningsAbout } from "./photos.js";
+import { readersNowSee } from "./readers.js";
+import { offerCrop } from "./screenshot.js";
 
 /** @import { Demands, Key } from "jurat" */
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Hashed, Photo } from "./photos.js" */
+/** @import { Screenshot } from "./screenshot.js" */
 
 /** A node that refuses this many files in a row won't take the rest either. */
 const MAX_FAILURES_IN_A_ROW = 3;
@@ -49,7 +53,7 @@ const builtInPins = settings.attestors;
 /** The reader's choices, which are read again when they become photos. */
 const picks = { files: none(), renditions: none() };
 
-/** The files that are ready to be attested. @type {(Hashed & { photo?: Photo })[]} */
+/** The files that are ready to be attested. @type {(Hashed & { photo?: Photo, screenshot?: Screenshot | null })[]} */
 let chosen = [];
 
 /** @returns {Promise<Picked[]>} */
@@ -64,10 +68,11 @@ export function showAttesting() {
   onChoice(field("attested-folder"), choose);
   onChoice(field("renditions"), chooseRenditions);
   byId("drop-renditions").addEventListener("click", () => chooseRenditions(none()));
-  for (const id of ["caption", "is-finding", "with-name", "prefix", "serves-original"]) {
+  for (const id of ["caption", "with-name", "prefix", "serves-original"]) {
     byId(id).addEventListener("input", preview);
   }
   byId("is-photo").addEventListener("input", readPicks);
+  byId("is-finding").addEventListener("input", () => (isPhoto() ? readPicks() : preview()));
   byId("attest-form").addEventListener("submit", (event) => {
     event.preventDefault();
     submit();
@@ -121,15 +126,26 @@ function readPicks() {
       const { files, skipped } = await read(await picks.files, signal);
       const { files: renditions } = await read(await picks.renditions, signal);
       showCounts(files.length, skipped.length, renditions.length);
-      return isPhoto() ? readPhotos(files, renditions, task, signal) : files;
+      return isPhoto() ? readPhotos(files, renditions, task, signal, field("is-finding").checked) : files;
     },
     (files) => {
       chosen = files;
+      offerCrops();
       preview();
       checkEnrolment();
     },
     showProblem,
   );
+}
+
+function offerCrops() {
+  /** @param {Picked} screenshot @param {Promise<Picked>} cropped */
+  const replace = (screenshot, cropped) =>
+    choose(Promise.all(chosen.map((one) => (one === screenshot ? cropped : { path: one.path, file: one.file }))));
+  const offers = chosen.flatMap((one) =>
+    one.screenshot ? offerCrop(one, one.screenshot, (cropped) => replace(one, cropped)) : [],
+  );
+  byId("screenshots").replaceChildren(...offers);
 }
 
 /** @param {number} files @param {number} skipped @param {number} renditions */
@@ -230,12 +246,23 @@ async function submit() {
 /** Each file gets its own statement, so that it can be published and withdrawn alone. @param {Key} key @param {AbortSignal} signal */
 async function attestAll(key, signal) {
   await refreshHistory(new Source(".", signal));
-  const federation = (await standingOf(key))?.federation;
+  const { caption, finding } = predicate();
+  const routine = chosen.length > 1;
+  if (!routine && !finding)
+    await confirmRevival(
+      filesOf(chosen[0]).map(({ sha256 }) => sha256),
+      caption,
+      key,
+    );
+
+  const standing = await standingOf(key);
+  const federation = standing?.federation;
   const options = { attestors: [key.vkey], federations: federation ? [federation.id] : [] };
 
   /** @type {Result[]} */
   const results = [];
   const attested = [];
+  const corrected = [];
   /** @type {string[]} */
   const remarks = [];
   let failures = 0;
@@ -245,16 +272,25 @@ async function attestAll(key, signal) {
     await task.step(signal, "progress.attesting", results.length, chosen.length);
     try {
       if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
+      // Without a description of the photo, a caption inherits all its sizes and their addresses.
+      const inherits = caption && photo?.renditions.length === 0 && (await hasOtherSizes(sha256, key));
+      if (inherits && publicity().prefix)
+        remarks.push(`${path} keeps its signed addresses. To change them, add its other sizes.`);
       const logged = await attest({ sha256 }, key, ".", anchor(), {
         name: publicName(path),
         predicate: predicate(),
-        ...(photo && photoOptions(photo, publicity())),
-        routine: chosen.length > 1,
+        ...(photo && !inherits && photoOptions(photo, publicity())),
+        routine,
         signal,
       });
       const { receipt } = logged;
       remarks.push(...remarksOn(logged).map((text) => `${path}: ${text}`));
-      results.push({ path, ruling: await ruleOnOwn(sha256, receipt, options, signal) });
+      const ruling = await ruleOnOwn(sha256, receipt, options, signal);
+      results.push({ path, ruling });
+      const hasPast = ruling.account?.authors.some(
+        ({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0,
+      );
+      if (hasPast) corrected.push(one);
       attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
       failures = 0;
     } catch (error) {
@@ -275,6 +311,7 @@ async function attestAll(key, signal) {
     missing > 0 &&
       notice(`${count(missing, "file")} got no receipt. It is safe to try again: nothing is logged twice.`),
     remarks.length > 0 && element("div", { className: "notice" }, longList(remarks, isolated, 20)),
+    await readersNowSee(corrected, { key, standing }),
     attested.length > 0 && (await download(attested)),
     attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
     report(results),

@@ -7,12 +7,15 @@ import { stands } from "../../../js/src/outcome.js";
 import { details, element, hint, lines, paragraph, problem } from "../dom.js";
 import { anchor } from "../trust.js";
 import { enrolmentNotice } from "./enrolment.js";
+import { captionOf, confirmRevival } from "./past.js";
+import { readersNowSee } from "./readers.js";
 import { reasonForm } from "./withdrawal.js";
 
 /** @import { Attested, Status, Verdict } from "jurat" */
 /** @import { Known } from "../../../js/src/account.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Editor } from "./editor.js" */
+/** @import { PublicFile } from "./readers.js" */
 
 const TITLE = "Correct the caption";
 
@@ -54,20 +57,19 @@ export function offerCorrection(result, editor) {
   if (ours.length === 0) return null;
 
   const { verdict } = lastWord(ours[ours.length - 1], ours).claim;
-  return details(TITLE, obstacle, formFor(sha256, verdict, editor));
+  return details(TITLE, obstacle, formFor({ sha256, path: result.path }, verdict, editor));
 }
 
 /** Returns a form that withdraws only the current caption, if an earlier one stands. @param {Result} result @param {Editor} editor */
 export function offerGoingBack(result, editor) {
   const { key, standing, isOwn, askAgain } = editor;
   /** @param {Known} statement */
-  const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
-  /** @param {Known} statement */
   const filesOf = ({ claim }) => claim.signed.attestation.statement.subjects.map(({ sha256 }) => sha256);
 
   const captions = captioned(countedAmong(vouchingIn(result), editor));
   const earlier = captions.find((one) => captionOf(one) !== captionOf(captions[0]));
-  if (!earlier) return null;
+  const sha256 = result.ruling?.list?.sha256;
+  if (!earlier || !sha256) return null;
   const later = captions.slice(0, captions.indexOf(earlier));
   if (standing?.role !== "admin" && !later.every(({ claim }) => isOwn(claim.verdict))) return null;
   // A size that only the later caption names would be left withdrawn.
@@ -75,14 +77,16 @@ export function offerGoingBack(result, editor) {
 
   const form = reasonForm("Why you go back, which becomes public", "Take back the current caption", async (reason) => {
     for (const { claim } of later) await withdraw(claim.receipt, reason, key, ".", anchor());
-    askAgain([]);
+    askAgain([await readersNowSee([{ sha256, path: result.path }], editor)]);
   });
   const effect = hint("This withdraws the current caption for good. Readers who ask the log then get:");
   return details("Go back to the earlier caption", effect, paragraph(lines(captionOf(earlier))), form);
 }
 
-/** @param {string} sha256 @param {Verdict} current @param {Editor} editor */
-function formFor(sha256, current, { key, askAgain }) {
+/** @param {PublicFile} file @param {Verdict} current @param {Editor} editor */
+function formFor(file, current, editor) {
+  const { sha256 } = file;
+  const { key, askAgain } = editor;
   const present = wordsIn(current).caption ?? "";
   const words = element("textarea", { value: present, required: true, dir: "auto", rows: 3 });
   const submit = element("button", { className: "primary" }, "Publish the correction");
@@ -94,9 +98,10 @@ function formFor(sha256, current, { key, askAgain }) {
     // The file's name on this device stays private.
     const name = current.manifest ? null : current.subject_name;
     // A colleague may have withdrawn the file while the form was open.
-    const attested = await attest({ sha256 }, key, ".", anchor(), { caption, name, routine: true });
+    await confirmRevival([sha256], caption, key);
+    const attested = await attest({ sha256 }, key, ".", anchor(), { caption, name });
     if (attested.status !== "stands") throw new Error(STATUSES[attested.status]);
-    askAgain(remarksOn(attested));
+    askAgain([...remarksOn(attested), await readersNowSee([file], editor)]);
   }
 
   const form = element(

@@ -3,6 +3,7 @@
 import { downloadZip } from "client-zip";
 import { receiptLink, saveLink } from "../dom.js";
 import { count } from "../text.js";
+import { isCropped } from "./screenshot.js";
 
 /** @typedef {import("../files.js").Picked & { receipt: string }} Attested */
 
@@ -12,7 +13,8 @@ const MAX_PACKED_BYTES = 256 * 1024 * 1024;
 /** @param {Attested[]} attested */
 export async function download(attested) {
   const [first] = attested;
-  const link = attested.length === 1 ? receiptLink(first.receipt, first.path) : await archiveLink(attested);
+  const link =
+    attested.length === 1 && !isCropped(first) ? receiptLink(first.receipt, first.path) : await archiveLink(attested);
   link.classList.add("primary");
   return link;
 }
@@ -29,7 +31,12 @@ async function archiveLink(attested) {
     (await downloadZip([...files, ...receipts])
       .blob()
       .catch(() => null));
-  if (whole) return saveLink(whole, "attested.zip", `Save ${count(files.length, "file")} with their receipts`);
+  if (whole)
+    return saveLink(
+      whole,
+      "attested.zip",
+      `Save ${count(files.length, "file")} with ${files.length > 1 ? "their receipts" : "its receipt"}`,
+    );
   return saveLink(await downloadZip(receipts).blob(), "receipts.zip", `Save ${count(receipts.length, "receipt")}`);
 }
 

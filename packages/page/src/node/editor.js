@@ -9,6 +9,7 @@ import { isKeyLocked, ownKey } from "./key.js";
 import { offerWithdrawal } from "./withdrawal.js";
 
 /** @import { Key, Standing, Verdict } from "jurat" */
+/** @import { Child } from "../dom.js" */
 /** @import { Tools } from "../verify/checker.js" */
 /**
  * @typedef {object} Editor
@@ -16,7 +17,7 @@ import { offerWithdrawal } from "./withdrawal.js";
  * @property {Standing} [standing]
  * @property {(verdict: Verdict) => boolean} isOwn
  * @property {(verdict: Verdict) => boolean} isOurs Whether she or a colleague signed.
- * @property {(remarks: string[]) => void} askAgain
+ * @property {(remarks: Child[]) => void} askAgain
  */
 
 /** @param {Editor["askAgain"]} askAgain @returns {Promise<Tools>} */

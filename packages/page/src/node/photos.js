@@ -6,6 +6,7 @@ import { code, copy, element, longList, messageOf, span } from "../dom.js";
 import { baseName } from "../files.js";
 import { ReaderError } from "../language.js";
 import { parseAddress } from "../verify/link.js";
+import { isCropped, screenshotIn } from "./screenshot.js";
 
 /** @import { Decoded } from "../decoding.js" */
 /** @import { Child } from "../dom.js" */
@@ -24,8 +25,9 @@ const MAX_RENDITIONS = 16;
  * @param {Hashed[]} renditions Of the only file.
  * @param {Task} task
  * @param {AbortSignal} signal
+ * @param {boolean} isDisputed Whether to look for screenshots.
  */
-export async function readPhotos(files, renditions, task, signal) {
+export async function readPhotos(files, renditions, task, signal, isDisputed) {
   const photos = [];
   const total = files.length + renditions.length;
   let done = 0;
@@ -46,7 +48,8 @@ export async function readPhotos(files, renditions, task, signal) {
     const original = await read(file, others.length > 0);
     const sizes = [];
     for (const other of others) sizes.push({ hashed: other, decoded: await read(other) });
-    photos.push({ ...file, photo: await photoOf(file, original, sizes, signal) });
+    const screenshot = isDisputed && original && !isCropped(file) ? await screenshotIn(original, signal) : null;
+    photos.push({ ...file, screenshot, photo: await photoOf(file, original, sizes, signal) });
   }
   return photos;
 }

@@ -1,15 +1,42 @@
 // Withdrawing your own statements about the files that you looked up, or as an admin your federation's.
 
 import { withdraw, withdrawAll } from "jurat";
+import { captioned, provenFederation } from "../../../js/src/account.js";
+import { isInTerm } from "../../../js/src/desk.js";
+import { stands } from "../../../js/src/outcome.js";
 import { photoIn } from "../../../js/src/photo.js";
-import { details, element, problem } from "../dom.js";
+import { details, element, hint, isolated, problem } from "../dom.js";
+import { notice } from "../explain.js";
 import { nameIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor } from "../trust.js";
+import { captionOf, inQuotes } from "./past.js";
+import { readersNowSee } from "./readers.js";
 
 /** @import { Withdrawn } from "jurat" */
 /** @import { Result } from "../headline.js" */
 /** @import { Editor } from "./editor.js" */
+
+const ASK_AN_ADMIN =
+  "An admin can retract the file in one step: on this page, or with 'jurat withdraw FILE --colleagues --reason TEXT'.";
+
+/** Warns if a file would stay trusted. @param {Result} result @param {Set<string>} taken The statements' ids. @param {Editor} editor */
+function warningAbout({ path, ruling }, taken, { isOurs, standing }) {
+  const ours = (ruling?.statements ?? []).filter(
+    (one) => !one.isFinding && stands(one) && isOurs(one.claim.verdict) && isInTerm(one),
+  );
+  const left = ours.filter(({ claim }) => !taken.has(claim.signed.id));
+  if (left.length === 0 || left.length === ours.length) return null;
+
+  const [before] = captioned(ours).map(captionOf);
+  const [after] = captioned(left).map(captionOf);
+  return notice(
+    isolated(path),
+    " will stay signed by a colleague. ",
+    after && after !== before && `The older caption ${inQuotes(after)} will return. `,
+    standing?.role !== "admin" && ASK_AN_ADMIN,
+  );
+}
 
 /** Names the colleagues' statements that are left. @param {Withdrawn[]} withdrawals @param {number[]} taken The withdrawn entries. */
 function remarksOn(withdrawals, taken) {
@@ -17,8 +44,7 @@ function remarksOn(withdrawals, taken) {
   const entries = new Set(left.map(({ index, attestor }) => `entry ${index} by ${nameIn(attestor)}`));
   const remarks = [];
   if (entries.size > 0) {
-    const advice = "To withdraw the rest, check the file with the signer's key or an admin's.";
-    remarks.push(`Your organisation still vouches: ${[...entries].join(", ")}. ${advice}`);
+    remarks.push(`Your organisation still vouches: ${[...entries].join(", ")}. ${ASK_AN_ADMIN}`);
   }
   if (withdrawals.some((one) => one.still_standing === null)) {
     remarks.push("The node doesn't prove whether a colleague still vouches. Check each size again.");
@@ -27,7 +53,8 @@ function remarksOn(withdrawals, taken) {
 }
 
 /** Returns a form if the editor can withdraw statements among the results. @param {Result[]} results @param {Editor} editor */
-export function offerWithdrawal(results, { key, standing, isOwn, isOurs, askAgain }) {
+export function offerWithdrawal(results, editor) {
+  const { key, standing, isOwn, isOurs, askAgain } = editor;
   const isAdmin = standing?.role === "admin";
   /** @param {Result} result */
   const claimsIn = ({ path, ruling }) =>
@@ -41,23 +68,40 @@ export function offerWithdrawal(results, { key, standing, isOwn, isOurs, askAgai
   const claims = results.flatMap(claimsIn);
   const own = [...new Map(claims.map((claim) => [claim.signed.id, claim])).values()];
   if (own.length === 0) return null;
-  const photos = new Set(
-    own.flatMap(({ sha256, signed, verdict }) =>
-      sha256 && verdict.plain && photoIn(signed.attestation) ? sha256 : [],
+
+  // Colleagues may have signed other sizes, or this one since it was looked up, so an admin always retracts for all.
+  const colleagues = isAdmin && own.some(({ verdict }) => provenFederation(verdict));
+  const wholeFiles = new Set(
+    claims.flatMap(({ sha256, signed, verdict }) =>
+      sha256 && verdict.plain && !verdict.manifest && (colleagues || photoIn(signed.attestation)) ? sha256 : [],
     ),
   );
-
-  const colleagues = own.some(({ verdict }) => !isOwn(verdict));
+  // The log knows no file inside a manifest, and must not learn the digest of a private one.
+  const published = results.flatMap((result) => {
+    const sha256 = result.ruling?.list?.sha256;
+    return sha256 && claimsIn(result).some(({ verdict }) => !verdict.manifest) ? { sha256, path: result.path } : [];
+  });
 
   const form = reasonForm("Reason, which becomes public", "Withdraw for good", async (reason) => {
     // This also reaches earlier statements about a photo's other sizes.
-    for (const sha256 of photos) await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues });
+    for (const sha256 of wholeFiles) await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues });
     const withdrawals = [];
     for (const { receipt } of own) withdrawals.push(await withdraw(receipt, reason, key, ".", anchor()));
     const taken = own.map(({ signed }) => signed.index);
-    askAgain(remarksOn(withdrawals, taken));
+    askAgain([...remarksOn(withdrawals, taken), await readersNowSee(published, editor)]);
   });
-  return details(`Withdraw your ${colleagues ? "organisation's " : ""}${count(own.length, "statement")}`, form);
+  const ids = new Set(own.map(({ signed }) => signed.id));
+  const warnings = results.map((result) => warningAbout(result, ids, editor));
+  const scope =
+    colleagues &&
+    wholeFiles.size > 0 &&
+    hint("This covers every key of your organisation, and every caption and size.");
+  return details(
+    `Withdraw your ${colleagues ? "organisation's " : ""}${count(own.length, "statement")}`,
+    scope,
+    ...warnings,
+    form,
+  );
 }
 
 /** @param {string} label @param {string} action The button's text. @param {(reason: string) => Promise<void>} act */

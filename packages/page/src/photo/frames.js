@@ -13,6 +13,28 @@ import { bytePlane, meanAround, pixels, resample, rounded } from "./plane.js";
 const MAX_FRAMES = 3;
 const MAX_LINES = 12;
 const CELL_PIXELS = 4;
+/** The share of a frame's surroundings that must have one level of grey to count as an app's background. */
+const MIN_BACKGROUND = 0.2;
+
+/**
+ * The most likely place of the photo in a screenshot. Ordinary photos have frames too, but no flat background around them.
+ * @param {Picture} picture
+ * @returns {Steps<Area | null>}
+ */
+export function* innerPicture(picture) {
+  const [frame] = yield* frames(picture, WHOLE);
+  if (!frame) return null;
+
+  const { width, height, values } = picture.greys[0];
+  const counts = new Uint32Array(256);
+  for (let y = 0; y < height; y++) {
+    const crossesFrame = y >= frame.top * height && y < frame.bottom * height;
+    for (let x = 0; x < width; x++) {
+      if (!crossesFrame || x < frame.left * width || x >= frame.right * width) counts[values[y * width + x]]++;
+    }
+  }
+  return Math.max(...counts) >= MIN_BACKGROUND * width * height * (1 - sizeOf(frame)) ? frame : null;
+}
 
 /**
  * The rectangles in `outer` that most likely hold a photo, best first.

@@ -25,10 +25,13 @@ const EDGES = [
 /** @param {Area} area */
 const isUsable = ({ left, top, right, bottom }) => right - left >= MIN_SIDE && bottom - top >= MIN_SIDE;
 
-/** @param {HTMLCanvasElement} preview @param {(frame: Area) => void} search */
-export function frameChooser(preview, search) {
-  /** @type {Area} */
-  let frame = WHOLE;
+/**
+ * @param {HTMLCanvasElement} preview
+ * @param {(frame: Area) => void} accept
+ * @param {{ frame?: Area, title?: string, action?: string }} options The first frame, and words for another use than a search.
+ */
+export function frameChooser(preview, accept, options = {}) {
+  let frame = options.frame ?? WHOLE;
   const box = element("span", { className: "frame" });
   const picture = plate(preview, "compare.copy", box);
   const sliders = EDGES.map(([edge, name]) => {
@@ -47,14 +50,14 @@ export function frameChooser(preview, search) {
   onDrag(picture, () => frame, move);
 
   const chooser = details(
-    say("frame.title"),
+    options.title ?? say("frame.title"),
     hint(say("frame.hint")),
     picture,
     element("div", { className: "edges", dir: "ltr" }, ...sliders.map(({ label }) => label)),
     element(
       "button",
-      { type: "button", className: "primary", onclick: () => search(frame) },
-      say("button.searchFrame"),
+      { type: "button", className: "primary", onclick: () => accept(frame) },
+      options.action ?? say("button.searchFrame"),
     ),
   );
   chooser.classList.add("framing");

@@ -30,7 +30,7 @@ const ANCHOR_NAME = /(policy|council\.json)$/i;
 export class Checker {
   /**
    * @param {HTMLElement} place
-   * @param {(askAgain: (remarks: string[]) => void) => Promise<Tools>} [offer] Makes the forms to show with the log's answer.
+   * @param {(askAgain: (remarks: Child[]) => void) => Promise<Tools>} [offer] Makes the forms to show with the log's answer.
    */
   constructor(place, offer) {
     this.place = place;
@@ -88,9 +88,9 @@ export class Checker {
     return news;
   }
 
-  /** @param {string[]} remarks They stand above the answer. */
+  /** @param {Child[]} remarks They stand above the answer. */
   ask(remarks = []) {
-    const notices = remarks.map((text) => notice(text));
+    const notices = remarks.map((remark) => (typeof remark === "string" ? notice(remark) : remark));
     this.show(async (signal) => [...notices, ...(await this.check(await this.selection, signal, true))]);
   }
 

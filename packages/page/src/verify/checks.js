@@ -13,6 +13,7 @@ import { linkedReceipts, packedStandings } from "./bag.js";
 import { match } from "./matching.js";
 import { inquireWithObjections } from "./objections.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
+import { withOwnLastWord } from "./stranger.js";
 
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
@@ -149,6 +150,7 @@ async function checkMatch(match, context, lookup, options) {
 
   const claims = counted.map(({ claim }) => claim);
   const found = await inquireWithObjections({ ...context, sha256, claims }, lookup, options);
+  found.ruling = await withOwnLastWord(found.ruling, { ...context, sha256, claims }, lookup, options);
   if (!areSignersKnown && found.ruling.outcome === "trusted") {
     // A manifest that was left out as a stranger's may be a colleague's newer one.
     found.ruling = { ...found.ruling, outcome: "unchecked", doubt: "key-unproven" };

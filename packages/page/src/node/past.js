@@ -1,0 +1,55 @@
+// What the editor's organisation has said about a file, and the question before old words come back.
+
+import { wordsIn } from "../../../js/src/account.js";
+import { retractionIn } from "../../../js/src/correction.js";
+import { Desk } from "../../../js/src/desk.js";
+import { stands } from "../../../js/src/outcome.js";
+import { photosAmong } from "../../../js/src/sizes.js";
+import { WriterNodes } from "../../../js/src/writer-nodes.js";
+import { brief } from "../statement.js";
+import { readable } from "../text.js";
+import { anchor } from "../trust.js";
+
+/** @import { Key } from "jurat" */
+/** @import { Known } from "../../../js/src/account.js" */
+
+/** @param {Known} statement */
+export const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
+
+/** @param {string} caption */
+export const inQuotes = (caption) => `\u201c${readable(brief(caption))}\u201d`;
+
+/**
+ * Asks the editor if a statement would undo a withdrawal or a correction, and throws if she declines.
+ * @param {string[]} digests The file, and then its other sizes.
+ * @param {string | undefined} caption
+ * @param {Key} key
+ */
+export async function confirmRevival(digests, caption, key) {
+  const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
+  const pasts = [];
+  for (const sha256 of digests) pasts.push(await desk.pastOf(sha256));
+
+  const retraction = retractionIn(pasts, desk);
+  if (retraction) return confirmOrThrow(`According to the log, ${retraction}. Vouch for it again?`);
+
+  if (!caption || !desk.isOutdated(caption, pasts)) return;
+  const successor = pasts
+    .flatMap((past) => desk.lastWord(past) ?? [])
+    .map(captionOf)
+    .find((words) => words !== caption);
+  const fate = successor ? `was replaced by ${inQuotes(successor)}` : "was withdrawn";
+  confirmOrThrow(`${inQuotes(caption)} ${fate}. Publish the old caption again?`);
+}
+
+/** @param {string} question */
+function confirmOrThrow(question) {
+  if (!confirm(question)) throw new Error("Nothing was published.");
+}
+
+/** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key */
+export async function hasOtherSizes(sha256, key) {
+  const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
+  const { statements } = await desk.pastOf(sha256);
+  return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => photo.files.length > 1);
+}
