@@ -74,12 +74,17 @@ impl User {
 
 /// Runs a command on a terminal, which Python provides. Both of its streams come back as standard output.
 pub(crate) fn on_terminal(command: &Command) -> Option<Finished> {
+    typing_on_terminal(command, "")
+}
+
+/// Like [`on_terminal`], with answers to the command's questions.
+pub(crate) fn typing_on_terminal(command: &Command, typed: &str) -> Option<Finished> {
     if Command::new("python3").arg("--version").output().is_err() {
         skip("python3 is not installed");
         return None;
     }
     let mut python = Command::new("python3");
-    python.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("interop/terminal.py")).arg("");
+    python.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("interop/terminal.py")).arg(typed);
     python
         .arg(command.get_program())
         .args(command.get_args())

@@ -5,6 +5,7 @@
 mod archives;
 mod bad_news;
 mod corrections;
+mod retractions;
 
 use std::{
     fs,

@@ -10,10 +10,16 @@ use jurat_verify::{FederationId, internal::checkpoint};
 
 use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
+    batch::Prepared,
     manifests,
     photo::inheritance::Lineage,
     place::{Fresh, Place},
-    standing::{Reader, Repetition, Repetitions, retractions::forewarnings},
+    revision::Reviser,
+    standing::{
+        Reader, Repetition, Repetitions,
+        past::Past,
+        retractions::{forewarnings, skipped},
+    },
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -78,6 +84,9 @@ impl Attester {
                 Event::Warning(Warning::KeptPrivate(file)) => {
                     return Err(Failure::Usage(format!("{file}; nothing was sent")));
                 }
+                Event::Warning(skipped @ Warning::Skipped { .. }) => {
+                    return Err(Failure::False(skipped.to_string()));
+                }
                 // These notices are for someone who tries the command.
                 Event::Warning(Warning::PublicNames | Warning::PublicOutlines) => {}
                 Event::Warning(warning) => warnings.push(warning),
@@ -125,6 +134,18 @@ impl Attester {
                     )?;
                 }
                 warnings.extend(inherited.warnings);
+            }
+            if let Ok(past) = Past::of(&reader, &attestation) {
+                let mut prepared =
+                    Prepared::new(file.into(), Place::beside(file).of_content(*digest), attestation);
+                if claim.is_routine
+                    && let Some(skipped) = skipped(&prepared, &past)
+                {
+                    return Err(Failure::False(skipped.to_string()));
+                }
+                let reviser = Reviser { signer: &self.signer, claim: claim.clone() };
+                warnings.extend(reviser.revise(&mut prepared, &past)?);
+                attestation = prepared.attestation;
             }
             warnings.extend(forewarnings(&reader, file, &attestation));
         }

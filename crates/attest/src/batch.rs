@@ -126,8 +126,9 @@ impl<'a> Batch<'a> {
     }
 
     /// Like [`submit`](Self::submit), but sends nothing if `agree` fails. It gets the warnings that the key is
-    /// [not enrolled](Warning::NotEnrolled), or that a lone file [may have been withdrawn](Warning::NotChecked), after their
-    /// events. It also gets [`Warning::VouchesAgain`], whose event comes only once the statement is logged.
+    /// [not enrolled](Warning::NotEnrolled), or that a lone file [may have been withdrawn](Warning::NotChecked) or gets
+    /// [an old caption](Warning::OldCaption), after their events.
+    /// It also gets [`Warning::VouchesAgain`], whose event comes only once the statement is logged.
     pub fn submit_if(
         self,
         council: &Council,

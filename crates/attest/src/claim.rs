@@ -22,6 +22,7 @@ pub struct Claim {
     /// The name of the predicate in messages.
     label: String,
     with_names: bool,
+    pub(crate) is_routine: bool,
     form: Form,
     pub(crate) photo: Option<Photo>,
 }
@@ -41,6 +42,7 @@ impl Claim {
             predicate: None,
             label: String::new(),
             with_names: true,
+            is_routine: false,
             form: Form::InLog,
             photo: None,
         }
@@ -84,6 +86,15 @@ impl Claim {
     /// Leaves the file's name out of the statement.
     pub fn without_names(self) -> Self {
         Self { with_names: false, ..self }
+    }
+
+    /// Marks the claim as part of an unattended run, which undoes nothing that you or a colleague have decided. A
+    /// [`Batch`](crate::Batch) of several files is always routine.
+    ///
+    /// A withdrawn file is [skipped](Warning::Skipped), for which an [`Attester`](crate::Attester) returns [`Failure::False`]. A
+    /// replaced caption [gives way](Warning::KeepsCaption) to the current one. Findings and manifests are not affected.
+    pub fn routine(self) -> Self {
+        Self { is_routine: true, ..self }
     }
 
     /// Keeps the statement in a manifest, and logs only the manifest's digest. This suits a whole folder, or a predicate
@@ -139,7 +150,7 @@ impl Claim {
         Err(Failure::Usage(conflict.into()))
     }
 
-    fn nature(&self) -> Nature {
+    pub(crate) fn nature(&self) -> Nature {
         Nature::of(&self.predicate_type, self.predicate.as_deref())
     }
 

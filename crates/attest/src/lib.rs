@@ -14,6 +14,8 @@ mod files;
 mod manifests;
 mod photo;
 mod place;
+mod readers;
+mod revision;
 mod secrets;
 mod signer;
 mod standing;
@@ -45,6 +47,7 @@ pub mod internal {
         place::named::{add_signatures, check_receipt_place, write_receipt},
         secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},
         signer::public_key::PublicKey,
+        standing::public_files_in,
     };
 
     pub mod files {

@@ -9,8 +9,11 @@ use std::{
 };
 
 use jurat_client::internal::{escape, origin_of};
-use jurat_photo::{Error, Format, MAX_FILE_BYTES, MAX_PIXELS, Picture, internal::held_pixels};
-use jurat_verify::internal::{MAX_RENDITIONS, read_picture};
+use jurat_photo::{
+    Error, Format, MAX_FILE_BYTES, MAX_PIXELS, Picture,
+    internal::{held_pixels, inner_picture},
+};
+use jurat_verify::internal::{MAX_RENDITIONS, read_picture, statement::Nature};
 use serde::Serialize;
 
 use crate::{Claim, Digest, Failure, Warning, files, names::shown};
@@ -142,6 +145,9 @@ impl Photo {
         let mut warnings = Vec::new();
         if model.is_plain() {
             warnings.push(Warning::PlainPhoto(original.into()));
+        }
+        if claim.nature() == Nature::Finding && inner_picture(model).is_some() {
+            warnings.push(Warning::Screenshot(original.into()));
         }
         let mut subjects: Vec<Subject> = Vec::new();
         for file in &all {

@@ -103,6 +103,10 @@ impl Place {
         Self { content: Some(content), ..self }
     }
 
+    pub(crate) const fn content(&self) -> Option<Digest> {
+        self.content
+    }
+
     /// Reads a key's statements in the usual receipts at this place, once for all later steps.
     pub(crate) fn with_statements_by(self, attestor: &Vkey) -> Self {
         if self.is_vacant {

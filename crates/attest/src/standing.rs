@@ -2,6 +2,7 @@
 
 pub(crate) mod authorship;
 mod look_alikes;
+pub(crate) mod past;
 mod reader;
 pub(crate) mod retractions;
 mod suspects;
@@ -45,6 +46,10 @@ pub(crate) struct Found {
 }
 
 impl Found {
+    fn has_words(&self) -> bool {
+        self.caption.as_ref().is_some_and(|words| !words.trim().is_empty())
+    }
+
     pub(crate) fn nature(&self) -> Nature {
         let statement = validate_attestation(&self.attestation);
         statement.map_or(Nature::Other, |it| Nature::of(it.predicate_type(), it.predicate()))
@@ -57,7 +62,9 @@ impl Plain {
         if Nature::of(statement.predicate_type(), statement.predicate()) != Nature::Plain {
             return None;
         }
-        let digests = statement.subjects().iter().filter_map(Subject::sha256).collect();
+        let mut digests: Vec<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
+        // A correction may have one file under several names.
+        digests.dedup();
         Some(Self { digests, caption: statement.predicate().and_then(caption_in) })
     }
 }
@@ -66,6 +73,13 @@ impl Plain {
 pub(crate) fn digests_in(attestation: &Attestation) -> Vec<Digest> {
     let statement = validate_attestation(attestation);
     statement.map(|it| it.subjects().iter().filter_map(Subject::sha256).collect()).unwrap_or_default()
+}
+
+/// Returns the digests of a statement's files, unless a manifest hides them.
+pub fn public_files_in(attestation: &Attestation) -> Vec<Digest> {
+    let is_manifest = validate_attestation(attestation)
+        .is_ok_and(|it| it.predicate_type() == crate::manifest::PREDICATE_TYPE);
+    if is_manifest { Vec::new() } else { digests_in(attestation) }
 }
 
 pub(crate) fn caption_in(predicate: &str) -> Option<String> {

@@ -327,9 +327,39 @@ pub enum Warning {
         /// The signed names of the sizes, or else their digests as `sha256:HEX`.
         sizes: Vec<String>,
     },
+    /// A single call makes a caption current that the signer or a colleague has replaced or withdrawn.
+    #[error("{}: this caption was replaced or withdrawn, and becomes current again{}", shown(file), in_place_of(current.as_deref()))]
+    #[non_exhaustive]
+    OldCaption {
+        /// The file.
+        file: PathBuf,
+        /// The caption that was current, if there was one.
+        current: Option<String>,
+    },
+    /// A [routine](crate::Claim::routine) statement has the file's current caption, since the given one is outdated or missing.
+    #[error("{}: {}", shown(file), kept(current.as_deref()))]
+    #[non_exhaustive]
+    KeepsCaption {
+        /// The file.
+        file: PathBuf,
+        /// The caption that is signed, if the file has a current one.
+        current: Option<String>,
+    },
+    /// The picture of a finding seems to have another picture inside it.
+    #[error(
+        "{} looks like a screenshot: crop it to the picture that you dispute, or searches may miss that picture and match \
+         other screenshots of the same app",
+        shown(.0)
+    )]
+    Screenshot(PathBuf),
 }
 
 impl Warning {
+    /// Returns true if this names a statement that goes on vouching for a withdrawn file, or for one of its sizes.
+    pub const fn is_remainder(&self) -> bool {
+        matches!(self, Self::StillStands { .. } | Self::FormerSize(_) | Self::ListedInFolder(_))
+    }
+
     /// Returns true if statements that should be withdrawn may not have been found.
     pub(crate) const fn is_gap(&self) -> bool {
         matches!(self, Self::MayHaveMore(_))
@@ -342,6 +372,17 @@ fn and_more(count: usize) -> String {
 
 fn in_brackets(words: Option<&str>) -> String {
     words.map(|words| format!(" (\"{}\")", shortened(words))).unwrap_or_default()
+}
+
+fn in_place_of(caption: Option<&str>) -> String {
+    caption.map(|caption| format!(" in place of \"{}\"", shortened(caption))).unwrap_or_default()
+}
+
+fn kept(caption: Option<&str>) -> String {
+    match caption {
+        Some(caption) => format!("a routine run keeps the current caption, \"{}\"", shortened(caption)),
+        None => "this caption was replaced or withdrawn, so a routine run leaves it out".into(),
+    }
 }
 
 fn in_size(name: Option<&str>) -> String {

@@ -1,9 +1,13 @@
 //! Taking statements back.
 
 mod choice;
+mod federation;
 mod held;
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use jurat_log::{
     Attestation, Subject,
@@ -16,21 +20,27 @@ use self::{
     held::{Held, Named},
 };
 use crate::{
-    Attester, Council, Digest, Failure, LoggedReceipt, Warning, checksums,
+    Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning, checksums,
     council::CheckedLog,
-    standing::{Found, NodeLog, Reader},
+    standing::{Found, NodeLog, Reader, authorship::Authorship, public_files_in},
 };
 
 /// Withdrawals that are signed, but not yet sent.
 #[non_exhaustive]
 #[must_use = "nothing is withdrawn until this is submitted"]
 pub struct Withdrawal<'a> {
-    /// The statements to withdraw, oldest first, after those about a photo's other sizes. There is at least one.
+    /// The statements to withdraw, oldest first, after those about a photo's other sizes. There is at least one,
+    /// unless a [retraction](Attester::prepare_retraction) finds only statements that the key may not withdraw.
     pub targets: Vec<Target>,
     /// Warnings for the attestor, such as the statements that stay.
     pub warnings: Vec<Warning>,
     /// The receipts of the file and its other sizes whose statements are withdrawn afterwards. Offline, they still vouch for it.
     pub receipts: Vec<PathBuf>,
+    /// The public digests of the files concerned, for [`Attester::readers_see`].
+    pub files: Vec<Digest>,
+    /// True if a plain statement stays, which an admin's [retraction](Attester::retract) would withdraw.
+    pub needs_admin: bool,
+    own: &'a Vkey,
     council: &'a Council,
     log: CheckedLog,
     /// True if the log may have statements that are not among the targets.
@@ -114,6 +124,41 @@ impl Attester {
         }
     }
 
+    /// Withdraws a file for your whole federation, as `jurat withdraw --colleagues` does: the plain statements of all its
+    /// keys, about all sizes. They are taken from the log. The path may also be `sha256:HEX`, or any plain receipt of the file.
+    ///
+    /// This needs an admin key. Any other key withdraws its own statements. The call then fails with [`Failure::False`] if
+    /// [something stays](Warning::is_remainder), and so does an admin's.
+    pub fn retract(&self, path: impl AsRef<Path>, reason: &str) -> Result<Withdrawn, Failure> {
+        let withdrawn = self.prepare_retraction(path, reason)?.submit_all()?;
+        let left: Vec<_> =
+            withdrawn.warnings.iter().filter(|it| it.is_remainder()).map(ToString::to_string).collect();
+        if left.is_empty() {
+            return Ok(withdrawn);
+        }
+        Err(Failure::False(format!("the file is not fully withdrawn: {}", left.join("; "))))
+    }
+
+    /// Like [`retract`](Self::retract), but sends nothing yet. Only the warnings tell whether something stays.
+    pub fn prepare_retraction(
+        &self,
+        path: impl AsRef<Path>,
+        reason: &str,
+    ) -> Result<Withdrawal<'_>, Failure> {
+        let path = path.as_ref();
+        if let Some(digest) = checksums::typed(path) {
+            return self.prepare(reason, |chooser| chooser.all_by_digest(&digest, Choice::default()));
+        }
+        match Named::at(path)? {
+            Named::Receipt(held) => self.prepare(reason, |chooser| {
+                Ok(chooser.with_receipts(chooser.all_by_receipt(&held)?, path, [&*held]))
+            }),
+            Named::File(file) => self.prepare(reason, |chooser| {
+                Ok(chooser.with_receipts(chooser.all_by_file(&file)?, path, file.held()))
+            }),
+        }
+    }
+
     fn prepare(
         &self,
         reason: &str,
@@ -132,8 +177,12 @@ impl Attester {
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
         let chosen = Reader::of(&council).read(|log| Ok(choose_in(log)), is_final).flatten();
-        let Choice { statements, warnings, receipts } =
+        let Choice { statements, warnings, receipts, mut files, needs_admin } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
+
+        files.extend(statements.iter().flat_map(|found| public_files_in(&found.attestation)));
+        let mut seen = BTreeSet::new();
+        files.retain(|file| seen.insert(*file));
 
         // Each statement gets an entry of its own, since a log may accept only short withdrawals from strangers.
         let predicate = json!({ "reason": reason }).to_string();
@@ -148,11 +197,41 @@ impl Attester {
             targets.push(Target { index, caption, subject, withdrawal });
         }
         let has_gap = warnings.iter().any(Warning::is_gap);
-        Ok(Withdrawal { targets, warnings, receipts, council: &self.council, log, has_gap })
+        Ok(Withdrawal {
+            targets,
+            warnings,
+            receipts,
+            files,
+            needs_admin,
+            own,
+            council: &self.council,
+            log,
+            has_gap,
+        })
     }
 }
 
 impl Withdrawal<'_> {
+    /// Asks the log which replaced captions become current again if these statements are withdrawn.
+    pub fn returning_captions(&self) -> Result<Vec<String>, Failure> {
+        let caption_of = |authorship: &Authorship| authorship.last_word()?.found.caption.clone();
+        let is_target = |found: &Found| {
+            self.targets.iter().any(|it| it.subject == withdrawal_subject(&found.attestation))
+        };
+        let ask = |log: &NodeLog| {
+            let mut returning = BTreeSet::new();
+            for file in &self.files {
+                let mut authorship = log.authorship(file, self.own);
+                authorship.gap.take().map_or(Ok(()), Err)?;
+                let current = caption_of(&authorship);
+                authorship.all.retain(|it| !is_target(&it.found));
+                returning.extend(caption_of(&authorship).filter(|next| Some(next) != current.as_ref()));
+            }
+            Ok(Vec::from_iter(returning))
+        };
+        Reader::of(self.council).read(ask, |_| true)
+    }
+
     /// Sends the withdrawals, and calls `on_logged` with the receipt of each.
     ///
     /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction. Fails

@@ -6,6 +6,7 @@ pub(crate) mod keygen;
 pub(crate) mod pack;
 pub(crate) mod page;
 pub(crate) mod passphrase;
+mod readers_view;
 pub(crate) mod revoke;
 pub(crate) mod r#use;
 pub(crate) mod verify;

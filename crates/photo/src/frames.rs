@@ -12,6 +12,8 @@ const MAX_FRAMES: usize = 3;
 const MAX_LINES: usize = 12;
 /// The side of the cells in which detail is looked for, in pixels.
 const CELL_PIXELS: usize = 4;
+/// The share of a frame's surroundings that must have one level of grey to count as an app's background.
+const MIN_BACKGROUND: f64 = 0.2;
 
 /// A straight line across the picture, between two rows or columns.
 struct Line {
@@ -25,6 +27,26 @@ impl Line {
     fn support(&self, from: &Self, to: &Self) -> f64 {
         (self.edges_before[to.at] - self.edges_before[from.at]) as f64 / (to.at - from.at) as f64
     }
+}
+
+/// Returns the most likely place of a picture inside another, as in a screenshot.
+pub fn inner_picture(picture: &Picture) -> Option<Area> {
+    let frame = *frames(picture, Area::WHOLE).first()?;
+
+    // Ordinary photos have frames too, but no flat background around them.
+    let (width, height) = picture.extent(Area::WHOLE);
+    let grey = picture.grey(Area::WHOLE, pixels(width), pixels(height));
+    let mut counts = [0_u32; 256];
+    for y in 0..grey.height {
+        let crosses_frame = (frame.top..frame.bottom).contains(&(y as f64 / height));
+        for x in 0..grey.width {
+            if !crosses_frame || !(frame.left..frame.right).contains(&(x as f64 / width)) {
+                counts[usize::from((grey.at(x, y) + 0.5) as u8)] += 1;
+            }
+        }
+    }
+    let surroundings = width * height * (1.0 - frame.size());
+    counts.iter().any(|&count| f64::from(count) >= MIN_BACKGROUND * surroundings).then_some(frame)
 }
 
 /// Returns the rectangles in `outer` that most likely hold a photo, best first.

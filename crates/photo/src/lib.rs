@@ -56,7 +56,7 @@ pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};
 /// Items for the workspace's other crates and tests. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::drawing::Drawing;
     #[cfg(feature = "decode")]
     pub use crate::headers::{announced_pixels, held_pixels};
+    pub use crate::{drawing::Drawing, frames::inner_picture};
 }

@@ -67,6 +67,13 @@ impl Verifier {
         Ok(verdicts)
     }
 
+    /// Returns the verdict on content whose receipts are not at hand. It is unchecked until a log [confirms](Self::confirm) it.
+    pub fn verify_without_receipt(&self, digest: &Digest) -> Verdict {
+        let name = format!("sha256:{digest}");
+        let file = Path::new(&name);
+        self.conclude(file, Some(*digest), vec![Assessment::absent(file, no_receipt(file))])
+    }
+
     fn verify_one(&self, path: &Path, store: Option<&Path>) -> Result<Verdict, Failure> {
         let mut evidence = Evidence::new(store);
         evidence.stored()?;

@@ -22,7 +22,6 @@ use crate::{
         format_of,
     },
     place::Place,
-    standing::retractions::Revival,
 };
 
 /// Number of photos in a round. Each takes far longer than a file that is only hashed.
@@ -68,15 +67,15 @@ pub(super) struct Photos {
     /// The files that were named, and not found in a folder.
     named: HashSet<PathBuf>,
     /// True if the batch has one file.
-    is_alone: bool,
+    pub(super) is_alone: bool,
     /// True if receipts go to another place than beside their files.
     is_stored: bool,
 }
 
 impl Photos {
-    pub(super) fn new(request: &Files, is_alone: bool, revival: Revival) -> Self {
+    pub(super) fn new(request: &Files, is_alone: bool) -> Self {
         let named = request.paths.iter().cloned().collect();
-        let earlier = EarlierPhotos::new(revival == Revival::Prevented);
+        let earlier = EarlierPhotos::new(is_alone);
         Self { earlier, named, is_alone, is_stored: request.out.is_some() }
     }
 

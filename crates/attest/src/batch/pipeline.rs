@@ -133,7 +133,7 @@ impl<'a> Pipeline<'a> {
     }
 
     fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, next: &SyncSender<Request>) {
-        let mut sieve = Sieve::new(self.council, self.log, rounds.revival());
+        let mut sieve = Sieve::new(self.council, self.log, rounds.revival(), rounds.reviser());
         let mut round = first;
         loop {
             for request in into_requests(sieve.sift(round, rounds.left(), self.reporter)) {

@@ -27,6 +27,7 @@ use crate::{
     },
     manifests,
     place::{Place, Sent, note_vacancies, retain_writable},
+    revision::Reviser,
     sidecar::{Sidecar, with_own_name},
     standing::retractions::Revival,
     threads::{busy_threads, in_parallel},
@@ -99,7 +100,11 @@ impl<'a> Rounds<'a> {
 
         let revival = if !claim.vouches_in_public() {
             Revival::Unasked
-        } else if request.paths.len() == 1 && request.checksums.is_none() && walked.is_empty() {
+        } else if !claim.is_routine
+            && request.paths.len() == 1
+            && request.checksums.is_none()
+            && walked.is_empty()
+        {
             Revival::Announced
         } else {
             Revival::Prevented
@@ -111,7 +116,10 @@ impl<'a> Rounds<'a> {
             (placed, Claim::about_manifest())
         } else {
             let places = places(&files, request, claim, purpose)?;
-            (files.into_iter().zip(places).collect(), claim.clone())
+            (
+                files.into_iter().zip(places).collect(),
+                if revival == Revival::Prevented { claim.clone().routine() } else { claim.clone() },
+            )
         };
 
         if placed.is_empty() {
@@ -122,7 +130,7 @@ impl<'a> Rounds<'a> {
             reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
         }
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
-        let photos = Photos::new(request, !reporter.has_several_files, revival);
+        let photos = Photos::new(request, !reporter.has_several_files);
         Ok(Self::Files(
             Unsigned { signer, claim, guard, photos, revival, has_signed: false, placed: placed.into_iter() }
                 .into(),
@@ -148,6 +156,13 @@ impl<'a> Rounds<'a> {
         match self {
             Self::Signed(_) => Revival::Unasked,
             Self::Files(unsigned) => unsigned.revival,
+        }
+    }
+
+    pub(super) fn reviser(&self) -> Option<Reviser<'a>> {
+        match self {
+            Self::Files(unsigned) => Some(Reviser { signer: unsigned.signer, claim: unsigned.claim.clone() }),
+            Self::Signed(_) => None,
         }
     }
 
@@ -237,12 +252,25 @@ impl Unsigned<'_> {
         let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
         let Self { signer, claim, guard, photos, .. } = self;
         let place = place.with_statements_by(signer.vkey()?);
-        if let Some(photo) = photos.describe(signer, claim, guard, (&selected, &digest), &place, reporter)? {
-            return photos.sign(signer, claim, photo, &place, reporter).map(Some);
+        let described = photos.describe(signer, claim, guard, (&selected, &digest), &place, reporter)?;
+        let mut prepared = if let Some(photo) = described {
+            photos.sign(signer, claim, photo, &place, reporter)?
+        } else {
+            let attestation = claim.sign(signer, &selected.file, &digest)?;
+            let attestation = place.said_before(&attestation).unwrap_or(attestation);
+            Prepared::new(selected.file, place, attestation)
+        };
+
+        // The prompt and the check of a place that the user named both need the final statement.
+        if photos.is_alone {
+            let reviser = Reviser { signer, claim: claim.clone() };
+            if reviser.may_change(&prepared.attestation)
+                && let Some(past) = photos.earlier.past(signer, &prepared.attestation)
+            {
+                reporter.warn_of(reviser.revise(&mut prepared, &past)?);
+            }
         }
-        let attestation = self.claim.sign(self.signer, &selected.file, &digest)?;
-        let attestation = place.said_before(&attestation).unwrap_or(attestation);
-        Ok(Some(Prepared::new(selected.file, place, attestation)))
+        Ok(Some(prepared))
     }
 }
 

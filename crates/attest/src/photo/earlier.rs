@@ -17,21 +17,21 @@ use crate::{
     Claim, Council, Digest, Failure, Signer, Warning, checksums, files,
     names::shown,
     place::Place,
-    standing::{Plain, Reader},
+    standing::{Plain, Reader, past::Past},
 };
 
 /// Finds earlier photo statements.
 pub(crate) struct EarlierPhotos {
     pub(crate) council: Option<Council>,
-    /// True for a run over a folder or several files, which must undo no correction.
-    is_routine: bool,
+    /// True if the batch has one file.
+    is_alone: bool,
     /// The log, once a picture has needed it.
     log: OnceLock<Option<Mutex<Reader>>>,
 }
 
 impl EarlierPhotos {
-    pub(crate) const fn new(is_routine: bool) -> Self {
-        Self { council: None, is_routine, log: OnceLock::new() }
+    pub(crate) const fn new(is_alone: bool) -> Self {
+        Self { council: None, is_alone, log: OnceLock::new() }
     }
 
     /// Drops the opened log, so that a long batch sees later withdrawals. A log that is empty or has failed is not tried again.
@@ -60,13 +60,11 @@ impl EarlierPhotos {
         let has_renditions =
             at_hand.and_then(|known| photo_about(known, digest)).is_some_and(|it| !it.renditions.is_empty());
         // An original can have any format, but a run over documents must not ask about each.
-        let may_be_photo =
-            || !self.is_routine || checksums::typed(file).is_some() || format_of(file).is_some();
+        let may_be_photo = || self.is_alone || checksums::typed(file).is_some() || format_of(file).is_some();
         let needs_log = has_renditions || (asks_always && may_be_photo());
 
         if needs_log && let Some(lineage) = self.lineage(signer, file, digest) {
-            let repeated = lineage.repeat(claim).filter(|_| self.is_routine);
-            let inherited = repeated.unwrap_or_else(|| lineage.inherit(claim));
+            let inherited = lineage.inherit(claim);
             if lineage.gap.is_none() || !inherited.files.is_empty() {
                 return Ok(inherited);
             }
@@ -89,6 +87,10 @@ impl EarlierPhotos {
     ) -> Option<Lineage<'a>> {
         let log = self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner);
         Lineage::of(&log, signer.vkey().ok()?, file, digest)
+    }
+
+    pub(crate) fn past(&self, signer: &Signer, new: &Attestation) -> Option<Past> {
+        Past::of(&self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner), new).ok()
     }
 
     /// Opens the log, unless it is not the right one, is empty, or fails. The submission reports any such failure.

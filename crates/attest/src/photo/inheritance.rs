@@ -1,17 +1,13 @@
 //! The sizes, hash and addresses that a new statement takes over from its author's earlier ones.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-};
+use std::{collections::BTreeSet, path::Path};
 
 use jurat_log::Attestation;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
-use serde::Deserialize;
-use serde_json::{json, value::RawValue};
 
 use crate::{
     Claim, Digest, Failure, Vkey, Warning,
+    revision::SignedFile,
     standing::{
         NodeLog, Reader,
         authorship::{Authored, State},
@@ -26,8 +22,6 @@ pub(crate) struct Lineage<'a> {
     all: Vec<(Authored, PhotoStatement)>,
     /// The original and the hash of the photo that the file stands for today.
     photo: Option<(Digest, [u8; 32])>,
-    /// The signer's last statement about the file with each caption that other words have replaced.
-    outdated: BTreeMap<String, Attestation>,
     /// The reason why a statement or a withdrawal may be missing.
     pub(crate) gap: Option<Failure>,
 }
@@ -47,14 +41,7 @@ impl<'a> Lineage<'a> {
     }
 
     fn at(log: &NodeLog, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
-        let mut lineage = Self {
-            file,
-            digest: *digest,
-            all: Vec::new(),
-            photo: None,
-            outdated: BTreeMap::new(),
-            gap: None,
-        };
+        let mut lineage = Self { file, digest: *digest, all: Vec::new(), photo: None, gap: None };
         lineage.read(log, signer, digest);
 
         // A run over an archive logs each size as a photo of its own, which must not part it from the others.
@@ -70,12 +57,6 @@ impl<'a> Lineage<'a> {
 
     fn read(&mut self, log: &NodeLog, signer: &Vkey, about: &Digest) {
         let authorship = log.authorship(about, signer);
-        if *about == self.digest {
-            self.outdated = authorship
-                .outdated()
-                .filter_map(|it| Some((it.caption.clone()?, it.attestation.clone())))
-                .collect();
-        }
         self.gap = self.gap.take().or(authorship.gap);
         for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
             if let Some(photo) = PhotoStatement::parse(statement.found.attestation.payload())
@@ -92,17 +73,15 @@ impl<'a> Lineage<'a> {
         self.all.iter().filter(|(statement, _)| statement.state == State::Stands)
     }
 
-    /// Returns the subjects with which the signer has logged a claim's caption, if other words are current. With the sizes
-    /// or names that were added since, the statement would be new, and would undo the correction.
-    pub(crate) fn repeat(&self, claim: &Claim) -> Option<Inherited> {
-        self.outdated.get(&claim.words()?).map(Inherited::of)
-    }
-
     /// Returns the subjects for a claim that names no sizes. There are none if no statement stands.
     pub(crate) fn inherit(&self, claim: &Claim) -> Inherited {
         if !claim.has_caption() {
             let own = self.standing().find(|(it, photo)| it.is_own && photo.digests().contains(&self.digest));
-            return own.map(|(it, _)| Inherited::of(&it.found.attestation)).unwrap_or_default();
+            let mut inherited = own.map(|(it, _)| Inherited::of(&it.found.attestation)).unwrap_or_default();
+            if (1..=MAX_RENDITIONS).contains(&inherited.files.len()) {
+                inherited.files.extend(self.own_name(&inherited.files, claim));
+            }
+            return inherited;
         }
 
         // A correction must reach the readers of every size that still stands.
@@ -112,7 +91,7 @@ impl<'a> Lineage<'a> {
             sources.iter().flat_map(|(it, _)| Inherited::of(&it.found.attestation).files).collect();
         let mut seen = BTreeSet::new();
         files.retain(|(size, _)| seen.insert((size.digest, size.name.clone())));
-        if sources.iter().any(|(it, _)| !it.is_own) {
+        if !files.is_empty() {
             files.extend(self.own_name(&files, claim));
         }
         while files.len() > 1 + MAX_RENDITIONS {
@@ -159,14 +138,14 @@ impl<'a> Lineage<'a> {
         warnings
     }
 
-    /// Returns a subject with the file's name, if a colleague signed it under another. Its readers would find it renamed.
+    /// Returns a subject with the file's name, if it was signed only under others. Its readers would find it renamed.
     fn own_name(&self, files: &[(PhotoFile, String)], claim: &Claim) -> Option<(PhotoFile, String)> {
         let name = claim.name_of(self.file, &self.digest)?;
         let mut copies = files.iter().filter(|(size, _)| size.digest == self.digest);
         if copies.any(|(size, _)| size.name.as_ref().is_none_or(|name| !is_renamed(name, self.file))) {
             return None;
         }
-        let subject = format!(r#"{{"name":{},"digest":{{"sha256":"{}"}}}}"#, json!(name), self.digest);
+        let subject = SignedFile::named(&name, &self.digest).json;
         Some((PhotoFile { digest: self.digest, name: Some(name), url: None, size: None }, subject))
     }
 }
@@ -174,17 +153,9 @@ impl<'a> Lineage<'a> {
 impl Inherited {
     /// Takes all subjects of a photo statement.
     pub(crate) fn of(attestation: &Attestation) -> Self {
-        #[derive(Deserialize)]
-        struct Fields {
-            subject: Vec<Box<RawValue>>,
-        }
-        let payload = attestation.payload();
-        let (Some(photo), Ok(Fields { subject })) =
-            (PhotoStatement::parse(payload), serde_json::from_slice(payload))
-        else {
-            return Self::default();
-        };
-        let files = photo.files().cloned().zip(subject.iter().map(ToString::to_string)).collect();
+        let Some(photo) = PhotoStatement::parse(attestation.payload()) else { return Self::default() };
+        let subjects = SignedFile::all_in(attestation).into_iter().map(|subject| subject.json);
+        let files = photo.files().cloned().zip(subjects).collect();
         Self { files, warnings: Vec::new() }
     }
 

@@ -57,14 +57,23 @@ impl Authorship {
 
     /// Returns the last standing statement that has words.
     pub(crate) fn current(&self) -> Option<&Found> {
-        self.standing().rfind(|it| it.caption.as_ref().is_some_and(|words| !words.trim().is_empty()))
+        self.standing().rfind(|it| it.has_words())
     }
 
-    /// Returns the key's own statements whose captions are not the current one, if there is one.
-    pub(crate) fn outdated(&self) -> impl Iterator<Item = &Found> {
-        let current = self.current();
-        let own = self.all.iter().filter(|it| it.is_own).map(|it| &it.found);
-        own.filter(move |it| current.is_some_and(|current| current.caption != it.caption))
+    /// Returns the statement whose caption readers get. For a federation's readers, only its attestors correct each other.
+    pub(crate) fn last_word(&self) -> Option<&Authored> {
+        let captioned = self.all.iter().filter(|it| it.stands() && it.found.has_words());
+        captioned.max_by_key(|it| (it.is_vouched, it.found.index))
+    }
+
+    /// Returns true if a caption is not current, because the author has replaced or withdrawn it.
+    pub(crate) fn is_outdated(&self, caption: &str) -> bool {
+        let current = self.last_word().map(|it| &it.found);
+        let says_it = |found: &Found| found.has_words() && found.caption.as_deref() == Some(caption);
+        let is_over = |it: &Authored| {
+            it.state == State::Withdrawn || current.is_some_and(|current| current.index > it.found.index)
+        };
+        !current.is_some_and(says_it) && self.all.iter().any(|it| says_it(&it.found) && is_over(it))
     }
 
     pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
@@ -151,7 +160,14 @@ impl NodeLog {
         self.lookup.last_withdrawal(authorship.withdrawn().map(|found| &found.attestation))?.reason
     }
 
-    fn are_colleagues(&self, key: &Vkey, other: &Vkey) -> Result<bool, Failure> {
+    /// Returns true if a thief may have signed a statement, even a withdrawn one.
+    pub(crate) fn is_suspect(&self, Found { index, attestation, .. }: &Found) -> bool {
+        self.lookup
+            .standing_of_signer(*index, attestation, self.anchor.as_ref())
+            .is_some_and(|key| key.signed_after_theft)
+    }
+
+    pub(crate) fn are_colleagues(&self, key: &Vkey, other: &Vkey) -> Result<bool, Failure> {
         let Some(federation) = self.federation_of(key)? else { return Ok(false) };
         Ok(self.federation_of(other)? == Some(federation))
     }

@@ -1,17 +1,14 @@
-//! The files that an author has taken back. A routine run skips them, and one that is named alone gets a warning.
+//! The files and captions that an author has taken back. A routine run leaves them so, and a single call gets a warning.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, path::Path};
 
-use jurat_log::{Attestation, internal::withdrawal_subject};
-use jurat_verify::internal::{Need, PhotoStatement, statement::is_renamed};
+use jurat_log::Attestation;
+use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 
-use super::{NodeLog, Plain, Reader, authorship::Authorship, digests_in, suspects::Suspects};
+use super::{NodeLog, Plain, Reader, digests_in, past::Past, suspects::Suspects};
 use crate::{
-    Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter,
-    threads::in_parallel,
+    Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
+    revision::Reviser, threads::in_parallel,
 };
 
 /// Maximum number of threads that ask about files. They mostly wait for the node.
@@ -26,7 +23,7 @@ pub(crate) enum Revival {
     Unasked,
     /// One file was named, so its attestor means it.
     Announced,
-    /// The files are several, or come from a folder.
+    /// The files are several, come from a folder, or have a routine claim.
     Prevented,
 }
 
@@ -60,18 +57,24 @@ impl Revival {
     }
 }
 
-/// Keeps retracted files out of the rounds of a batch, if their revival is [prevented](Revival::Prevented).
+/// Keeps retracted files and outdated captions out of the rounds of a batch, if their revival is [prevented](Revival::Prevented).
 pub(crate) struct Sieve<'a> {
     council: &'a Council,
     revival: Revival,
+    reviser: Option<Reviser<'a>>,
     /// `None` once the log could not be read, as a pruned one can't. Each file then gets its question.
     suspects: Option<Suspects>,
 }
 
 impl<'a> Sieve<'a> {
-    pub(crate) fn new(council: &'a Council, log: &CheckedLog, revival: Revival) -> Self {
+    pub(crate) fn new(
+        council: &'a Council,
+        log: &CheckedLog,
+        revival: Revival,
+        reviser: Option<Reviser<'a>>,
+    ) -> Self {
         let revival = if log.had(0) { revival } else { Revival::Unasked };
-        Self { council, revival, suspects: Some(Suspects::default()) }
+        Self { council, revival, reviser, suspects: Some(Suspects::default()) }
     }
 
     /// Returns the statements of a round that are to be sent, and reports the others. `later` files are in later rounds.
@@ -81,86 +84,107 @@ impl<'a> Sieve<'a> {
         later: usize,
         reporter: &Reporter<'_>,
     ) -> Vec<Prepared> {
-        if self.revival == Revival::Prevented {
-            let skipped = self.retracted_in(&round, later, reporter);
-            round.retain(|prepared| !skipped.contains(&prepared.file));
+        if self.revival != Revival::Prevented {
+            return round;
         }
-        round
-    }
-
-    fn retracted_in(
-        &mut self,
-        round: &[Prepared],
-        later: usize,
-        reporter: &Reporter<'_>,
-    ) -> BTreeSet<PathBuf> {
         let view = self.council.view();
-        let suspects = self.suspects(&Reader::new(view.clone()), round.len() + later);
-        let doubtful = round
-            .iter()
-            .map(|it| &it.attestation)
-            .filter(|new| suspects.is_none_or(|suspects| suspects.include(new)));
+        let is_current = self.catch_up(&Reader::new(view.clone()), round.len() + later);
+        let may_change =
+            |new: &Attestation| self.reviser.as_ref().is_some_and(|reviser| reviser.may_change(new));
+        let doubtful = round.iter().map(|it| &it.attestation).filter(|new| match &self.suspects {
+            Some(suspects) if is_current => {
+                suspects.include(new) || (may_change(new) && suspects.precede(new))
+            }
+            _ => true,
+        });
         // Files with equal content share one question.
         let doubtful: BTreeMap<_, _> = doubtful.map(|new| (digests_in(new), new)).collect();
-        let mut skipped = BTreeSet::new();
         if doubtful.is_empty() {
-            return skipped;
+            return round;
         }
 
-        let answers = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
+        let pasts = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
             let reader = Reader::new(view.clone());
-            some.into_iter()
-                .map(|(files, new)| (files, reader.read(|log| log.retraction(new), |_| true)))
-                .collect()
+            some.into_iter().map(|(files, new)| (files, Past::of(&reader, new))).collect()
         }));
         let mut unchecked = Vec::new();
         let mut failure = None;
-        for Prepared { file, attestation, .. } in round {
-            match answers.get(&digests_in(attestation)) {
-                None | Some(Ok(None)) => {}
-                Some(Ok(Some((digest, reason)))) => {
-                    let size = other_size(attestation, digest, file);
-                    reporter.warn(Warning::Skipped { file: file.clone(), size, reason: reason.clone() });
-                    skipped.insert(file.clone());
-                }
-                Some(Err(gap)) => {
-                    failure.get_or_insert(gap);
-                    unchecked.push(file.clone());
-                }
+        round.retain_mut(|prepared| {
+            let Some(past) = pasts.get(&digests_in(&prepared.attestation)) else { return true };
+            if past.as_ref().is_ok_and(|past| !self.admit(prepared, past, reporter)) {
+                return false;
             }
-        }
+            if let Some(gap) = past.as_ref().map_or_else(Some, Past::gap) {
+                failure.get_or_insert(gap);
+                unchecked.push(prepared.file.clone());
+            }
+            true
+        });
         reporter
             .warn_of(failure.map(|gap| Warning::NotChecked { files: unchecked, reason: gap.to_string() }));
-        skipped
+        round
     }
 
-    /// Returns the suspects as of now, if the unread part of the log is small beside this number of files.
-    fn suspects(&mut self, reader: &Reader, files: usize) -> Option<&Suspects> {
-        let mut suspects = self.suspects.take()?;
-        let is_current = reader.read(|log| suspects.catch_up(&log.lookup, files), |_| true).ok()?;
-        let suspects = &*self.suspects.insert(suspects);
-        is_current.then_some(suspects)
+    /// Revises a statement. Returns false if it must not be sent.
+    fn admit(&self, prepared: &mut Prepared, past: &Past, reporter: &Reporter<'_>) -> bool {
+        if let Some(skipped) = skipped(prepared, past) {
+            reporter.warn(skipped);
+            return false;
+        }
+        let Some(reviser) = &self.reviser else { return true };
+        match reviser.revise(prepared, past) {
+            Ok(warning) => {
+                reporter.warn_of(warning);
+                true
+            }
+            Err(failure) => {
+                reporter.fail(failure.about(&names::shown(&prepared.file)));
+                false
+            }
+        }
     }
+
+    /// Updates the suspects, if the unread part of the log is small beside this number of files. Returns true if it did.
+    fn catch_up(&mut self, reader: &Reader, files: usize) -> bool {
+        let Some(mut suspects) = self.suspects.take() else { return false };
+        let Ok(is_current) = reader.read(|log| suspects.catch_up(&log.lookup, files), |_| true) else {
+            return false;
+        };
+        self.suspects = Some(suspects);
+        is_current
+    }
+}
+
+/// Returns the warning with which a routine run skips a file, if the file is retracted.
+pub(crate) fn skipped(Prepared { file, attestation, .. }: &Prepared, past: &Past) -> Option<Warning> {
+    let (digest, reason) = past.retraction.clone()?;
+    Some(Warning::Skipped { file: file.clone(), size: other_size(attestation, &digest, file), reason })
 }
 
 /// Returns the warnings that the attestor of one file should get before its statement is sent.
 pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestation) -> Vec<Warning> {
-    let answer = reader.read(|log| forewarnings_at(log, file, attestation), |_| true);
-    answer
-        .unwrap_or_else(|gap| vec![Warning::NotChecked { files: vec![file.into()], reason: gap.to_string() }])
-}
+    let unchecked = |gap: &Failure| Warning::NotChecked { files: vec![file.into()], reason: gap.to_string() };
+    let past = match Past::of(reader, attestation) {
+        Ok(past) => past,
+        Err(gap) => return vec![unchecked(&gap)],
+    };
 
-fn forewarnings_at(log: &NodeLog, file: &Path, attestation: &Attestation) -> Result<Vec<Warning>, Failure> {
     let mut warnings = Vec::new();
-    let id = withdrawal_subject(attestation);
-    if let Some((digest, retracted)) = log.retracted(attestation)?
-        && retracted.withdrawn().all(|found| withdrawal_subject(&found.attestation) != id)
-    {
-        let size = other_size(attestation, &digest, file);
-        warnings.push(Warning::VouchesAgain { file: file.into(), size, reason: log.last_reason(&retracted) });
+    if past.retraction.is_none() {
+        warnings.extend(past.gap().map(unchecked));
     }
-    warnings.extend(log.not_enrolled(file, attestation));
-    Ok(warnings)
+    if !past.has(attestation) {
+        let caption = Plain::of(attestation).and_then(|plain| plain.caption);
+        if let Some((digest, reason)) = past.retraction.clone() {
+            let size = other_size(attestation, &digest, file);
+            warnings.push(Warning::VouchesAgain { file: file.into(), size, reason });
+        } else if caption.is_some_and(|caption| past.is_outdated(&caption)) {
+            let current = past.current().and_then(|it| it.caption.clone());
+            warnings.push(Warning::OldCaption { file: file.into(), current });
+        }
+    }
+    warnings.extend(reader.read(|log| Ok(log.not_enrolled(file, attestation)), |_| true).unwrap_or_default());
+    warnings
 }
 
 /// Returns the name that a photo's statement gives to a digest, unless the writer's own file may have that digest.
@@ -177,24 +201,5 @@ impl NodeLog {
         let plain = Plain::of(new).filter(|plain| plain.caption.is_some())?;
         let federation = self.federation_beside(plain.digests.first()?, new.attestor())?;
         Some(Warning::NotEnrolled { file: file.into(), federation })
-    }
-
-    /// Returns the first retracted file of a new statement, with the author's statements about it.
-    fn retracted(&self, new: &Attestation) -> Result<Option<(Digest, Authorship)>, Failure> {
-        let digests = digests_in(new);
-        self.lookup.prefetch(digests.iter().copied().map(Need::Proof));
-        for digest in digests {
-            let authorship = self.authorship(&digest, new.attestor());
-            if authorship.is_retracted() {
-                return Ok(Some((digest, authorship)));
-            }
-            authorship.gap.map_or(Ok(()), Err)?;
-        }
-        Ok(None)
-    }
-
-    /// Returns the first retracted file of a new statement, with the reason of its newest withdrawal.
-    fn retraction(&self, new: &Attestation) -> Result<Option<(Digest, Option<String>)>, Failure> {
-        Ok(self.retracted(new)?.map(|(digest, retracted)| (digest, self.last_reason(&retracted))))
     }
 }

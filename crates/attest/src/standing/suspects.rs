@@ -1,4 +1,4 @@
-//! The files of which a statement may be withdrawn, from one pass over a log. Only these need a question.
+//! The files of which a statement may be withdrawn or corrected, from one pass over a log. Only these need a question.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -59,6 +59,14 @@ impl Suspects {
                 self.statements.entry(start_of(&file)).or_insert_with(|| Vec::with_capacity(1)).push(subject);
             }
         }
+    }
+
+    /// Returns true if a statement is new, and the log has another about one of its files.
+    pub(super) fn precede(&self, new: &Attestation) -> bool {
+        let files = digests_in(new);
+        let earlier: Vec<_> =
+            files.iter().filter_map(|file| self.statements.get(&start_of(file))).flatten().collect();
+        !earlier.is_empty() && !earlier.contains(&&withdrawal_subject(new))
     }
 
     /// Returns true if anybody may have withdrawn a statement about one of the files in a new one.

@@ -31,9 +31,23 @@ pub(super) struct Choice {
     pub(super) warnings: Vec<Warning>,
     /// The receipts at hand that are withdrawn afterwards.
     pub(super) receipts: Vec<PathBuf>,
+    /// The digest about which the log was asked, if no chosen statement need name it.
+    pub(super) files: Vec<Digest>,
+    /// True if a plain statement stays.
+    pub(super) needs_admin: bool,
 }
 
 impl Choice {
+    /// Names a statement that goes on vouching, once.
+    pub(super) fn leave(&mut self, Found { index, attestation, caption }: Found) {
+        self.needs_admin |= Plain::of(&attestation).is_some();
+        let warning =
+            Warning::StillStands { index, attestor: attestation.attestor().clone().into(), caption };
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
     fn subjects(&self) -> BTreeSet<Digest> {
         self.statements.iter().map(|found| withdrawal_subject(&found.attestation)).collect()
     }
@@ -151,6 +165,7 @@ impl Chooser<'_> {
     pub(super) fn with_remainder(&self, mut choice: Choice) -> Choice {
         let mut seen = choice.subjects();
         let mut asked = BTreeSet::new();
+        let mut left = Vec::new();
         for target in choice.statements.iter().filter(|found| found.nature() != Nature::Finding) {
             let signer = target.attestation.attestor();
             if self.log.federation_of(signer) == Ok(None) {
@@ -158,19 +173,19 @@ impl Chooser<'_> {
             }
             for digest in digests_in(&target.attestation).into_iter().filter(|digest| asked.insert(*digest)) {
                 let authorship = self.log.authorship(&digest, signer);
-                for Authored { found: Found { index, attestation, caption }, state, is_own, .. } in
-                    authorship.all
-                {
+                for Authored { found, state, is_own, .. } in authorship.all {
                     // For an admin, the target's signer is a colleague too.
                     let is_mine = is_own && signer.key() == self.own.key();
                     let vouches = !is_mine && !matches!(state, State::Withdrawn | State::Suspect);
-                    if vouches && seen.insert(withdrawal_subject(&attestation)) {
-                        let attestor = attestation.attestor().clone().into();
-                        choice.warnings.push(Warning::StillStands { index, attestor, caption });
+                    if vouches && seen.insert(withdrawal_subject(&found.attestation)) {
+                        left.push(found);
                     }
                 }
                 choice.warnings.extend(authorship.gap.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
             }
+        }
+        for found in left {
+            choice.leave(found);
         }
         choice.warnings.dedup();
         choice.warnings.extend(self.log.look_alikes(&choice.statements));
@@ -268,7 +283,8 @@ impl Chooser<'_> {
     }
 
     /// Sorts the statements, and drops copies and those that are withdrawn already.
-    fn without_withdrawn(&self, Choice { mut statements, mut warnings, receipts }: Choice) -> Choice {
+    pub(super) fn without_withdrawn(&self, choice: Choice) -> Choice {
+        let Choice { mut statements, mut warnings, .. } = choice;
         statements.sort_by_key(|found| found.index);
         let mut seen = BTreeSet::new();
         statements.retain(|found| seen.insert(withdrawal_subject(&found.attestation)));
@@ -285,20 +301,20 @@ impl Chooser<'_> {
         let has_several =
             |found: &&Found| Plain::of(&found.attestation).is_some_and(|it| it.digests.len() > 1);
         warnings.extend(standing.iter().filter(has_several).map(|found| Warning::SeveralFiles(found.index)));
-        Choice { statements: standing, warnings, receipts }
+        Choice { statements: standing, warnings, ..choice }
     }
 
     /// Refuses a withdrawal that readers would ignore.
-    fn check_authority(&self, held: &Held) -> Result<(), Failure> {
+    pub(super) fn check_authority(&self, held: &Held) -> Result<(), Failure> {
         check_withdrawable(&held.receipt, &held.attestation, self.own, &self.log.lookup)
     }
 
-    fn is_of_this_log(&self, held: &Held) -> bool {
+    pub(super) fn is_of_this_log(&self, held: &Held) -> bool {
         checkpoint(held.receipt.checkpoint())
             .is_some_and(|checkpoint| checkpoint.origin() == self.log.origin())
     }
 
-    fn nothing_about(&self, what: &str, warnings: &[Warning]) -> Failure {
+    pub(super) fn nothing_about(&self, what: &str, warnings: &[Warning]) -> Failure {
         let notes: String = warnings.iter().map(|warning| format!("; {warning}")).collect();
         Failure::Unreachable(format!(
             "found no plain statement of {} about {what} in {}: name the receipt of any other statement{notes}",

@@ -4,7 +4,10 @@ mod attestor;
 mod interruption;
 mod printing;
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(crate) use jurat_attest::internal::add_signatures;
@@ -15,6 +18,7 @@ use jurat_attest::{
 
 use crate::{
     Failure,
+    files::readers_view,
     shared::{
         client::{council_at, warn_of_other_log},
         confirmation::confirm,
@@ -80,6 +84,9 @@ pub(crate) struct Arguments {
     /// Attest every file in the directories except receipts, links, hidden files, recycle bins, thumbnails, secret keys and withdrawn files
     #[arg(short, long)]
     recursive: bool,
+    /// For loops and scheduled jobs: skip a withdrawn file, and never bring back a replaced caption; implied for several files
+    #[arg(long, conflicts_with_all = ["dsse", "print_dsse"])]
+    routine: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
     /// vkey, if the envelope names it in another way
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
@@ -141,6 +148,11 @@ impl Arguments {
                 "--no-names",
                 "a folder's manifest has the names, and the log gets none",
             ),
+            (
+                self.routine && self.writes_manifests(),
+                "--routine",
+                "the log is not asked about the files in a manifest",
+            ),
             (is_signed && self.predicate.is_some(), "--predicate", signed),
             (is_signed && self.predicate_type != DEFAULT_PREDICATE_TYPE, "--type", signed),
         ];
@@ -177,6 +189,9 @@ impl Arguments {
             Claim::plain()
         };
 
+        if self.routine {
+            claim = claim.routine();
+        }
         if self.no_names {
             claim = claim.without_names();
         }
@@ -230,7 +245,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
     output.complain_of(arguments.idle_flags());
 
-    let printer = Printer::new(output);
+    let printer = Printer::new(output, arguments.recursive);
     let result = if arguments.print_dsse {
         print_envelopes(arguments, &printer, output)
     } else {
@@ -269,37 +284,61 @@ fn submit(
     printer: &Printer,
     output: Output,
 ) -> Result<(), Failure> {
+    let has_screenshot = AtomicBool::new(false);
     let on_event = |event| {
+        has_screenshot.fetch_or(matches!(event, Event::Warning(Warning::Screenshot(_))), Ordering::Relaxed);
         if matches!(event, Event::Sending(_)) {
             warn_of_other_log(arguments.node.as_deref(), || council.view()?.first().history());
         }
         printer.print(event);
     };
 
-    let signer;
+    let mut opened = None;
     let mut awaits_enrolment = false;
     let batch = if let Some(path) = &arguments.dsse {
         let vkey = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
         Batch::of_envelopes(path, vkey.as_ref(), arguments.out.as_deref(), &on_event)?
     } else {
-        signer = arguments.signer()?;
-        let warning = open_enrolment(arguments, &signer, council);
+        let signer = &*opened.insert(arguments.signer()?);
+        let warning = open_enrolment(arguments, signer, council);
         awaits_enrolment = warning.is_some();
         output.complain_of(warning);
-        Batch::of_files(&signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
+        Batch::of_files(signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
     };
 
     let runtime = crate::runtime()?;
     if batch.count() > 1 {
         interruption::watch(&runtime, &batch.pause());
     }
-    batch.submit_if(council, |warnings| {
+    let submitted = batch.submit_if(council, |warnings| {
+        let mut risks: Vec<_> = warnings.iter().filter_map(revival_in).collect();
         let corrects_nothing = warnings.iter().any(|warning| matches!(warning, Warning::NotEnrolled { .. }));
         if arguments.caption.is_some() && (awaits_enrolment || corrects_nothing) {
-            confirm("The caption will be logged as yours alone, and a later enrolment won't change that.")?;
+            risks.push(
+                "The caption will be logged as yours alone, and a later enrolment won't change that.".into(),
+            );
         }
-        Ok(())
-    })
+        if has_screenshot.load(Ordering::Relaxed) {
+            risks.push("The finding will be logged for the whole picture, uncropped.".into());
+        }
+        if risks.is_empty() { Ok(()) } else { confirm(&risks.join("\n")) }
+    });
+    let files = printer.sum_up();
+    if let Some(signer) = opened
+        && arguments.caption.is_some()
+    {
+        readers_view::after_caption(&Attester::new(signer, council.clone()), &files, output);
+    }
+    submitted
+}
+
+/// Describes the earlier decision that a statement would undo.
+fn revival_in(warning: &Warning) -> Option<String> {
+    match warning {
+        Warning::VouchesAgain { .. } => Some(format!("{warning}.")),
+        Warning::OldCaption { .. } => Some("Readers will see the old caption again.".into()),
+        _ => None,
+    }
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.

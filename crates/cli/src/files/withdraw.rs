@@ -3,17 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Target, Warning};
+use jurat_attest::{Attester, Digest, Target, Warning, Withdrawal};
 use jurat_log::Receipt;
 use serde::Serialize;
 
 use crate::{
     Failure,
-    files::attest::warn_of_file_name,
+    files::{attest::warn_of_file_name, readers_view},
     names,
     shared::{
+        advice::quoted,
         client::{council_at, warn_of_other_log},
-        confirmation::confirm,
+        confirmation::{ask, can_ask, confirm},
         context::Context,
         files,
         keys::{passphrase::PassphraseArguments, signer},
@@ -30,7 +31,8 @@ use crate::{
     manifests of folders stay; but if you have no plain statement, the photo's only receipt is\n\
     withdrawn, whatever it says. A photo is withdrawn in all its sizes, with your earlier statements\n\
     about each. Similar photos are only listed. If a colleague's statement keeps the file trusted, the\n\
-    command names it. To correct a caption, just attest again. To withdraw one statement, name its\n\
+    command names it; an admin withdraws all of them with --colleagues.\n\n\
+    To correct a caption, just attest again. To withdraw one statement, name its\n\
     receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
     show that they were withdrawn."
 )]
@@ -41,6 +43,10 @@ pub(crate) struct Arguments {
     /// The reason, which readers are shown
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reason: String,
+    /// Retract the file for your whole federation: every key, caption and size. Without an admin key, it withdraws
+    /// only your statements. Exits with 1 if any statement stays
+    #[arg(long)]
+    colleagues: bool,
     /// The key that signed the statement, or an admin key of its federation; a node's directory has its admin key
     #[arg(short, long, value_name = "FILE")]
     key: PathBuf,
@@ -123,28 +129,51 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     warn_of_file_name("--reason", &arguments.reason, output);
     let council = council_at(context, &arguments.node)?;
     let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council.clone());
-    let withdrawal = attester.prepare_withdrawal(&arguments.receipt, &arguments.reason)?;
+    warn_of_other_log(Some(&arguments.node), || council.view()?.first().history());
+    let (withdrawal, is_offer_taken) = choose(&attester, arguments, output)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;
     }
 
-    warn_of_other_log(Some(&arguments.node), || council.view()?.first().history());
+    submit(&attester, withdrawal, is_offer_taken, arguments, output)
+}
+
+fn submit(
+    attester: &Attester,
+    withdrawal: Withdrawal<'_>,
+    is_offer_taken: bool,
+    arguments: &Arguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let is_for_person = readers_view::is_wanted(output);
+    let is_partial = withdrawal.warnings.iter().any(Warning::is_remainder);
+    let needs_admin = withdrawal.needs_admin;
+    let digests = withdrawal.files.clone();
     // The work that is left comes last, where nobody takes the result for the end of it.
-    let (standing, others): (Vec<_>, Vec<_>) = withdrawal
+    let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal
         .warnings
         .iter()
         .cloned()
         .partition(|warning| matches!(warning, Warning::StillStands { .. } | Warning::LookAlike { .. }));
     let receipts = withdrawal.receipts.clone();
+    if is_for_person {
+        // Each caption of a photo would repeat this.
+        others.dedup_by(|one, other| {
+            matches!((one, other), (Warning::SeveralFiles(_), Warning::SeveralFiles(_)))
+        });
+    }
     output.complain_of(others.iter().map(ToString::to_string));
     let are_several = withdrawal.targets.len() > 1;
     let words = |target: &Target| match &target.caption {
         Some(caption) if are_several => format!("\n  caption  {}", shortened(caption)),
         _ => String::new(),
     };
-    let announce =
-        |target: &Target| format!("Entry {} will be withdrawn, publicly.{}", target.index, words(target));
-    confirm(&withdrawal.targets.iter().map(announce).collect::<Vec<_>>().join("\n"))?;
+    if !is_offer_taken && !withdrawal.targets.is_empty() {
+        if is_for_person || can_ask() {
+            warn_of_old_captions(&withdrawal, output);
+        }
+        confirm(&announce(&withdrawal))?;
+    }
 
     let latest = withdrawal.targets.last().map(|target| target.index);
     let mut receipt_of_latest = None;
@@ -171,11 +200,105 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             names.join(", ")
         ));
     }
-    output.complain_of(standing.iter().map(ToString::to_string));
+    let names_admin = needs_admin && (arguments.colleagues || is_for_person);
+    output.complain_of(standing.iter().map(|warning| match warning {
+        Warning::StillStands { index, attestor, .. } if names_admin => {
+            format!("entry {index} of {} still vouches for the file", shortened(attestor.name().as_str()))
+        }
+        _ => warning.to_string(),
+    }));
     if let (Some(out), Some(receipt)) = (&arguments.out, receipt_of_latest) {
         files::write_whole(out, receipt.as_bytes())?;
     }
-    submitted
+    if names_admin {
+        output.complain(&format!(
+            "to retract it for the whole federation, an admin runs: {}",
+            admins_command(arguments, &digests)
+        ));
+    }
+    if is_for_person {
+        readers_view::after_withdrawal(attester, &digests, output);
+    }
+    submitted?;
+    if is_partial && (arguments.colleagues || is_offer_taken) {
+        return Err(Failure::False("the file is not fully withdrawn".into()));
+    }
+    Ok(())
+}
+
+/// Prepares the withdrawal. Also returns true if the user has agreed to a wider one than the command line asks for.
+fn choose<'a>(
+    attester: &'a Attester,
+    arguments: &Arguments,
+    output: Output,
+) -> Result<(Withdrawal<'a>, bool), Failure> {
+    let Arguments { receipt: path, reason, .. } = arguments;
+    if arguments.colleagues {
+        return Ok((attester.prepare_retraction(path, reason)?, false));
+    }
+    let own = attester.prepare_withdrawal(path, reason);
+    // Whoever names a receipt means that one statement.
+    let is_receipt = path.extension().is_some_and(|extension| extension == "jurat");
+    if can_ask()
+        && !is_receipt
+        && let Ok(whole) = attester.prepare_retraction(path, reason)
+    {
+        let chosen = own.as_ref().map_or(&[][..], |own| &own.targets);
+        let is_wider =
+            whole.targets.iter().any(|target| chosen.iter().all(|it| it.subject != target.subject));
+        if is_wider && !whole.warnings.contains(&Warning::AlreadyWithdrawn) {
+            warn_of_old_captions(&whole, output);
+            let offer = format!(
+                "Other statements of your federation would keep the file or one of its sizes trusted. With --colleagues:\n{}\n\
+                 This can't be undone. Withdraw all of these?",
+                announce(&whole)
+            );
+            if ask(&offer)? {
+                return Ok((whole, true));
+            }
+        }
+    }
+    Ok((own?, false))
+}
+
+fn announce(withdrawal: &Withdrawal<'_>) -> String {
+    let mut lines = Vec::new();
+    for target in &withdrawal.targets {
+        lines.push(format!("Entry {} will be withdrawn, publicly.", target.index));
+        if withdrawal.targets.len() > 1 {
+            lines.extend(target.caption.iter().map(|caption| format!("  caption  {}", shortened(caption))));
+        }
+    }
+    if withdrawal.warnings.iter().any(Warning::is_remainder) {
+        lines.push("Other statements will still vouch for the file or one of its sizes.".into());
+    }
+    lines.join("\n")
+}
+
+fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
+    match withdrawal.returning_captions() {
+        Ok(captions) => output.complain_of(
+            captions
+                .iter()
+                .map(|caption| format!("an older caption will return: \"{}\"", shortened(caption))),
+        ),
+        Err(failure) => {
+            output.complain(&format!("can't tell whether an older caption will return: {failure}"))
+        }
+    }
+}
+
+/// Names the file by its digest if that is public, since the admin may not have the file.
+fn admins_command(arguments: &Arguments, digests: &[Digest]) -> String {
+    let file = digests
+        .first()
+        .map_or_else(|| arguments.receipt.to_string_lossy().into(), |digest| format!("sha256:{digest}"));
+    format!(
+        "jurat withdraw {} --colleagues --reason {} --node {} --key ADMIN.key",
+        quoted(&file),
+        quoted(&arguments.reason),
+        quoted(&arguments.node)
+    )
 }
 
 fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {

@@ -42,18 +42,24 @@ pub(crate) const fn is_final(act: &Act) -> bool {
     )
 }
 
-/// Describes an act, and fails unless the user agrees to it.
-pub(crate) fn confirm(act: &str) -> Result<(), Failure> {
-    if IS_CONFIRMED.load(Ordering::Relaxed) || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Ok(());
-    }
+/// Returns true if a person at a terminal is there to be asked.
+pub(crate) fn can_ask() -> bool {
+    !IS_CONFIRMED.load(Ordering::Relaxed) && io::stdin().is_terminal() && io::stderr().is_terminal()
+}
 
+/// Asks a question whose default answer is no.
+pub(crate) fn ask(question: &str) -> Result<bool, Failure> {
     let mut answer = String::new();
-    write!(io::stderr(), "{}\nThis can't be undone. Continue? [y/N] ", printable_lines(act))
+    write!(io::stderr(), "{} [y/N] ", printable_lines(question))
         .and_then(|()| io::stdin().read_line(&mut answer))
         .map_err(|error| Failure::Unreachable(format!("can't ask on the terminal: {error}")))?;
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Failure::False("not confirmed; nothing was changed".into())),
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// Describes an act, and fails unless the user agrees to it.
+pub(crate) fn confirm(act: &str) -> Result<(), Failure> {
+    if !can_ask() || ask(&format!("{act}\nThis can't be undone. Continue?"))? {
+        return Ok(());
     }
+    Err(Failure::False("not confirmed; nothing was changed".into()))
 }

@@ -2,16 +2,20 @@
 
 use std::{
     path::PathBuf,
-    sync::{Mutex, OnceLock, PoisonError},
+    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 use indicatif::ProgressBar;
-use jurat_attest::{Event, Saved};
+use jurat_attest::{Digest, Event, Saved, Warning, internal::public_files_in};
 use jurat_client::time::parse_rfc3339;
+use jurat_log::{Attestation, Receipt};
 use jurat_member::Limits;
 use serde::Serialize;
 
-use crate::{names, shared::output::Output};
+use crate::{files::readers_view, names, shared::output::Output};
+
+/// Maximum number of named files that get a line each on a terminal.
+const MAX_LINES: u64 = 10;
 
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -71,9 +75,26 @@ impl Attested {
     }
 }
 
+/// The results of a batch so far.
+#[derive(Default)]
+struct Totals {
+    attested: usize,
+    skipped: usize,
+    failed: usize,
+    /// The digests of the first files, if a person reads the output.
+    files: Vec<Digest>,
+}
+
+fn first_file_in(receipt: &str) -> Option<Digest> {
+    let attestation = Attestation::from_envelope(Receipt::parse(receipt.as_bytes()).ok()?.extra()).ok()?;
+    public_files_in(&attestation).first().copied()
+}
+
 /// Prints the events of a batch.
 pub(super) struct Printer {
     output: Output,
+    has_folders: bool,
+    totals: Mutex<Totals>,
     on_hashed: Box<dyn Fn(usize) + Sync>,
     bar: OnceLock<ProgressBar>,
     /// The time of the last receipt's batch.
@@ -81,9 +102,11 @@ pub(super) struct Printer {
 }
 
 impl Printer {
-    pub(super) fn new(output: Output) -> Self {
+    pub(super) fn new(output: Output, has_folders: bool) -> Self {
         Self {
             output,
+            has_folders,
+            totals: Mutex::default(),
             on_hashed: Box::new(output.hashing()),
             bar: OnceLock::new(),
             last_time: Mutex::default(),
@@ -91,6 +114,7 @@ impl Printer {
     }
 
     pub(super) fn print(&self, event: Event) {
+        self.count(&event);
         match event {
             Event::Warning(warning) => self.above_bar(|| self.output.complain(&warning.to_string())),
             Event::Failed(failure) => self.above_bar(|| self.output.complain(failure.message())),
@@ -103,6 +127,53 @@ impl Printer {
         }
     }
 
+    fn totals(&self) -> MutexGuard<'_, Totals> {
+        self.totals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn count(&self, event: &Event) {
+        let mut totals = self.totals();
+        match event {
+            Event::Warning(Warning::Skipped { .. }) => totals.skipped += 1,
+            Event::Failed(_) => totals.failed += 1,
+            Event::Saved(receipts) => {
+                totals.attested += receipts.len();
+                if totals.files.len() <= readers_view::MAX_FILES && readers_view::is_wanted(self.output) {
+                    totals
+                        .files
+                        .extend(receipts.iter().filter_map(|saved| first_file_in(&saved.logged.receipt)));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns true if only exceptions and a total are printed.
+    fn is_brief(&self) -> bool {
+        let files = self.bar.get().and_then(ProgressBar::length).unwrap_or(0);
+        let most = if self.has_folders { 1 } else { MAX_LINES };
+        files > most && readers_view::is_wanted(self.output)
+    }
+
+    /// Replaces the progress bar with the total. Returns the first files' digests, if a person reads the output.
+    pub(super) fn sum_up(&self) -> Vec<Digest> {
+        if let Some(bar) = self.bar.get() {
+            bar.finish_and_clear();
+        }
+        let Totals { attested, skipped, failed, files } = std::mem::take(&mut *self.totals());
+        if self.is_brief() {
+            let mut parts =
+                vec![format!("{attested} {} attested", if attested == 1 { "file" } else { "files" })];
+            for (count, what) in [(skipped, "skipped as withdrawn"), (failed, "failed")] {
+                if count > 0 {
+                    parts.push(format!("{count} {what}"));
+                }
+            }
+            self.output.say(&parts.join(", "));
+        }
+        files
+    }
+
     fn print_receipts(&self, receipts: Vec<Saved>) {
         if let Some(last) = receipts.last() {
             self.last_time.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&last.logged.batch_time);
@@ -110,11 +181,14 @@ impl Printer {
         if let Some(bar) = self.bar.get() {
             bar.inc(receipts.len() as u64);
         }
+        let is_brief = self.is_brief();
         self.above_bar(|| {
             for mut saved in receipts {
                 let sizes = std::mem::take(&mut saved.other_sizes);
                 for attested in std::iter::once(saved).chain(sizes).map(Attested::from) {
-                    self.output.result(&attested, || attested.describe());
+                    if !is_brief || attested.earlier_receipt.is_some() {
+                        self.output.result(&attested, || attested.describe());
+                    }
                 }
             }
         });
@@ -127,12 +201,8 @@ impl Printer {
         }
     }
 
-    /// Removes the progress bar, and warns of a log whose time is ahead.
+    /// Warns of a log whose time is ahead.
     pub(super) fn finish(self) {
-        if let Some(bar) = self.bar.get() {
-            bar.finish_and_clear();
-        }
-
         let last_time = self.last_time.into_inner().unwrap_or_else(PoisonError::into_inner);
         let logged = last_time.as_deref().and_then(parse_rfc3339).unwrap_or(0);
         let ahead = logged.saturating_sub(jurat_server::unix_millis());

@@ -1,0 +1,50 @@
+//! The verdicts that a writer's readers get, from the verifier that they use.
+
+use std::{collections::BTreeSet, time::SystemTime};
+
+use jurat_verify::{Outcome, Verdict, Verifier};
+
+use crate::{Anchor, Attester, Digest, Failure, standing::Reader};
+
+impl Attester {
+    /// Returns the verdicts on some files and all their other sizes, for a reader who asks the log and has no receipts.
+    ///
+    /// That reader trusts the key's federation, or the key itself if no attestor of a federation has signed the file. The
+    /// node learns the digests.
+    pub fn readers_see(&self, files: &[Digest]) -> Result<Vec<(Digest, Verdict)>, Failure> {
+        let council = self.council.for_one_call();
+        let own = self.signer.vkey()?;
+        let federation = Reader::of(&council).read(|log| log.federation_of(own), |_| true)?;
+        let view = council.view()?;
+        let mut verifier = Verifier::new(match view.anchor()? {
+            Some(anchor) => anchor.clone(),
+            None => Anchor::from(view.first().history()?),
+        });
+        let log = verifier.ask(council.location.clone());
+        let of_federation = federation.map(|id| verifier.clone().trust_federation(id));
+        let of_key = verifier.trust(own.key());
+
+        let judge = |digest: Digest| {
+            let offline = of_key.verify_without_receipt(&digest);
+            let ask = |reader: &Verifier| reader.confirm(offline.clone(), &log, SystemTime::now());
+            match of_federation.as_ref().map(ask) {
+                Some(verdict) if verdict.outcome() != Outcome::UnknownSigner => verdict,
+                _ => ask(&of_key),
+            }
+        };
+
+        let mut seen = BTreeSet::new();
+        let mut verdicts = Vec::new();
+        let mut sizes = Vec::new();
+        for &file in files.iter().filter(|file| seen.insert(**file)) {
+            let verdict = judge(file);
+            let authors = verdict.account().into_iter().flat_map(|account| &account.authors);
+            sizes.extend(authors.flat_map(|author| &author.sizes).map(|size| size.digest));
+            verdicts.push((file, verdict));
+        }
+        for size in sizes.into_iter().filter(|size| seen.insert(*size)) {
+            verdicts.push((size, judge(size)));
+        }
+        Ok(verdicts)
+    }
+}

@@ -1,0 +1,162 @@
+//! Changes to a statement that its author's earlier ones call for.
+//!
+//! A routine run never makes an outdated caption current, and a correction covers the names that were signed before.
+
+use std::path::Path;
+
+use jurat_log::Attestation;
+use jurat_verify::internal::{MAX_RENDITIONS, statement::is_renamed};
+use serde::Deserialize;
+use serde_json::{Value, json, value::RawValue};
+
+use crate::{
+    Claim, Digest, Failure, Signer, Warning,
+    batch::Prepared,
+    standing::{Plain, authorship::State, past::Past},
+};
+
+/// Signs a claim's statements again, in the light of their files' past.
+pub(crate) struct Reviser<'a> {
+    pub(crate) signer: &'a Signer,
+    pub(crate) claim: Claim,
+}
+
+/// A subject of a statement.
+#[derive(PartialEq, Eq)]
+pub(crate) struct SignedFile {
+    digest: Option<Digest>,
+    name: Option<String>,
+    /// The subject byte for byte, so that the same caption gives the same statement.
+    pub(crate) json: String,
+}
+
+impl SignedFile {
+    pub(crate) fn named(name: &str, digest: &Digest) -> Self {
+        let json = format!(r#"{{"name":{},"digest":{{"sha256":"{digest}"}}}}"#, json!(name));
+        Self { digest: Some(*digest), name: Some(name.into()), json }
+    }
+
+    pub(crate) fn all_in(attestation: &Attestation) -> Vec<Self> {
+        #[derive(Default, Deserialize)]
+        struct Fields {
+            subject: Vec<Box<RawValue>>,
+        }
+        let Fields { subject } = serde_json::from_slice(attestation.payload()).unwrap_or_default();
+        subject.iter().map(|raw| Self::parse(raw.get())).collect()
+    }
+
+    fn parse(json: &str) -> Self {
+        let fields: Value = serde_json::from_str(json).unwrap_or_default();
+        Self {
+            digest: fields["digest"]["sha256"].as_str().and_then(|hex| hex.parse().ok()),
+            name: fields["name"].as_str().map(Into::into),
+            json: json.into(),
+        }
+    }
+
+    /// Returns true if a strict reader accepts this subject for a file.
+    fn covers(&self, file: &Path, digest: Option<Digest>) -> bool {
+        self.digest == digest && self.name.as_ref().is_none_or(|name| !is_renamed(name, file))
+    }
+}
+
+impl Reviser<'_> {
+    /// Returns false if no past can change a statement, so that the log need not be asked.
+    pub(crate) fn may_change(&self, new: &Attestation) -> bool {
+        let has_sizes = || Plain::of(new).is_some_and(|plain| plain.digests.len() > 1);
+        self.claim.has_caption() || (self.claim.is_routine && self.claim.photo.is_some() && has_sizes())
+    }
+
+    /// Replaces a statement if need be. Returns a warning if it gets another caption than the claim's.
+    pub(crate) fn revise(&self, prepared: &mut Prepared, past: &Past) -> Result<Option<Warning>, Failure> {
+        let is_skipped = self.claim.is_routine && past.retraction.is_some();
+        let is_revised =
+            Plain::of(&prepared.attestation).is_none_or(|plain| plain.caption != self.claim.words());
+        if is_skipped
+            || is_revised
+            || !self.may_change(&prepared.attestation)
+            || past.has(&prepared.attestation)
+        {
+            return Ok(None);
+        }
+        let mut subjects = SignedFile::all_in(&prepared.attestation);
+        let own = prepared.place.content().or(subjects.first().and_then(|it| it.digest));
+        let given = self.claim.words().filter(|caption| !caption.trim().is_empty());
+        let keeps_current = self.claim.is_routine
+            && match &given {
+                Some(caption) => past.is_outdated(caption),
+                None => past.has_new_file() && past.current().is_some(),
+            };
+
+        let mut claim = self.claim.clone();
+        let mut warning = None;
+        if keeps_current {
+            // A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
+            if let Some(earlier) = self.earlier_statement(prepared, own, past) {
+                let covered = SignedFile::all_in(earlier);
+                prepared
+                    .sizes
+                    .retain(|(file, place)| covered.iter().any(|it| it.covers(file, place.content())));
+                prepared.attestation = earlier.clone();
+                return Ok(None);
+            }
+            let current = past.current().and_then(|it| it.caption.clone());
+            claim = current.as_deref().map_or_else(Claim::plain, Claim::caption);
+            warning = Some(Warning::KeepsCaption { file: prepared.file.clone(), current });
+        }
+
+        let count = subjects.len();
+        if let Some(caption) = claim.words()
+            && self.claim.publishes_names()
+        {
+            add_earlier_names(&mut subjects, &caption, past);
+        }
+        if keeps_current || subjects.len() > count {
+            let subjects: Vec<_> = subjects.into_iter().map(|subject| subject.json).collect();
+            let subjects = format!("[{}]", subjects.join(","));
+            prepared.attestation =
+                self.signer.sign_subjects(&subjects, &claim.predicate_type, claim.predicate.as_deref())?;
+            if let Some(own) = own {
+                prepared.place = prepared.place.clone().of_content(own);
+            }
+        }
+        Ok(warning)
+    }
+
+    /// Returns the key's last statement with the claim's caption and all subjects that are not merely inherited.
+    fn earlier_statement<'p>(
+        &self,
+        new: &Prepared,
+        own: Option<Digest>,
+        past: &'p Past,
+    ) -> Option<&'p Attestation> {
+        let mut wanted = SignedFile::all_in(&new.attestation);
+        if self.claim.keeps_photo() {
+            let has_name = self.claim.name_of(&new.file, &own?).is_some();
+            wanted.retain(|it| it.digest == own && (!has_name || it.covers(&new.file, own)));
+        }
+        let caption = self.claim.words()?;
+        let same = past.statements().map(|it| &it.found).filter(|it| {
+            let signed = SignedFile::all_in(&it.attestation);
+            it.attestation.attestor() == new.attestation.attestor()
+                && it.caption.as_ref() == Some(&caption)
+                && wanted.iter().all(|subject| signed.contains(subject))
+        });
+        same.max_by_key(|it| it.index).map(|it| &it.attestation)
+    }
+}
+
+/// Adds the names in the statements that a caption corrects. Strict readers of those names would keep the old words.
+fn add_earlier_names(subjects: &mut Vec<SignedFile>, caption: &str, past: &Past) {
+    for (digest, authorship) in &past.files {
+        let standing = authorship.all.iter().filter(|it| it.is_plain && it.state == State::Stands);
+        let corrected = standing.filter(|it| it.found.caption.as_deref() != Some(caption));
+        let signed = corrected.flat_map(|it| SignedFile::all_in(&it.found.attestation));
+        for name in signed.filter(|it| it.digest == Some(*digest)).filter_map(|it| it.name) {
+            let is_covered = subjects.iter().any(|it| it.covers(Path::new(&name), Some(*digest)));
+            if !is_covered && subjects.len() <= MAX_RENDITIONS {
+                subjects.push(SignedFile::named(&name, digest));
+            }
+        }
+    }
+}

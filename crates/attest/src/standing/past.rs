@@ -1,0 +1,92 @@
+//! An author's earlier statements about all files of a new one.
+
+use std::collections::BTreeSet;
+
+use jurat_log::{Attestation, internal::withdrawal_subject};
+use jurat_verify::internal::{Need, PhotoStatement};
+
+use super::{
+    Found, NodeLog, Plain, Reader,
+    authorship::{Authored, Authorship, State},
+    digests_in,
+};
+use crate::{Digest, Failure};
+
+pub(crate) struct Past {
+    /// The statements about each file, in the order of the new statement's subjects.
+    pub(crate) files: Vec<(Digest, Authorship)>,
+    /// The statements about those files' originals. A size that was added after a correction never had the old caption.
+    originals: Vec<Authorship>,
+    /// The first retracted file, with the reason of its newest withdrawal.
+    pub(crate) retraction: Option<(Digest, Option<String>)>,
+}
+
+impl Past {
+    /// Asks the log, which learns the digests.
+    pub(crate) fn of(reader: &Reader, new: &Attestation) -> Result<Self, Failure> {
+        reader.read(|log| Self::at(log, new), |past| past.retraction.is_some() || past.gap().is_none())
+    }
+
+    fn at(log: &NodeLog, new: &Attestation) -> Result<Self, Failure> {
+        let mut digests = digests_in(new);
+        let mut seen = BTreeSet::new();
+        digests.retain(|digest| seen.insert(*digest));
+        log.lookup.prefetch(digests.iter().copied().map(Need::Proof));
+
+        let mut past = Self { files: Vec::new(), originals: Vec::new(), retraction: None };
+        for digest in digests {
+            let authorship = log.authorship(&digest, new.attestor());
+            if past.retraction.is_none() && authorship.is_retracted() {
+                past.retraction = Some((digest, log.last_reason(&authorship)));
+            }
+            past.files.push((digest, authorship));
+            // A node that has shown nothing must not cost a timeout for each size.
+            if let (Some(gap), None) = (past.gap(), past.statements().next()) {
+                return Err(gap.clone());
+            }
+        }
+
+        if Plain::of(new).is_some_and(|plain| plain.caption.is_some()) {
+            let standing = past.files.iter().flat_map(|(_, authorship)| authorship.standing());
+            let photos = standing.filter_map(|it| PhotoStatement::parse(it.attestation.payload()));
+            let originals = photos.map(|photo| photo.original.digest).filter(|digest| seen.insert(*digest));
+            past.originals = originals.map(|digest| log.authorship(&digest, new.attestor())).collect();
+        }
+        Ok(past)
+    }
+
+    fn with_originals(&self) -> impl Iterator<Item = &Authorship> {
+        self.files.iter().map(|(_, authorship)| authorship).chain(&self.originals)
+    }
+
+    /// The reason why a statement or a withdrawal may be missing.
+    pub(crate) fn gap(&self) -> Option<&Failure> {
+        self.with_originals().find_map(|authorship| authorship.gap.as_ref())
+    }
+
+    pub(crate) fn statements(&self) -> impl Iterator<Item = &Authored> {
+        self.files.iter().flat_map(|(_, authorship)| &authorship.all)
+    }
+
+    /// Returns true if the log has this very statement, so that sending it changes nothing.
+    pub(crate) fn has(&self, new: &Attestation) -> bool {
+        let id = withdrawal_subject(new);
+        self.statements().any(|it| withdrawal_subject(&it.found.attestation) == id)
+    }
+
+    /// Returns true if the author has replaced or withdrawn a caption for any of the files.
+    pub(crate) fn is_outdated(&self, caption: &str) -> bool {
+        self.with_originals().any(|authorship| authorship.is_outdated(caption))
+    }
+
+    /// Returns the first file's current caption that is proven to stand, and is outdated for none of the others.
+    pub(crate) fn current(&self) -> Option<&Found> {
+        let last_words = self.with_originals().filter_map(Authorship::last_word);
+        let mut proven = last_words.filter(|it| it.state == State::Stands).map(|it| &it.found);
+        proven.find(|it| it.caption.as_ref().is_some_and(|caption| !self.is_outdated(caption)))
+    }
+
+    pub(crate) fn has_new_file(&self) -> bool {
+        self.files.iter().any(|(_, authorship)| authorship.all.is_empty())
+    }
+}

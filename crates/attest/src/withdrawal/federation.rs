@@ -1,0 +1,140 @@
+//! The choice of all statements by which a federation vouches for a file, with any key and in any size.
+
+use std::collections::BTreeSet;
+
+use jurat_verify::internal::{PhotoStatement, statement::Nature};
+
+use super::{
+    choice::{Choice, Chooser},
+    held::{AttestedFile, Held},
+};
+use crate::{
+    Digest, Failure, Warning, names,
+    standing::{
+        Found,
+        authorship::{Authored, State},
+    },
+};
+
+impl Chooser<'_> {
+    /// A receipt stands for its file, unless it is that of a finding, a manifest or another predicate.
+    pub(super) fn all_by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
+        match held.plain.as_ref().and_then(|plain| plain.digests.first()) {
+            Some(digest) => self.all_by_digest(digest, Choice::default()),
+            None => self.by_receipt(held),
+        }
+    }
+
+    pub(super) fn all_by_file(&self, file: &AttestedFile) -> Result<Choice, Failure> {
+        let held = file.held().filter(|held| self.is_of_this_log(held));
+        let plain: Vec<_> = held.filter_map(|held| Some((held, &held.plain.as_ref()?.digests))).collect();
+        let mut signed = plain.iter().flat_map(|(_, digests)| digests.iter().copied());
+        let common = signed.find(|digest| plain.iter().all(|(_, digests)| digests.contains(digest)));
+        let Some(digest) = file.digest.or(common) else { return self.by_file(file) };
+        if !plain.is_empty() && plain.iter().all(|(_, digests)| !digests.contains(&digest)) {
+            return Err(Failure::Usage(format!(
+                "{} has changed since its receipts were made: name a receipt for the earlier content, or sha256:{digest} \
+                 for the present one",
+                names::shown(&file.path)
+            )));
+        }
+
+        // The log doesn't list a manifest under its file's digest, so only its receipt leads to it.
+        let mut choice = Choice::default();
+        choice.warnings.extend(file.folders.iter().cloned().map(Warning::ListedInFolder));
+        for (held, _) in plain.iter().filter(|(_, digests)| digests.contains(&digest)) {
+            if self.check_authority(held).is_ok() {
+                choice.statements.push(held.to_found());
+            } else if self.log.are_colleagues(self.own, held.attestation.attestor())?
+                && held.to_found().nature() != Nature::Plain
+                && !self.log.is_withdrawn(&held.attestation)
+            {
+                choice.leave(held.to_found());
+            }
+        }
+        if !file.is_secret(&digest) {
+            return self.all_by_digest(&digest, choice);
+        }
+        choice.warnings.push(Warning::LogNotAsked(digest));
+        self.conclude(choice, &digest)
+    }
+
+    /// Adds the federation's plain statements that the key may withdraw, and names all others that stand.
+    pub(super) fn all_by_digest(&self, digest: &Digest, mut choice: Choice) -> Result<Choice, Failure> {
+        let (sizes, dropped) = self.sizes_of(digest);
+        for size in sizes.union(&dropped) {
+            let authorship = self.log.authorship(size, self.own);
+            choice.warnings.extend(authorship.gap.as_ref().map(|gap| Warning::MayHaveMore(gap.to_string())));
+            if !sizes.contains(size) {
+                choice.warnings.extend(authorship.standing().next().map(|_| Warning::FormerSize(*size)));
+                continue;
+            }
+            for Authored { found, state, is_own, is_plain, .. } in authorship.all {
+                let signer = found.attestation.attestor().key();
+                let is_admin = || matches!(self.log.lookup.administers(self.own.key(), signer), Ok(Some(_)));
+                if is_plain && (is_own || is_admin()) {
+                    choice.statements.push(found);
+                } else if !matches!(state, State::Withdrawn | State::Suspect) {
+                    choice.leave(found);
+                }
+            }
+        }
+        choice.files.push(*digest);
+        let mut choice = self.conclude(choice, digest)?;
+        // The statements that link sizes go last. After a failure, they lead the next attempt to the others.
+        choice
+            .statements
+            .sort_by_key(|found| photo_in(found).is_some_and(|photo| !photo.renditions.is_empty()));
+        Ok(choice)
+    }
+
+    fn conclude(&self, choice: Choice, digest: &Digest) -> Result<Choice, Failure> {
+        if !choice.statements.is_empty() {
+            Ok(self.without_withdrawn(choice))
+        } else if choice.warnings.iter().any(|warning| matches!(warning, Warning::StillStands { .. })) {
+            Ok(choice)
+        } else {
+            Err(self.nothing_about(&format!("sha256:{digest}"), &choice.warnings))
+        }
+    }
+
+    /// Returns the files that share an original with a file, and those that only a superseded statement links to it.
+    fn sizes_of(&self, digest: &Digest) -> (BTreeSet<Digest>, BTreeSet<Digest>) {
+        let mut sizes = BTreeSet::from([*digest]);
+        let mut dropped = BTreeSet::new();
+        let originals: BTreeSet<_> =
+            self.photos_about(digest).map(|(_, photo)| photo.original.digest).collect();
+        for original in originals {
+            let family: Vec<_> =
+                self.photos_about(&original).filter(|(_, photo)| photo.original.digest == original).collect();
+            let mut linked = BTreeSet::new();
+            for (statement, photo) in &family {
+                let is_superseded = family.iter().any(|(later, _)| self.supersedes(later, statement));
+                if is_superseded { &mut dropped } else { &mut linked }.extend(photo.digests());
+            }
+            if linked.contains(digest) { &mut sizes } else { &mut dropped }.extend(linked);
+        }
+        (sizes, dropped)
+    }
+
+    /// Returns true if a signer has withdrawn one statement in favour of another. The first may have named a wrong file.
+    /// Statements that were withdrawn for the same reason are parts of one retraction, which an admin must be able to finish.
+    fn supersedes(&self, later: &Found, earlier: &Found) -> bool {
+        let reason = |found: &Found| self.log.lookup.withdrawal(&found.attestation).reason;
+        later.index > earlier.index
+            && later.attestation.attestor().key() == earlier.attestation.attestor().key()
+            && self.log.is_withdrawn(&earlier.attestation)
+            && reason(later) != reason(earlier)
+    }
+
+    /// Returns the federation's photo statements about a file. A thief's would link any file to it.
+    fn photos_about(&self, digest: &Digest) -> impl Iterator<Item = (Found, PhotoStatement)> {
+        let statements = self.log.authorship(digest, self.own).all.into_iter();
+        let usable = statements.filter(|it| it.is_plain && !self.log.is_suspect(&it.found));
+        usable.filter_map(|it| photo_in(&it.found).map(|photo| (it.found, photo)))
+    }
+}
+
+fn photo_in(found: &Found) -> Option<PhotoStatement> {
+    PhotoStatement::parse(found.attestation.payload())
+}

@@ -1,0 +1,150 @@
+//! A retraction for a whole federation, old captions, and what a writer is told on a terminal.
+
+use super::*;
+use crate::first_use::typing_on_terminal;
+
+impl Desk {
+    /// Runs a command on a terminal, gives all its questions one answer, and checks the screen.
+    #[track_caller]
+    fn shows(&self, line: &str, answer: &str, code: i32, texts: &[&str]) -> Option<String> {
+        let mut jurat = command();
+        jurat.args(line.split(' ')).current_dir(self.dir.path());
+        jurat.env("JURAT_CONFIG", self.at("settings/config.toml"));
+        let run = typing_on_terminal(&jurat, &format!("{answer}\n{answer}"))?;
+        assert!(run.code == Some(code) && texts.iter().all(|text| run.stdout.contains(text)), "{run:?}");
+        Some(run.stdout)
+    }
+
+    fn attester_with(&self, key: &str) -> Attester {
+        Attester::new(Signer::open(self.at(key)).unwrap(), Council::unpinned(&self.url).unwrap())
+    }
+}
+
+#[test]
+fn a_terminal_warns_first_and_ends_with_what_readers_see() {
+    let desk = Desk::newsroom();
+    desk.draw("archive/a", 1);
+    desk.run(
+        "attest --photo archive/a.png --rendition archive/a-s.png --caption suspect --key day.key -o day/",
+    )
+    .success();
+    let corrected = "readers now see: trusted, \"witness\", which replaced \"suspect\" (a.png, a-s.png)";
+    if desk
+        .shows("attest archive/a.png --caption witness --key night.key -o night/", "n", 0, &[corrected])
+        .is_none()
+    {
+        return;
+    }
+
+    let size = desk.size();
+    desk.shows(
+        "attest archive/a.png --caption suspect --key night.key",
+        "n",
+        1,
+        &["current again in place of \"witness\""],
+    );
+    let withdraw = "withdraw archive/a-s.png --reason consent";
+    desk.shows(
+        &format!("{withdraw} --key night.key"),
+        "n",
+        1,
+        &["an older caption will return: \"suspect\""],
+    );
+    desk.shows(&format!("{withdraw} --key lab"), "n", 3, &["Withdraw all of these?"]);
+    assert_eq!(desk.size(), size);
+
+    desk.shows(
+        &format!("{withdraw} --key night.key --colleagues"),
+        "y",
+        1,
+        &["an admin runs: jurat withdraw sha256:", "readers now see: trusted, \"suspect\""],
+    );
+    desk.shows(
+        &format!("{withdraw} --key lab"),
+        "y",
+        0,
+        &["readers now see: withdrawn, \"consent\" (a-s.png, a.png)"],
+    );
+    desk.shows("attest archive/a.png --caption new --key day.key", "n", 1, &["was withdrawn (\"consent\")"]);
+
+    desk.draw("archive/b", 2);
+    let total =
+        desk.shows("attest -r archive --key day.key", "n", 0, &["2 files attested, 2 skipped as withdrawn"]);
+    assert!(!total.unwrap().contains("b.png"));
+}
+
+#[test]
+fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.write("dropped.png", Drawing::new(1, 240, 160).png());
+    desk.run("attest --photo a.png --rendition dropped.png --key day.key -o first.jurat").success();
+    desk.run("attest --photo a.png --rendition a-s.png --key day.key").success();
+    desk.run("attest a-s.png dropped.png --key night.key -o apart/").success();
+    desk.run("withdraw first.jurat --reason wrong --key day.key").success();
+
+    let day = desk.attester_with("day.key");
+    assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::False(_))));
+    assert_eq!(desk.outcome("a-s.png --online"), "trusted");
+    desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
+    assert_eq!(desk.outcome("a-s.png --online"), "withdrawn");
+    assert_eq!(desk.outcome("dropped.png --online"), "trusted");
+
+    desk.attester_with("night.key").retract(desk.at("dropped.png"), "staged").unwrap();
+    fs::remove_file(desk.at("a.png")).unwrap();
+    desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
+    let routine = Claim::caption("new").routine();
+    assert!(matches!(day.attest_file(desk.at("a-s.png"), &routine), Err(Failure::False(_))));
+    let content = fs::read(desk.at("a-s.png")).unwrap();
+    assert!(matches!(day.attest_bytes("a-s.png", &content, &routine), Err(Failure::False(_))));
+}
+
+#[test]
+fn a_correction_covers_the_earlier_name_and_outlasts_routine_runs() {
+    let desk = Desk::newsroom();
+    for name in ["report", "report(1)", "archive/renamed"] {
+        desk.write(name, "figures");
+    }
+    desk.write("archive/other", "other");
+    desk.run("attest report --caption final --key day.key").success();
+    // The second time, the receipt's place has the statement with both names.
+    for _ in 0..2 {
+        desk.run("attest report(1) --caption wrong --key night.key -o correction.jurat").success();
+    }
+    let says = |file: &str| {
+        let lines = desk.run(&format!("verify {file} --strict --online --json")).success().json_lines();
+        lines[0]["decisive"]["predicate"]["caption"].clone()
+    };
+    assert_eq!([says("report"), says("report(1)")], ["wrong", "wrong"]);
+
+    desk.refuses(
+        "attest -r archive --caption final --key day.key",
+        0,
+        "keeps the current caption, \"wrong\"",
+    );
+    let routine = Claim::caption("final").routine();
+    let attested = desk.attester_with("night.key").attest_bytes("report", b"figures", &routine).unwrap();
+    assert!(matches!(attested.warnings[..], [Warning::KeepsCaption { .. }]), "{attested:?}");
+    assert_eq!(["report", "archive/renamed", "archive/other"].map(says), ["wrong", "wrong", "final"]);
+
+    desk.run("attest report(1) --caption bare --no-names --key night.key -o bare.jurat").success();
+    let receipt = jurat_log::Receipt::parse(&fs::read(desk.at("bare.jurat")).unwrap()).unwrap();
+    let statement = jurat_log::Attestation::from_envelope(receipt.extra()).unwrap();
+    assert!(!String::from_utf8_lossy(statement.payload()).contains("report"));
+}
+
+#[test]
+fn a_checker_is_told_to_crop_a_screenshot() {
+    let desk = Desk::with_key();
+    let fake = Drawing::new(1, 480, 320);
+    let screen = Drawing::new(2, 360, 780).paint(Area::WHOLE, [255; 3]);
+    desk.write("screen.png", screen.paste(area(0.05, 0.25, 0.95, 0.53), &fake).png());
+    desk.write("fake.png", fake.png());
+
+    desk.shows("attest --photo screen.png --finding fake", "n", 1, &["crop it"]);
+    assert_eq!(desk.size(), 0);
+    desk.refuses("attest --photo screen.png --finding fake", 0, "crop it");
+    for line in ["attest --photo fake.png --finding fake", "attest --photo screen.png"] {
+        assert!(!desk.run(line).success().stderr.contains("crop"), "{line}");
+    }
+}
