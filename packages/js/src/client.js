@@ -5,7 +5,7 @@ import { captioned, saidIn, wordsIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
 import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
-import { inherit, notChecked, notEnrolled, outdatedSubjects, retractionIn, unreached } from "./correction.js";
+import { inherit, isRenamed, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
@@ -19,6 +19,8 @@ import { quoted, warn, warnOfUnknown } from "./options.js";
 import { stands } from "./outcome.js";
 import { describePhoto, digestsOfPhoto } from "./photo.js";
 import { readReceipt } from "./receipt.js";
+import { allSizesOf } from "./retraction.js";
+import { pastsOfOriginals, revise } from "./revision.js";
 import { refuseSecrets } from "./secrets.js";
 import { unusable } from "./source.js";
 import { submitAndPay } from "./stamp.js";
@@ -36,9 +38,11 @@ import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 import { WriterNodes } from "./writer-nodes.js";
 
 /** @import { Known } from "./account.js" */
+/** @import { Past } from "./desk.js" */
 /** @import { Lookup } from "./lookup.js" */
 /** @import * as api from "./index.js" */
 /** @import { Subject } from "./photo.js" */
+/** @import { Draft } from "./revision.js" */
 /** @import { Attestation } from "./statement.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
@@ -57,7 +61,7 @@ export async function attest(file, key, node, anchor, options = {}) {
   warnOfUnknown("attest", options);
   const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal));
   const { type = PLAIN_TYPE } = options;
-  const predicate = predicateOf(options);
+  let predicate = predicateOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
   if (options.photo && options.private)
     throw new TypeError("a photo's hash reveals its outlines, so it can't be private");
@@ -79,19 +83,33 @@ export async function attest(file, key, node, anchor, options = {}) {
   if (isCaption) notices.push(...notEnrolled(past));
   if (isCaption && options.photo) notices.push(...unreached(subjects, past, desk));
   else if (isCaption) {
-    const outdated = options.routine && outdatedSubjects(predicate.caption, past, desk);
-    const inherited = outdated ? { subjects: outdated, notices: [] } : inherit(subject, past, desk);
+    const inherited = inherit(subject, past, desk);
     subjects = inherited.subjects;
     notices.push(...inherited.notices);
   }
 
   // The statement vouches for each of its sizes.
-  const pasts = [past];
-  const sizes = new Set(vouches ? subjects.map(({ digest }) => digest.sha256) : []);
-  for (const size of sizes) if (size !== sha256) pasts.push(await desk.pastOf(size));
+  const known = new Map([[sha256, past]]);
+  const ofFiles = vouches ? await pastsOf(subjects, known, desk) : [];
+  const ofOriginals = isCaption ? await pastsOfOriginals(known, desk) : [];
+  if (isCaption || (type === PLAIN_TYPE && Object.keys(predicate).length === 0)) {
+    const own = subjects.filter((one) => one.digest.sha256 === sha256 && !isRenamed(subject, [one]));
+    const call = {
+      isRoutine: Boolean(options.routine),
+      hasNames: options.name !== null,
+      wanted: options.photo ? subjects : own,
+      payloadOf: (/** @type {Draft} */ draft) => writer.payloadOf(draft.subjects, type, draft.predicate),
+    };
+    const revised = revise({ subjects, predicate }, call, [...ofFiles, ...ofOriginals], desk);
+    ({ subjects, predicate } = revised);
+    if (revised.notice) notices.push(revised.notice);
+    // A repeated statement may have further sizes.
+    await pastsOf(subjects, known, desk);
+  }
+  const pasts = [...known.values()];
   const retraction = retractionIn(pasts, desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
-  notices.unshift(...notChecked(pasts));
+  notices.unshift(...notChecked([...pasts, ...ofOriginals]));
   for (const { message } of notices) warn(message);
 
   const logged = await writer.log(subjects, type, predicate, sha256);
@@ -103,6 +121,22 @@ export async function attest(file, key, node, anchor, options = {}) {
     warn(message);
   }
   return { ...logged, status, notices };
+}
+
+/**
+ * Returns the past of each file in a statement, and adds the new ones to those that are known.
+ * @param {Subject[]} subjects
+ * @param {Map<string, Past>} known
+ * @param {Desk} desk
+ */
+async function pastsOf(subjects, known, desk) {
+  const pasts = [];
+  for (const size of new Set(subjects.map(({ digest }) => digest.sha256))) {
+    const past = known.get(size) ?? (await desk.pastOf(size));
+    known.set(size, past);
+    pasts.push(past);
+  }
+  return pasts;
 }
 
 /** @type {typeof api.federationOf} */
@@ -172,7 +206,8 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
     statements.filter((one) => isMeant(one) && one.withdrawn === "no").map(({ claim }) => claim.signed);
 
   const direct = open(past.statements);
-  const sizes = direct.flatMap(({ attestation }) => digestsOfPhoto(attestation));
+  const family = colleagues ? await allSizesOf(sha256, past, desk) : { sizes: [], gap: past.gap };
+  const sizes = [...direct.flatMap(({ attestation }) => digestsOfPhoto(attestation)), ...family.sizes];
   const others = await desk.pastOfAll(sizes.filter((size) => size !== sha256));
   // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
   const linked = open(others.statements).filter(({ id }) => direct.every((one) => one.id !== id));
@@ -180,7 +215,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const withdrawals = [];
   for (const { id } of taken) withdrawals.push(await writer.withdraw(id, reason));
 
-  const gap = past.gap ?? others.gap;
+  const gap = family.gap ?? others.gap;
   if (gap) throw unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
   if (!past.statements.some(isMeant)) {
     const advice =
@@ -189,6 +224,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   }
   const left = await stillStanding(writer.desk(), [
     sha256,
+    ...family.sizes,
     ...taken.flatMap(({ attestation }) => digestsIn(attestation)),
   ]);
   return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: left }));
@@ -229,7 +265,7 @@ class Writer {
    */
   async log(subjects, type, predicate, sha256 = subjects[0].digest.sha256) {
     const { vkey } = this.key;
-    const payload = utf8(writeStatement(subjects, type, { attestor: vkey, ...predicate }));
+    const payload = this.payloadOf(subjects, type, predicate);
     const unsigned = { payloadType: PAYLOAD_TYPE, payload };
     const envelope = writeEnvelope(vkey, { ...unsigned, signature: this.key.sign(signedMessage(unsigned)) });
     // A statement that the log would refuse is not sent.
@@ -248,6 +284,11 @@ class Writer {
       await checkTakenOver(lookup, receipt);
       return { receipt, verdict };
     });
+  }
+
+  /** @param {Subject[]} subjects @param {string} type @param {object} predicate */
+  payloadOf(subjects, type, predicate) {
+    return utf8(writeStatement(subjects, type, { attestor: this.key.vkey, ...predicate }));
   }
 
   desk() {

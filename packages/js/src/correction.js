@@ -1,12 +1,13 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
-import { captioned, provenFederation, wordsIn } from "./account.js";
+import { provenFederation } from "./account.js";
 import { baseName } from "./claim.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong, sizesOf } from "./sizes.js";
 
+/** @import { Known } from "./account.js" */
 /** @import { Desk, Past } from "./desk.js" */
 /** @import { Notice, Size } from "./index.js" */
 /** @import { Subject } from "./photo.js" */
@@ -46,8 +47,8 @@ export function notEnrolled({ ruling, standing }) {
 const photosIn = ({ statements, ruling }) =>
   photosAmong([...statements, ...(ruling?.far ?? [])].filter(({ isPlain }) => isPlain));
 
-/** A statement whose fate the log leaves open may have been withdrawn. @param {PhotoStatement} one */
-const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;
+/** A statement whose fate the log leaves open may have been withdrawn. @param {Known} one */
+export const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;
 
 /**
  * Returns the subjects for a new caption: all sizes that still stand, or else the file alone.
@@ -68,28 +69,14 @@ export function inherit(subject, past, desk) {
     ({ original, photo }) => original === model.original && photo.pdq === model.photo.pdq,
   );
   const offered = sources.flatMap(({ claim }) => subjectsIn(claim.signed.attestation));
-  // Under a colleague's names alone, the writer's own file would count as renamed.
-  if (!sources.every(desk.isOwn) && isRenamed(subject, offered)) offered.push(subject);
+  // Under the earlier names alone, the writer's own file would count as renamed.
+  if (isRenamed(subject, offered)) offered.push(subject);
   const subjects = merge(offered, sha256);
 
   const own = new Set([sha256, ...sizesOf(sources.filter(desk.isOwn)).map((size) => size.sha256)]);
   const borrowed = sizesOf(sources).filter((size) => isAmong(size, subjects) && !own.has(size.sha256));
   const taken = noticeOfSizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed);
   return { subjects, notices: [...taken, ...leftOut(subjects, photos)] };
-}
-
-/**
- * Returns the subjects with which the key has logged a caption, if other words are current. A routine run repeats that
- * statement: with the sizes or names that were added since, it would be a new one, and undo the correction.
- * @param {unknown} caption
- * @param {Past} past
- * @param {Desk} desk
- */
-export function outdatedSubjects(caption, { statements }, desk) {
-  const same = statements.filter(({ claim }) => wordsIn(claim.verdict).caption === caption);
-  const own = same.filter(desk.isOwn).pop();
-  const [current] = captioned(statements.filter(desk.counts));
-  return own && current && !same.includes(current) ? subjectsIn(own.claim.signed.attestation) : null;
 }
 
 /**
@@ -101,7 +88,7 @@ export function outdatedSubjects(caption, { statements }, desk) {
 export const unreached = (subjects, past, desk) => leftOut(subjects, photosIn(past).filter(desk.counts).filter(stands));
 
 /** @param {Subject} own @param {Subject[]} subjects */
-function isRenamed({ name, digest }, subjects) {
+export function isRenamed({ name, digest }, subjects) {
   const signed = subjects.filter((one) => one.digest.sha256 === digest.sha256);
   return name && signed.every((one) => one.name && baseName(one.name) !== baseName(name));
 }

@@ -3,6 +3,7 @@
 // Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count
 // only if they were logged during that key's time in the federation.
 
+import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
 import { reportOf } from "./failure.js";
@@ -35,6 +36,9 @@ export function isInTerm({ index, claim }) {
   return (key?.enrolled_index ?? 0) <= index && index < (key?.retired_index ?? Infinity);
 }
 
+/** Whether the federation's readers trust a statement. @param {Known} statement */
+const isVouched = (statement) => statement.claim.verdict.attestor_key?.role === "attestor" && isInTerm(statement);
+
 export class Desk {
   /** @param {string} vkey @param {Nodes} nodes */
   constructor(vkey, nodes) {
@@ -53,10 +57,29 @@ export class Desk {
    * @param {Past} past
    */
   isRetracted({ statements }) {
-    const vouched = statements.filter((one) => one.claim.verdict.attestor_key?.role === "attestor" && isInTerm(one));
-    return [statements, vouched].some(
+    return [statements, statements.filter(isVouched)].some(
       (some) => some.some(({ withdrawn }) => withdrawn !== "no") && !some.filter(this.counts).some(stands),
     );
+  }
+
+  /**
+   * Returns the statement whose caption readers get. For a federation's readers, only its attestors correct each other.
+   * @param {Past} past
+   * @returns {Known | undefined}
+   */
+  lastWord({ statements }) {
+    const all = captioned(statements.filter(this.counts));
+    return all.find(isVouched) ?? all[0];
+  }
+
+  /** Whether the author has replaced or withdrawn a caption for any of some files. @param {unknown} caption @param {Past[]} pasts */
+  isOutdated(caption, pasts) {
+    return pasts.some((past) => {
+      const current = this.lastWord(past);
+      const same = past.statements.filter(({ claim }) => wordsIn(claim.verdict).caption === caption);
+      if (!caption || (current && same.includes(current))) return false;
+      return same.some(({ withdrawn, index }) => withdrawn !== "no" || (current && current.index > index));
+    });
   }
 
   /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */

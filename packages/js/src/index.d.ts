@@ -398,6 +398,7 @@ export interface AttestOptions extends NetworkOptions {
   /**
    * For a run over many files: rejects with an error whose `check` is "withdrawn", and logs nothing, if all statements
    * about the file by you and your colleagues were withdrawn. Findings and private statements are never skipped.
+   * A replaced or withdrawn caption never becomes current again, and new sizes get the current one.
    */
   routine?: boolean;
 }
@@ -441,6 +442,10 @@ export interface Notice {
     | "sizes-left-out"
     // All of the author's statements about the file were withdrawn, and this one stands.
     | "vouches-again"
+    // The caption was replaced or withdrawn, and is current again.
+    | "old-caption"
+    // A routine run has signed the current caption, or none, in place of an outdated or missing one.
+    | "keeps-caption"
     // A federation vouches for the file, and your key is no federation's attestor, so it corrects nothing.
     | "not-enrolled"
     // The log didn't prove what became of the file.

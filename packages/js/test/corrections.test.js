@@ -127,6 +127,18 @@ describe("corrections", { skip }, () => {
     assert.equal((await ask("h", [])).caption, "Saturday");
   });
 
+  test("a correction covers the earlier name, and only a single call brings old words back", async () => {
+    const name = "report.pdf";
+    await sign("l", day, { caption: "final", name });
+    await sign("l", night, { caption: "wrong", name: "report (1).pdf" });
+    assert.equal((await ask("l", [], { name })).caption, "wrong");
+    assert.deepEqual(kindsOf(await sign("l", night, { caption: "final", name, routine: true })), ["keeps-caption"]);
+    await sign("l", day, { name, photo, renditions: [{ file: "l small" }], routine: true });
+    assert.equal((await ask("l small", [])).caption, "wrong");
+    assert.ok(kindsOf(await sign("l", night, { caption: "final", name })).includes("old-caption"));
+    assert.equal((await ask("l", [], { name })).caption, "final");
+  });
+
   test("new sizes don't shed a finding", async () => {
     const first = await publish("c", "Monday", ["c 640"]);
     const { index } = (await sign("c 640", night, { finding: "A ship was added" })).verdict;

@@ -139,6 +139,17 @@ class Corrections(unittest.TestCase):
         self.assertRaisesRegex(jurat.Failure, "another size", self.sign, b"h", DAY, caption="Sunday", routine=True)
         self.assertEqual(self.ask(b"h").caption, "Saturday")
 
+    def test_a_correction_covers_the_earlier_name_and_only_a_single_call_brings_old_words_back(self):
+        name = "report.pdf"
+        self.sign(b"l", DAY, caption="final", name=name)
+        self.sign(b"l", NIGHT, caption="wrong", name="report (1).pdf")
+        self.assertEqual(self.ask(b"l", name=name).caption, "wrong")
+        self.assertEqual(kinds_of(self.sign(b"l", NIGHT, caption="final", name=name, routine=True)), ["keeps-caption"])
+        self.sign(b"l", DAY, name=name, photo=PHOTO, renditions=[jurat.Rendition(b"l small")], routine=True)
+        self.assertEqual(self.ask(b"l small").caption, "wrong")
+        self.assertIn("old-caption", kinds_of(self.sign(b"l", NIGHT, caption="final", name=name)))
+        self.assertEqual(self.ask(b"l", name=name).caption, "final")
+
     def test_new_sizes_do_not_shed_a_finding(self):
         first = self.publish(b"c", "Monday", b"c 640")
         index = self.sign(b"c 640", NIGHT, finding="A ship was added").verdict.index

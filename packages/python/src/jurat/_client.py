@@ -17,10 +17,11 @@ from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
 from ._correction import (
     Notice,
+    digest_of,
     inherit,
+    is_renamed,
     not_checked,
     not_enrolled,
-    outdated_subjects,
     pasts_of,
     retraction_in,
     unreached,
@@ -38,6 +39,8 @@ from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo,
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
+from ._retraction import all_sizes_of
+from ._revision import Draft, Reviser, pasts_of_originals
 from ._secrets import contains_secret
 from ._source import unusable
 from ._stamp import submit_and_pay
@@ -126,7 +129,7 @@ def attest(
       `finding`, readers find the finding from a copy, and the statement vouches for nothing.
     - `routine` is for a run over many files. If all statements about the file by you and your colleagues were
       withdrawn, it logs nothing and raises a `Failure` whose `check` is `withdrawn`. Findings and private statements
-      are never skipped.
+      are never skipped. A replaced or withdrawn caption never becomes current again, and new sizes get the current one.
 
     Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
     unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
@@ -173,17 +176,33 @@ def attest(
         notices += not_enrolled(past)
         if photo:
             notices += unreached(subjects, past, desk)
-        elif routine and (outdated := outdated_subjects(words["caption"], past, desk)):
-            subjects = outdated
         else:
             subjects, of_sizes = inherit(subjects[0], past, desk)
             notices += of_sizes
 
-    pasts = pasts_of(subjects, sha256, past, desk) if vouches else []
+    known = {sha256: past}
+    of_files = pasts_of(subjects, known, desk) if vouches else []
+    of_originals = pasts_of_originals(known, desk) if "caption" in words else []
+    if type == PLAIN_TYPE and words.keys() <= {"caption"}:
+        reviser = Reviser(
+            desk=desk,
+            pasts=of_files + of_originals,
+            is_routine=routine,
+            has_names=has_names,
+            payload_of=lambda draft: _payload_of(draft.subjects, key, type, draft.predicate),
+        )
+        given = subject_of(sha256, name)
+        own = [each for each in subjects if digest_of(each) == sha256 and not is_renamed(given, [each])]
+        (subjects, words), of_caption = reviser.revise(Draft(subjects, words), subjects if photo else own)
+        notices += of_caption
+        # A repeated statement may have further sizes.
+        pasts_of(subjects, known, desk)
+
+    pasts = list(known.values())
     retraction = retraction_in(pasts, desk)
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
-    notices = not_checked(pasts) + notices
+    notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
 
@@ -256,7 +275,8 @@ def withdraw_all(
         return statement.is_plain and (colleagues or desk.is_own(statement))
 
     direct = {each.id: each for each in past.statements if is_meant(each) and each.withdrawn == "no"}
-    sizes = {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
+    family, gap = all_sizes_of(sha256, past, desk) if colleagues else (set(), past.gap)
+    sizes = family | {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
     others = desk.past_of_all(sorted(sizes - {sha256}))
     # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
     linked = [each for each in others.statements if is_meant(each) and each.withdrawn == "no" and each.id not in direct]
@@ -266,12 +286,12 @@ def withdraw_all(
         for each in taken
     ]
 
-    if gap := past.gap or others.gap:
+    if gap := gap or others.gap:
         raise unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
     if not any(map(is_meant, past.statements)):
         advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
-    left = _still_standing(desk, [sha256, *(size for each in taken for size in each.digests)])
+    left = _still_standing(desk, [sha256, *family, *(size for each in taken for size in each.digests)])
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
 
 
@@ -329,11 +349,15 @@ def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate
 
 
 def _sign_subjects(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
-    payload = _write_statement(subjects, predicate_type, {"attestor": key.vkey, **predicate})
+    payload = _payload_of(subjects, key, predicate_type, predicate)
     envelope = write_envelope(key.vkey, key.sign(signed_message(PAYLOAD_TYPE, payload)), PAYLOAD_TYPE, payload)
     # A statement that the log would refuse is not sent.
     parse_attestation(envelope)
     return envelope
+
+
+def _payload_of(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    return _write_statement(subjects, predicate_type, {"attestor": key.vkey, **predicate})
 
 
 def _write_statement(subjects: list[Subject], predicate_type: str, predicate: Mapping[str, object]) -> bytes:

@@ -13,7 +13,9 @@ from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
 from ._text import quoted
 
-Kind = Literal["colleagues-sizes", "sizes-left-out", "vouches-again", "not-enrolled", "not-checked"]
+Kind = Literal[
+    "colleagues-sizes", "sizes-left-out", "vouches-again", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
+]
 
 
 @dataclass(frozen=True)
@@ -23,6 +25,8 @@ class Notice:
     - `colleagues-sizes`: the caption inherits sizes that only a colleague had signed.
     - `sizes-left-out`: the photo has sizes that the caption doesn't reach.
     - `vouches-again`: all of the author's statements about the file were withdrawn, and this one stands.
+    - `old-caption`: the caption was replaced or withdrawn, and is current again.
+    - `keeps-caption`: a routine run has signed the current caption, or none, in place of an outdated or missing one.
     - `not-enrolled`: a federation vouches for the file, and your key is nobody's attestor, so it corrects nothing.
     - `not-checked`: the log didn't prove what became of the file.
     """
@@ -33,9 +37,11 @@ class Notice:
     """The digests of the sizes that it is about."""
 
 
-def pasts_of(subjects: Sequence[Subject], sha256: str, past: Past, desk: Desk) -> list[Past]:
-    """The pasts of all files of a new statement. That of the writer's own file, which is given, comes first."""
-    return [past, *(desk.past_of(size) for size in dict.fromkeys(map(_digest_of, subjects)) if size != sha256)]
+def pasts_of(subjects: Sequence[Subject], known: dict[str, Past], desk: Desk) -> list[Past]:
+    """The past of each file in a statement. It adds the new ones to those that are known."""
+    sizes = dict.fromkeys(map(digest_of, subjects))
+    known.update({size: desk.past_of(size) for size in sizes if size not in known})
+    return [known[size] for size in sizes]
 
 
 def retraction_in(pasts: Sequence[Past], desk: Desk) -> str | None:
@@ -72,7 +78,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
     photos = _photos_in(past)
     # A statement whose fate the log leaves open may have been withdrawn.
     standing = [each for each in photos if each.stands and desk.counts(each) and each.claim.verdict.valid]
-    near = [each for each in standing if _digest_of(subject) in each.digests]
+    near = [each for each in standing if digest_of(subject) in each.digests]
     if not near:
         return [subject], _left_out([subject], photos)
 
@@ -80,27 +86,16 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
     model = next((each for each in near if len(each.digests) > 1), near[0])
     sources = [each for each in standing if _picture_of(each) == _picture_of(model)]
     offered = [subject for each in sources for subject in subjects_in(each.claim.attestation)]
-    # Under a colleague's names alone, the writer's own file would count as renamed.
-    if not all(map(desk.is_own, sources)) and _is_renamed(subject, offered):
+    # Under the earlier names alone, the writer's own file would count as renamed.
+    if is_renamed(subject, offered):
         offered.append(subject)
-    subjects = _merge(offered, _digest_of(subject))
+    subjects = _merge(offered, digest_of(subject))
 
     own = {digest for each in filter(desk.is_own, sources) for digest in each.digests}
-    foreign = set(map(_digest_of, subjects)) - own - {_digest_of(subject)}
+    foreign = set(map(digest_of, subjects)) - own - {digest_of(subject)}
     borrowed = [size for size in sizes_of(map(Link, sources)) if size.sha256 in foreign]
     taken = _notice_of_sizes("colleagues-sizes", "the caption takes these sizes from a colleague", borrowed)
     return subjects, taken + _left_out(subjects, photos)
-
-
-def outdated_subjects(caption: object, past: Past, desk: Desk) -> list[Subject]:
-    """The subjects with which the key has logged a caption, if other words are current.
-
-    A routine run repeats that statement: with the sizes or names that were added since, it would be a new one, and undo
-    the correction.
-    """
-    own = [each for each in past.statements if desk.is_own(each) and each.said.caption == caption]
-    current = desk.current(past)
-    return list(subjects_in(own[-1].claim.attestation)) if own and current and current.said.caption != caption else []
 
 
 def unreached(subjects: Sequence[Subject], past: Past, desk: Desk) -> list[Notice]:
@@ -114,19 +109,19 @@ def _photos_in(past: Past) -> list[Known]:
     return photos_among(each for each in (*past.statements, *far) if each.is_plain)
 
 
-def _digest_of(subject: Subject) -> str:
+def digest_of(subject: Subject) -> str:
     return text_of(fields_of(subject["digest"]).get("sha256"))
 
 
 def _picture_of(photo: Known) -> tuple[str, object]:
     """The original's digest and hash."""
     original = subjects_in(photo.claim.attestation)[0]
-    return _digest_of(original), fields_of(original["annotations"])["pdq"]
+    return digest_of(original), fields_of(original["annotations"])["pdq"]
 
 
-def _is_renamed(own: Subject, subjects: Sequence[Subject]) -> bool:
+def is_renamed(own: Subject, subjects: Sequence[Subject]) -> bool:
     name = text_of(own.get("name"))
-    signed = (text_of(each.get("name")) for each in subjects if _digest_of(each) == _digest_of(own))
+    signed = (text_of(each.get("name")) for each in subjects if digest_of(each) == digest_of(own))
     return bool(name) and all(other and base_name(other) != base_name(name) for other in signed)
 
 
@@ -135,14 +130,14 @@ def _merge(offered: Sequence[Subject], kept: str) -> list[Subject]:
     merged: dict[tuple[str, object], Subject] = {}
     has_kept = False
     for subject in offered:
-        has_kept |= _digest_of(subject) == kept
+        has_kept |= digest_of(subject) == kept
         if len(merged) < MAX_RENDITIONS + has_kept:
-            merged.setdefault((_digest_of(subject), subject.get("name")), subject)
+            merged.setdefault((digest_of(subject), subject.get("name")), subject)
     return list(merged.values())
 
 
 def _left_out(subjects: Sequence[Subject], photos: Sequence[Known]) -> list[Notice]:
-    reached = set(map(_digest_of, subjects))
+    reached = set(map(digest_of, subjects))
     sizes = [size for size in sizes_of(map(Link, photos)) if size.sha256 not in reached]
     return _notice_of_sizes("sizes-left-out", "the caption doesn't reach these sizes", sizes)
 

@@ -63,6 +63,21 @@ class Desk:
         """The statement with the author's current words."""
         return next(iter(captioned([each for each in past.statements if self.counts(each)])), None)
 
+    def last_word(self, past: Past) -> Known | None:
+        """The statement whose caption readers get. A federation's readers count only its attestors."""
+        return self.current(Past(list(filter(_is_vouched, past.statements)))) or self.current(past)
+
+    def is_outdated(self, caption: object, pasts: Sequence[Past]) -> bool:
+        """Whether the author has replaced or withdrawn a caption for any of some files."""
+        for past in pasts:
+            current = self.last_word(past)
+            if not caption or (current and current.said.caption == caption):
+                continue
+            same = (each for each in past.statements if each.said.caption == caption)
+            if any(each.withdrawn != "no" or (current and current.index > each.index) for each in same):
+                return True
+        return False
+
     def _search(self, lookup: Lookup, sha256: str) -> Search | None:
         """An empty log answers a request for a proof with an error, so it is not asked."""
         checkpoint = lookup.source.file("checkpoint") or b""

@@ -1,0 +1,96 @@
+"""Changes to a plain statement that its author's earlier ones call for.
+
+A routine run never makes an outdated caption current, and a correction covers the names that were signed before.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ._correction import Notice, digest_of, is_renamed
+from ._desk import Desk, Past
+from ._known import Known
+from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in
+from ._sizes import photos_among
+from ._text import quoted
+
+
+def pasts_of_originals(known: Mapping[str, Past], desk: Desk) -> list[Past]:
+    """The pasts of some files' other originals. A size that was added after a correction never had the old caption."""
+    standing = (each for past in known.values() for each in past.statements if each.stands and desk.counts(each))
+    originals = dict.fromkeys(each.digests[0] for each in photos_among(standing))
+    return [desk.past_of(original) for original in originals if original not in known]
+
+
+class Draft(NamedTuple):
+    subjects: list[Subject]
+    predicate: dict[str, object]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Reviser:
+    desk: Desk
+    pasts: Sequence[Past]
+    """Those of the draft's files in their order, and then those of their originals."""
+    is_routine: bool
+    has_names: bool
+    payload_of: Callable[[Draft], bytes]
+
+    def revise(self, draft: Draft, wanted: Sequence[Subject]) -> tuple[Draft, list[Notice]]:
+        """The statement to log. `wanted` has the subjects that are not merely inherited."""
+        if self._is_logged(draft):
+            return draft, []
+        caption = draft.predicate.get("caption")
+        is_outdated = self.desk.is_outdated(caption, self.pasts)
+        current = self._current()
+        lacks_caption = not caption and current and any(not past.statements for past in self.pasts)
+
+        if self.is_routine and (is_outdated or lacks_caption):
+            # A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
+            for each in reversed(self._statements()):
+                earlier = Draft(subjects_in(each.claim.attestation), draft.predicate)
+                has_all = all(subject in earlier.subjects for subject in wanted)
+                if self.desk.is_own(each) and has_all and self._is_logged(earlier):
+                    return earlier, []
+            message = "this caption was replaced or withdrawn, so a routine run leaves it out"
+            if current:
+                message = f'a routine run keeps the current caption, "{quoted(current)}"'
+            kept = Draft(draft.subjects, {"caption": current} if current else {})
+            return self._with_earlier_names(kept), [Notice("keeps-caption", message)]
+
+        revised = self._with_earlier_names(draft)
+        if not is_outdated or self._is_logged(revised) or any(map(self.desk.is_retracted, self.pasts)):
+            return revised, []
+        replaced = f' in place of "{quoted(current)}"' if current else ""
+        message = f"this caption was replaced or withdrawn, and becomes current again{replaced}"
+        return revised, [Notice("old-caption", message)]
+
+    def _statements(self) -> list[Known]:
+        return [each for past in self.pasts for each in past.statements]
+
+    def _is_logged(self, draft: Draft) -> bool:
+        payload = self.payload_of(draft)
+        return any(self.desk.is_own(each) and each.claim.attestation.payload == payload for each in self._statements())
+
+    def _current(self) -> str | None:
+        """The first file's current caption that is proven to stand, and is outdated for none of the others."""
+        last_words = map(self.desk.last_word, self.pasts)
+        captions = (each.said.caption for each in last_words if each and each.claim.verdict.valid)
+        return next((caption for caption in captions if not self.desk.is_outdated(caption, self.pasts)), None)
+
+    def _with_earlier_names(self, draft: Draft) -> Draft:
+        """Adds the names in the statements that a caption corrects, whose strict readers would keep the old words."""
+        caption = draft.predicate.get("caption")
+        if not caption or not self.has_names:
+            return draft
+        subjects = list(draft.subjects)
+        digests = set(map(digest_of, subjects))
+        for each in self._statements():
+            stands = each.stands and each.claim.verdict.valid and self.desk.counts(each)
+            if not stands or not each.is_plain or each.said.caption == caption:
+                continue
+            for sha256, name in each.claim.attestation.statement.subjects:
+                subject = subject_of(sha256 or "", name)
+                if sha256 in digests and is_renamed(subject, subjects) and len(subjects) <= MAX_RENDITIONS:
+                    subjects.append(subject)
+        return Draft(subjects, draft.predicate)
