@@ -36,6 +36,9 @@ def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict
 
 
 def attest(path: str, key: str, node: str, anchor: str, options: dict[str, Any]) -> str | None:
+    if "photo" in options:
+        options["photo"] = jurat.Photo(**options["photo"])
+        options["renditions"] = [jurat.Rendition(**each) for each in options["renditions"]]
     try:
         return jurat.attest(path, jurat.read_key(key), node, anchor.encode(), **options).receipt.decode()
     except jurat.Failure as failure:
@@ -44,8 +47,10 @@ def attest(path: str, key: str, node: str, anchor: str, options: dict[str, Any])
     return None
 
 
-def retract(path: str, key: str, node: str, anchor: str, reason: str) -> list[dict[str, object]]:
-    withdrawals = jurat.withdraw_all(path, reason, jurat.read_key(key), node, anchor.encode())
+def retract(
+    path: str, key: str, node: str, anchor: str, reason: str, colleagues: bool = False
+) -> list[dict[str, object]]:
+    withdrawals = jurat.withdraw_all(path, reason, jurat.read_key(key), node, anchor.encode(), colleagues=colleagues)
     return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]
 
 

@@ -37,6 +37,12 @@ export class Desk {
     return sizes.includes(file) ? { files: sizes, isPhoto: true } : { files: [file], isPhoto: false };
   }
 
+  /** Whether a new caption covers a file's own name, whatever the writer's copy is called. @param {Size} file */
+  hasSignedName(file) {
+    const corrected = this.about([file]).filter(isPlain).filter(this.counts).filter(this.stands);
+    return corrected.some(({ name, inheritsName }) => name === "own" || inheritsName);
+  }
+
   /** Whether a run over the archive leaves the original out. */
   get skipsOriginal() {
     const all = this.about(["photo"]);

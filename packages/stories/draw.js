@@ -46,7 +46,7 @@ export const WEIGHTS = {
   dissolve: 1,
 };
 
-class Dice {
+export class Dice {
   throws = 0;
 
   /** @param {number} seed */
@@ -119,7 +119,8 @@ function attestation(model, key, dice) {
   const says = dice.weighted({ nothing: isFirst ? 2 : 0, caption, finding, remark: 1, review: 1 });
   const name = isEntry ? dice.weighted({ own: 8, none: 1, other: 1 }) : "own";
   const file = isEntry && hasPhoto ? dice.pick(SIZES) : "photo";
-  return { ...usual, form, says, name, file, files: [file], isPhoto: false };
+  const inheritsName = name === "other" && says === "caption" && desk.hasSignedName(file);
+  return { ...usual, form, says, name, inheritsName, file, files: [file], isPhoto: false };
 }
 
 /**

@@ -20,6 +20,7 @@ import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
  * @property {"entry" | "manifest" | "private" | "folder" | "private-folder"} form An entry names its files' digests.
  * @property {"nothing" | "caption" | "finding" | "remark" | "review"} says A review has a type of its own.
  * @property {"own" | "none" | "other"} name
+ * @property {boolean} [inheritsName] Whether it also has the own name, from a statement that it corrects.
  * @property {{ at: number, chapter: number, key: string, reason: string }[]} withdrawals
  * @property {number} [copiedAt]
  * @property {boolean} isErased
@@ -264,7 +265,7 @@ export class Model {
     if (!hasPins || standing.length === 0) return answer("unknown-signer");
 
     const wanted = question.wantsReview ? ["review"] : ["nothing", "caption"];
-    const vouchers = standing.filter(({ says, name }) => wanted.includes(says) && name !== "other");
+    const vouchers = standing.filter((one) => wanted.includes(one.says) && (one.name !== "other" || one.inheritsName));
     return { ...answer("trusted"), voucher: knowledge.best(vouchers) };
   }
 }

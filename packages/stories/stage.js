@@ -173,7 +173,7 @@ export class Stage extends Log {
         ? await this.attestByCommand(event)
         : { receipt: await this.attestByPackage(event, { caption: `${event.words}` }) };
     const sizes = attestationIn(receipt).statement.subjects.map(({ sha256 }) => SIZES[sha256]);
-    if (!manifest) assert.deepEqual(sizes, event.files);
+    if (!manifest) assert.deepEqual([...new Set(sizes)], event.files);
     this.evidence.push({ index: await this.note(receipt), receipt, manifest });
   }
 

@@ -11,11 +11,13 @@ import { isFolder } from "./model.js";
 import { Python } from "./python.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
+import { Week } from "./week.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
 const DEFAULT_SEEDS = [4, 25, 26, 41, 86, 95, 395];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
+const MAX_WEEKS = 30;
 
 const { JURAT_STORY_SEED, JURAT_STORIES, JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const first = Number(JURAT_STORY_SEED ?? 1);
@@ -195,6 +197,16 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
       const settings = `JURAT_STORY_SEED=${seed} JURAT_STORIES=1 JURAT_BIN=${JURAT_BIN} JURAT_PYTHON=${JURAT_PYTHON}`;
       const again = `To repeat it: ${settings} node --test packages/stories/stories.test.js`;
       if (report.length > 0) throw new Error([...report, "", again].join("\n"));
+    });
+  }
+
+  // Consecutive seeds give each client its turn.
+  for (const seed of isDefault ? WRITERS.keys() : seeds.slice(0, MAX_WEEKS)) {
+    test(`the week of seed ${seed}`, async (t) => {
+      const week = new Week(python);
+      await week.start();
+      t.after(() => week.remove());
+      await week.live(seed);
     });
   }
 });
