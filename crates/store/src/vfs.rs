@@ -1,5 +1,6 @@
 //! The file system operations that this crate needs, as traits that a simulator can implement.
 
+mod file_lock;
 #[cfg(feature = "mem-fs")]
 mod mem_fs;
 mod offsets;

@@ -2,13 +2,13 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{File, OpenOptions, TryLockError},
+    fs::{File, OpenOptions},
     io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use super::{Lock, StdFs, Vfs, VfsFile, offsets::FileExt as _};
+use super::{Lock, StdFs, Vfs, VfsFile, file_lock, offsets::FileExt as _};
 use crate::DiskError;
 
 /// Size of the unit in which changed parts of a file are copied, in bytes.
@@ -146,11 +146,7 @@ impl Vfs for ScratchFs {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Some(Lock(Box::new(())))),
             file => file.map_err(|error| DiskError::new("lock", path, error))?,
         };
-        match file.try_lock() {
-            Ok(()) => Ok(Some(Lock(Box::new(file)))),
-            Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => Err(DiskError::new("lock", path, error)),
-        }
+        file_lock::try_lock(file, path)
     }
 }
 

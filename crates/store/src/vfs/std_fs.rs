@@ -1,7 +1,7 @@
 //! The real file system.
 
 use std::{
-    fs::{self, File, OpenOptions, TryLockError},
+    fs::{self, File, OpenOptions},
     io::{self, Read as _},
     panic::resume_unwind,
     path::{Path, PathBuf},
@@ -9,7 +9,7 @@ use std::{
     thread,
 };
 
-use super::{Lock, Vfs, VfsFile, offsets::FileExt as _};
+use super::{Lock, Vfs, VfsFile, file_lock, offsets::FileExt as _};
 use crate::DiskError;
 
 /// The operating system's file system. It works only on Unix, because `std` can't sync directories elsewhere.
@@ -123,11 +123,7 @@ impl Vfs for StdFs {
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError> {
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(path);
         let file = file.map_err(about("create", path))?;
-        match file.try_lock() {
-            Ok(()) => Ok(Some(Lock(Box::new(file)))),
-            Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => Err(DiskError::new("lock", path, error)),
-        }
+        file_lock::try_lock(file, path)
     }
 }
 
