@@ -206,7 +206,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
     statements.filter((one) => isMeant(one) && one.withdrawn === "no").map(({ claim }) => claim.signed);
 
   const direct = open(past.statements);
-  const family = colleagues ? await allSizesOf(sha256, past, desk) : { sizes: [], gap: past.gap };
+  const family = colleagues ? await allSizesOf(sha256, past, desk) : { sizes: [], former: [], gap: past.gap };
   const sizes = [...direct.flatMap(({ attestation }) => digestsOfPhoto(attestation)), ...family.sizes];
   const others = await desk.pastOfAll(sizes.filter((size) => size !== sha256));
   // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
@@ -227,7 +227,18 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
     ...family.sizes,
     ...taken.flatMap(({ attestation }) => digestsIn(attestation)),
   ]);
+  await warnOfFormerSizes(writer.desk(), family.former);
   return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: left }));
+}
+
+/** A retraction spares these files, since they may show another picture. @param {Desk} desk @param {string[]} digests */
+async function warnOfFormerSizes(desk, digests) {
+  for (const sha256 of digests) {
+    const { statements, gap } = await desk.pastOf(sha256);
+    const size = `sha256:${sha256}, a former size of the photo`;
+    if (statements.some(stands)) warn(`a statement still vouches for ${size}; to withdraw that too, name that digest`);
+    else if (gap) warn(`can't tell whether a statement still vouches for ${size}: ${gap}`);
+  }
 }
 
 /** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */

@@ -21,13 +21,16 @@ const supersedes = (later, earlier) =>
   later.claim.verdict.withdrawal?.reason !== earlier.claim.verdict.withdrawal?.reason;
 
 /**
- * Returns the files that share an original with a file, and the reason if some may be missing.
+ * Returns the files that share an original with a file, those that only a superseded statement links to it, and the
+ * reason if some may be missing.
  * @param {string} sha256
  * @param {Past} past That of the file.
  * @param {Desk} desk
  */
 export async function allSizesOf(sha256, past, desk) {
+  /** @type {string[]} */
   const sizes = [];
+  const named = [];
   let { gap } = past;
   for (const original of new Set(photosIn(past).map((one) => one.original))) {
     const ofOriginal = original === sha256 ? past : await desk.pastOf(original);
@@ -36,6 +39,8 @@ export async function allSizesOf(sha256, past, desk) {
     const links = family.filter((one) => !family.some((later) => supersedes(later, one)));
     const linked = links.flatMap(({ photo }) => photo.files.map((file) => file.sha256));
     if (linked.includes(sha256)) sizes.push(...linked);
+    named.push(...family.flatMap(({ photo }) => photo.files.map((file) => file.sha256)));
   }
-  return { sizes, gap };
+  const former = [...new Set(named)].filter((size) => size !== sha256 && !sizes.includes(size));
+  return { sizes, former, gap };
 }

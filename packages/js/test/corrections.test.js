@@ -139,6 +139,18 @@ describe("corrections", { skip }, () => {
     assert.equal((await ask("l", [], { name })).caption, "final");
   });
 
+  test("a retraction names a former size that it leaves trusted", async () => {
+    const first = await publish("m", "Monday", ["m wrong", "m unused"]);
+    await sign("m wrong", night);
+    await publish("m", "Monday", ["m small"]);
+    await withdraw(first.receipt, "wrong sizes", day, log.url, log.anchor);
+    console.warn.mock.resetCalls();
+    await retract("m", admin, { colleagues: true });
+    const named = console.warn.mock.calls.map((call) => call.arguments[0].match(/sha256:(\w+), a former size/)?.[1]);
+    assert.deepEqual(named, [await digest("m wrong")]);
+    assert.equal((await ask("m wrong", [])).attestor, night.vkey);
+  });
+
   test("new sizes don't shed a finding", async () => {
     const first = await publish("c", "Monday", ["c 640"]);
     const { index } = (await sign("c 640", night, { finding: "A ship was added" })).verdict;

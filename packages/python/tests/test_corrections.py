@@ -150,6 +150,16 @@ class Corrections(unittest.TestCase):
         self.assertIn("old-caption", kinds_of(self.sign(b"l", NIGHT, caption="final", name=name)))
         self.assertEqual(self.ask(b"l", name=name).caption, "final")
 
+    def test_a_retraction_names_a_former_size_that_it_leaves_trusted(self):
+        first = self.publish(b"m", "Monday", b"m wrong", b"m unused")
+        self.sign(b"m wrong", NIGHT)
+        self.publish(b"m", "Monday", b"m small")
+        jurat.withdraw(first.receipt, "wrong sizes", DAY, self.log.url, self.log.anchor)
+        with self.assertWarnsRegex(UserWarning, f"sha256:{digests_of(b'm wrong')[0]}, a former size") as caught:
+            self.retract(b"m", ADMIN, colleagues=True)
+        self.assertEqual(sum(each.category is UserWarning for each in caught.warnings), 1)
+        self.assertEqual(self.ask(b"m wrong").attestor, NIGHT.vkey)
+
     def test_new_sizes_do_not_shed_a_finding(self):
         first = self.publish(b"c", "Monday", b"c 640")
         index = self.sign(b"c 640", NIGHT, finding="A ship was added").verdict.index

@@ -275,7 +275,7 @@ def withdraw_all(
         return statement.is_plain and (colleagues or desk.is_own(statement))
 
     direct = {each.id: each for each in past.statements if is_meant(each) and each.withdrawn == "no"}
-    family, gap = all_sizes_of(sha256, past, desk) if colleagues else (set(), past.gap)
+    family, former, gap = all_sizes_of(sha256, past, desk) if colleagues else (set(), set(), past.gap)
     sizes = family | {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
     others = desk.past_of_all(sorted(sizes - {sha256}))
     # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
@@ -292,7 +292,19 @@ def withdraw_all(
         advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     left = _still_standing(desk, [sha256, *family, *(size for each in taken for size in each.digests)])
+    _warn_of_former_sizes(desk, sorted(former))
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
+
+
+def _warn_of_former_sizes(desk: Desk, digests: Sequence[str]) -> None:
+    """A retraction spares these files, since they may show another picture."""
+    for sha256 in digests:
+        past = desk.past_of(sha256)
+        size = f"sha256:{sha256}, a former size of the photo"
+        if any(each.stands for each in past.statements):
+            warnings.warn(f"a statement still vouches for {size}; to withdraw that too, name that digest", stacklevel=3)
+        elif past.gap:
+            warnings.warn(f"can't tell whether a statement still vouches for {size}: {past.gap}", stacklevel=3)
 
 
 def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:

@@ -5,9 +5,13 @@ from ._known import Known
 from ._sizes import photos_among
 
 
-def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], str | None]:
-    """The files that share an original with a file, and the reason if some may be missing."""
+def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], set[str], str | None]:
+    """The files that share an original with a file, its former sizes, and the reason if some may be missing.
+
+    Only a superseded statement links a former size to the file.
+    """
     sizes: set[str] = set()
+    named: set[str] = set()
     gap = past.gap
     for original in {each.digests[0] for each in _photos_in(past)}:
         of_original = past if original == sha256 else desk.past_of(original)
@@ -17,7 +21,8 @@ def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], str | N
         linked = {size for each in links for size in each.digests}
         if sha256 in linked:
             sizes |= linked
-    return sizes, gap
+        named |= {size for each in family for size in each.digests}
+    return sizes, named - sizes - {sha256}, gap
 
 
 def _photos_in(past: Past) -> list[Known]:
