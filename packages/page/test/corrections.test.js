@@ -296,6 +296,19 @@ test("a desk is warned that an older caption returns, and an admin retracts what
   await expectReaders(3, /: withdrawn.*Retracted/s);
 });
 
+test("an admin finishes a retraction from a size that is already withdrawn", async () => {
+  for (const width of [480, 360, 300]) council.write(`crowd-${width}.png`, png(draw(6, width, width / 1.5)));
+  council.submit("attest --photo crowd-480.png --rendition crowd-360.png --rendition crowd-300.png --key day.key");
+  council.submit("attest crowd-300.png --key night.key");
+  council.submit("withdraw crowd-360.png --reason Unlicensed --key day.key");
+  await checkAs("admin", ["crowd-360.png"]);
+  await expectVerdict(editor, "withdrawn", /Unlicensed/);
+  assert.equal(await editor.getByText("Withdraw your organisation's 1 statement").count(), 1);
+  await withdraw("Unlicensed");
+  await expectReaders(3, /: withdrawn.*Unlicensed/s);
+  assert.equal(await editor.getByText("Withdraw your").count(), 0);
+});
+
 test("an unknown key's own last caption leads, however many statements come between", async () => {
   council.write("story.txt", "story");
   council.makeKey("heckler", "heckler");

@@ -10,7 +10,7 @@ import { notice } from "../explain.js";
 import { nameIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor } from "../trust.js";
-import { captionOf, inQuotes } from "./past.js";
+import { captionOf, inQuotes, leftToRetract } from "./past.js";
 import { readersNowSee } from "./readers.js";
 
 /** @import { Withdrawn } from "jurat" */
@@ -52,8 +52,24 @@ function remarksOn(withdrawals, taken) {
   return remarks;
 }
 
+/** Returns the withdrawn files whose other sizes still have statements. @param {Result[]} results @param {Editor} editor */
+async function partlyRetracted(results, { key, isOurs }) {
+  const files = [];
+  for (const { path, ruling } of results) {
+    const sha256 = ruling?.list?.sha256;
+    const claims = (ruling?.statements ?? []).map(({ claim }) => claim);
+    const ours = claims.filter(({ verdict }) => verdict.plain && !verdict.manifest && isOurs(verdict));
+    const isPhoto = ours.some(({ signed }) => photoIn(signed.attestation));
+    if (!sha256 || !isPhoto || ours.some(({ verdict }) => verdict.failed !== "withdrawn")) continue;
+    // A failed look-up must not hide the verdicts.
+    const left = await leftToRetract(sha256, key).catch(() => []);
+    if (left.length > 0) files.push({ sha256, path, left });
+  }
+  return files;
+}
+
 /** Returns a form if the editor can withdraw statements among the results. @param {Result[]} results @param {Editor} editor */
-export function offerWithdrawal(results, editor) {
+export async function offerWithdrawal(results, editor) {
   const { key, standing, isOwn, isOurs, askAgain } = editor;
   const isAdmin = standing?.role === "admin";
   /** @param {Result} result */
@@ -67,15 +83,18 @@ export function offerWithdrawal(results, editor) {
       });
   const claims = results.flatMap(claimsIn);
   const own = [...new Map(claims.map((claim) => [claim.signed.id, claim])).values()];
-  if (own.length === 0) return null;
+  const unfinished = isAdmin ? await partlyRetracted(results, editor) : [];
+  const ids = new Set([...own.map(({ signed }) => signed.id), ...unfinished.flatMap(({ left }) => left)]);
+  if (ids.size === 0) return null;
 
   // Colleagues may have signed other sizes, or this one since it was looked up, so an admin always retracts for all.
-  const colleagues = isAdmin && own.some(({ verdict }) => provenFederation(verdict));
+  const colleagues = isAdmin && (unfinished.length > 0 || own.some(({ verdict }) => provenFederation(verdict)));
   const wholeFiles = new Set(
     claims.flatMap(({ sha256, signed, verdict }) =>
       sha256 && verdict.plain && !verdict.manifest && (colleagues || photoIn(signed.attestation)) ? sha256 : [],
     ),
   );
+  for (const { sha256 } of unfinished) wholeFiles.add(sha256);
   // The log knows no file inside a manifest, and must not learn the digest of a private one.
   const published = results.flatMap((result) => {
     const sha256 = result.ruling?.list?.sha256;
@@ -88,16 +107,16 @@ export function offerWithdrawal(results, editor) {
     const withdrawals = [];
     for (const { receipt } of own) withdrawals.push(await withdraw(receipt, reason, key, ".", anchor()));
     const taken = own.map(({ signed }) => signed.index);
-    askAgain([...remarksOn(withdrawals, taken), await readersNowSee(published, editor)]);
+    askAgain([...remarksOn(withdrawals, taken), await readersNowSee([...published, ...unfinished], editor)]);
   });
-  const ids = new Set(own.map(({ signed }) => signed.id));
   const warnings = results.map((result) => warningAbout(result, ids, editor));
   const scope =
     colleagues &&
     wholeFiles.size > 0 &&
     hint("This covers every key of your organisation, and every caption and size.");
   return details(
-    `Withdraw your ${colleagues ? "organisation's " : ""}${count(own.length, "statement")}`,
+    `Withdraw your ${colleagues ? "organisation's " : ""}${count(ids.size, "statement")}`,
+    ...unfinished.map(({ path }) => notice(isolated(path), " is withdrawn, but another size is still signed.")),
     scope,
     ...warnings,
     form,

@@ -23,7 +23,7 @@ import { describeTrust } from "./trusted.js";
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Chosen } from "./selection.js" */
-/** @typedef {{ forFile: (result: Result) => Child, forAll: (results: Result[]) => Child }} Tools */
+/** @typedef {{ forFile: (result: Result) => Child, forAll: (results: Result[]) => Child | Promise<Child> }} Tools */
 
 const ANCHOR_NAME = /(policy|council\.json)$/i;
 
@@ -109,7 +109,7 @@ export class Checker {
     const retry = failed && reservationNote(this.cause, this.askButton(say("button.askAgain")));
     const tools = await this.offer?.((remarks) => this.ask(remarks));
     for (const result of results) result.offerTools = () => tools?.forFile(result);
-    return [report(results, skipped, retry), tools?.forAll(results)];
+    return [report(results, skipped, retry), await tools?.forAll(results)];
   }
 
   /** @param {Result[]} results */
