@@ -247,7 +247,7 @@ pub enum Warning {
 
     /// One of several files was not attested, because the signer or their federation has withdrawn it.
     #[error(
-        "skipped: {} stays withdrawn{}{}; to vouch for it again, attest it alone with a new caption",
+        "skipped: {} stays withdrawn{}{}; to vouch for it again, attest it alone with a new caption, not in a routine run",
         shown(file),
         in_size(size.as_deref()),
         in_brackets(reason.as_deref())
