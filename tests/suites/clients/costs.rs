@@ -53,7 +53,6 @@ impl Scene {
 }
 
 fn is_within(traffic: &Traffic, round_trips: u32) -> bool {
-    eprintln!("{traffic:#?}");
     let mut seen = BTreeSet::new();
     let mut reads = traffic.requests.iter().filter(|line| line.starts_with("GET"));
     (1..=round_trips).contains(&traffic.round_trips) && reads.all(|line| seen.insert(line))

@@ -283,7 +283,7 @@ fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
                 .map(|caption| format!("an older caption will return: \"{}\"", shortened(caption))),
         ),
         Err(failure) => {
-            output.complain(&format!("can't tell whether an older caption will return: {failure}"))
+            output.complain(&format!("can't tell whether an older caption will return: {failure}"));
         }
     }
 }
