@@ -1,4 +1,4 @@
-//! What each command needs before it runs: nodes, an anchor, and shared flags.
+//! The prerequisites of each command: nodes, an anchor, and shared flags.
 //!
 //! Commands are matched by their words, since these needs decide how the command line is completed and parsed.
 

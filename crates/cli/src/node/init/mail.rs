@@ -12,7 +12,7 @@ use crate::{
 /// Number of times that a new node halves the default difficulty of a tip. A note with a file of 3 MB takes seven stamps.
 const DISCOUNT: u32 = 3;
 
-/// What the owner of a public log is told about tips.
+/// The notice about tips for the owner of a public log.
 pub(super) const TIPS: &str = "anyone can send you encrypted tips, which 'jurat dm inbox' shows. To refuse them, set \
     from_anybody = 0 under [mail] in node.toml";
 

@@ -1,4 +1,4 @@
-//! What a new key means for mail, which belongs to the key and moves to no successor.
+//! The effects of a key change on mail, which belongs to the key and moves to no successor.
 
 use jurat_member::{CouncilHistory, Newcomer};
 
