@@ -169,7 +169,7 @@ impl PhotoFile {
 pub struct PhotoSigners {
     /// Number of entries that the lists cover.
     pub log_size: u64,
-    /// True if the lists are the files of a published log, and false if a node serves them in pages.
+    /// True if the lists are the files of a published copy, and false if a node serves them in pages.
     pub published: bool,
     /// The attestors, retired ones included.
     pub signers: Vec<PhotoSigner>,

@@ -25,7 +25,7 @@ impl Collector for PublishMetrics {
             ),
             (
                 "publish_lag_seconds",
-                "Time for which the node has been trying to update the published log",
+                "Time for which the node has been trying to update the published copy",
                 report.lag().unwrap_or_default().as_secs(),
             ),
         ];
