@@ -88,7 +88,7 @@ pub(crate) struct Arguments {
     #[arg(long, conflicts_with_all = ["dsse", "print_dsse"])]
     routine: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
-    /// vkey, if the envelope names it in another way
+    /// vkey, if the envelope's keyid is not a vkey
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100. Fails over to the next --node, then to the

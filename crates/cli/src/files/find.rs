@@ -30,7 +30,7 @@ use crate::{
     },
 };
 
-/// Find who attested a file, or what someone attested, and when
+/// Search the log for attestations by file or by signer
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat find report.pdf --node http://127.0.0.1:8100\n\
     Exit code 1 if nothing is found. Results come from the node; only a receipt proves them.\n\n\
@@ -92,7 +92,7 @@ pub(crate) struct Arguments {
     /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory
     #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     files_from: Vec<OsString>,
-    /// With --similar: search this vkey, or the one in a file [default: your settings, or else the council's federations]
+    /// With --similar: search this vkey or public key file [default: your settings, or else the council's federations]
     #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     attestor: Vec<OsString>,
     /// With --similar: search the attestors of this federation

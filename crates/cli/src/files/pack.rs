@@ -49,7 +49,7 @@ pub(crate) struct Arguments {
     /// Check the node's responses against this history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }

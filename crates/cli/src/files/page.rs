@@ -58,13 +58,13 @@ pub(crate) struct Arguments {
     /// The council history to build in, from a node's /api/v1/council; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Pin this vkey, or the one in a file; readers see the label
+    /// Pin this vkey or public key file; readers see the label
     #[arg(long, value_name = "[LABEL=]VKEY")]
     attestor: Vec<OsString>,
-    /// Trust this federation's attestors: the present ones offline, and later ones when the log is asked
+    /// Trust this federation's attestors: current ones offline, and later ones online
     #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
@@ -82,7 +82,7 @@ pub(crate) struct Arguments {
     /// [default: that of the reader's browser]
     #[arg(long, value_name = "TAG")]
     language: Option<String>,
-    /// Add a language, or change some of its texts, with this table in JSON
+    /// A JSON file that adds or overrides translations
     #[arg(long, value_name = "FILE")]
     texts: Vec<PathBuf>,
     /// Where to write the page

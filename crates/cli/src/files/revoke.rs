@@ -23,11 +23,11 @@ use crate::{
     after_help = "Example: jurat revoke --key ana.key --sign-only ana.revocation --node http://127.0.0.1:8100\n\
     Keep the file apart from the key. Anyone who has it can run 'jurat operation submit ana.revocation'.\n\
     The key need not belong to a federation. Its receipts stay valid, and the log accepts nothing new\n\
-    from it. Without --stolen-since, readers are warned of all that it signed. If you merely stop using\n\
+    from it. Without --stolen-since, all its signatures become suspect. If you merely stop using\n\
     a key, ask an admin for 'jurat federation retire-key' instead."
 )]
 pub(crate) struct Arguments {
-    /// Tell readers that somebody else has had the key since this time, such as 2026-11-20T08:00:00Z
+    /// Report the key as compromised since this time, such as 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = past_time)]
     stolen_since: Option<OrderedTime>,
     #[command(flatten)]

@@ -57,13 +57,13 @@ pub(crate) struct Arguments {
     /// log's origin
     #[arg(value_name = "URL|DIR|FILE|LOG")]
     sources: Vec<OsString>,
-    /// Require this network: its id, or its words in quotes. Required to pin an additional log
+    /// Require this network id, as hex or quoted words. Required to pin an additional log
     #[arg(long, value_name = "ID", requires = "sources", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Attest with the key in this file, and trust it in the default log
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Also trust this vkey, or the one in a file, in the default log; repeatable
+    /// Also trust this vkey or public key file in the default log; repeatable
     #[arg(long, value_name = "VKEY")]
     attestor: Vec<OsString>,
     /// Also trust the attestors of this federation, whom 'jurat verify --online' looks up; repeatable
@@ -72,7 +72,7 @@ pub(crate) struct Arguments {
     /// Require this policy's outside witnesses in the default log, on top of its history
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Stop trusting this key or federation in all logs, or unpin this log; by its name, id or file; repeatable
+    /// Stop trusting a key or federation in all logs, or unpin a log; takes a name, id or file; repeatable
     #[arg(long, value_name = "SIGNER|LOG")]
     forget: Vec<OsString>,
     #[command(flatten)]

@@ -60,7 +60,7 @@ const RECEIPT_FLAGS: [&str; 14] = [
     Example: jurat verify report.pdf --policy council.policy\n\
     checks the receipt without settings and without a network.\n\n\
     Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
-    checks all that 'jurat attest -r reports' attested, and that this key did.\n\n\
+    checks that this key attested every file in reports.\n\n\
     Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
     checks a proof from 'jurat find --prove'; exit code 1 if the file was attested.\n\n\
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
@@ -84,7 +84,7 @@ pub(crate) struct Arguments {
     /// Check the files inside a ZIP that 'jurat pack' wrote, or inside its unpacked folder
     #[arg(long, group = "asked", conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
     pack: bool,
-    /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
+    /// Accept only attestations by this vkey or public key file; if repeated, by any of them
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
     attestor: Vec<OsString>,
     /// Accept only attestations by the attestors of this federation, or by another pinned key
@@ -129,13 +129,13 @@ pub(crate) struct Arguments {
     /// its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
     registry: Option<OsString>,
-    /// Like --online, with this node; a log with the old rules 1 to 4 needs --registry
+    /// Like --online, with this node; a log under registry rules 1 to 4 needs --registry
     #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
     node: Option<String>,
     /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
@@ -145,7 +145,7 @@ pub(crate) struct Arguments {
     /// learns the file's digest
     #[arg(long, group = "asked")]
     online: bool,
-    /// On a terminal, report every check of each receipt, as in a pipe
+    /// Report every check of each receipt (the default when piped)
     #[arg(long)]
     details: bool,
     #[arg(skip)]

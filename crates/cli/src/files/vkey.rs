@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     /// The owner's name, such as lab.example/ana: no spaces, no '+' [default: the name beside the key]
     #[arg(long)]
     name: Option<String>,
-    /// The key cosigns checkpoints (type 0x04), as a witness's does
+    /// Print a witness's cosigning key (type 0x04)
     #[arg(long)]
     cosigner: bool,
 }

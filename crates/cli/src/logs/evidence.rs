@@ -54,7 +54,7 @@ pub(crate) struct VerifyArguments {
     /// For any evidence: council.json (served at /api/v1/council), genesis.json, or a node's URL or directory
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// For a subject map: any copy of the log, all of whose entries are read

@@ -48,7 +48,7 @@ pub(crate) enum Command {
     A source is the URL prefix of any server of C2SP tiles, or a directory with the same files.\n\
     The default sources are the URLs in the policy.\n\n\
     Example: jurat mirror add mirror http://127.0.0.1:8100 --council council.json --network ID\n\
-    A council's history may come from anybody if the id is known: each step proves the next."
+    With --network, the history may come from an untrusted source."
 )]
 pub(crate) struct AddArguments {
     /// A node's directory, or any directory for a standalone mirror
@@ -58,7 +58,7 @@ pub(crate) struct AddArguments {
     sources: Vec<String>,
     #[command(flatten)]
     rules: RuleArguments,
-    /// Keep the entries that the log's council erases
+    /// Keep entries even if the council erases them
     #[arg(long)]
     keep_erased: bool,
 }
@@ -72,7 +72,7 @@ pub(crate) struct RuleArguments {
     /// Follow a council's log: council.json, genesis.json, a node's URL or directory. Tracks membership changes
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// With --council, require this network: its id, or its words in quotes
+    /// With --council, require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }

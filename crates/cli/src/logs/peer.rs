@@ -106,7 +106,7 @@ pub(crate) struct ImportArguments {
     /// The vkey of a trusted signer; repeatable
     #[arg(long, value_name = "VKEY", required = true)]
     signer: Vec<Vkey>,
-    /// The network of the manifest: its id, or its words in quotes
+    /// The manifest's network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: TypedNetwork,
     /// Use peers on the open internet, too

@@ -22,7 +22,7 @@ use crate::{
     shared::{output::Output, owner::with_warnings},
 };
 
-/// Send sealed messages to council members, and read your inbox
+/// Send end-to-end encrypted (sealed) messages, and read your inbox
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Send(send::Arguments),

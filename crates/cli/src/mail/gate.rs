@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// Talk in private groups of council members; only current members can read a post
+/// Talk in end-to-end encrypted groups of council members and guests
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Create(create::Arguments),

@@ -72,7 +72,7 @@ pub(crate) struct Arguments {
     dir: PathBuf,
     /// The directory to create
     out: PathBuf,
-    /// Encrypt the copy of the key with the first line of this file, before it is written
+    /// Encrypt the backup's key with the passphrase in this file's first line
     #[arg(long, value_name = "FILE")]
     new_passphrase_file: Option<PathBuf>,
     /// Read the key's passphrase from this file's first line; or set JURAT_PASSPHRASE. Without either, only the key's

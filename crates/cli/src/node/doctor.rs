@@ -17,7 +17,7 @@ use crate::{
     shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
-/// Check a node's configuration, clock, disk, ports, members and evidence, with advice
+/// Check a node's configuration, clock, disk, ports, members and evidence
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat doctor council/node-1\n\
     Changes nothing, and works on a running or stopped node. It briefly tests connections and ports.\n\

@@ -42,7 +42,7 @@ use crate::{
     verified, and forwards submissions. Give the network's id with --network, or compare the one that\n\
     is printed.")]
 #[command(mut_arg("passphrase_file", |arg| {
-    arg.help("Encrypt the new keys with the first line of this file; or set JURAT_PASSPHRASE")
+    arg.help("Encrypt the new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE")
 }))]
 pub(crate) struct Arguments {
     /// The directory to create

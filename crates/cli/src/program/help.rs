@@ -14,7 +14,7 @@ pub(crate) use flags::sort_flags;
 /// The commands with which most users begin.
 const USUAL_WAY: &str = "
   jurat use https://log.example --key you.key     remember a log and your key, once
-  jurat attest --photo a.jpg --caption 'A pier'   sign and log a photo; again, to correct it
+  jurat attest --photo a.jpg --caption 'A pier'   sign and log a photo; rerun to correct it
   jurat verify a.jpg --online                     verify it, and query its current status
   jurat find --similar copy.png --files-from .    find the signed photo from a copy
 ";

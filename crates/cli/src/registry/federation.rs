@@ -19,7 +19,7 @@ use crate::{
     shared::{context::Context, output::Output},
 };
 
-/// Register a federation, and manage its rules, teams and keys
+/// Register a federation, and manage its settings, teams and keys
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     List(list::Arguments),

@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     /// The node or simple peer to submit to
     #[arg(long, value_name = "URL")]
     to: String,
-    /// A file that keeps the peer's state from one run to the next
+    /// Save the peer's state in this file between runs
     #[arg(long, value_name = "FILE")]
     state: Option<PathBuf>,
 }

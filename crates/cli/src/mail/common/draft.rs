@@ -19,7 +19,7 @@ pub(crate) struct ContentArguments {
     /// The text to send
     #[arg(long, value_name = "TEXT", conflicts_with = "file")]
     text: Option<String>,
-    /// A file, which keeps its name
+    /// A file to send, including its name
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }

@@ -25,7 +25,7 @@ use crate::{
 /// Time limit for fetching. The answers of a whole week may come through three relays.
 const TIMEOUT: Duration = Duration::from_mins(5);
 
-/// Fetch the answers to what you wrote with `jurat dm write`
+/// Fetch the answers to messages sent with `jurat dm write`
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\

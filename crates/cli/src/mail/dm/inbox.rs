@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// Show the messages you have not read yet
+/// Show unread messages
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm inbox council/node-2\n\
     jurat dm inbox council/node-2 --follow --exec ./on-message\n\

@@ -11,7 +11,7 @@ use crate::{
     shared::{output::Output, owner::other_answer},
 };
 
-/// Send a sealed message or file to another member
+/// Send a sealed message or file to a member or guest
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
     jurat dm send council/node-1 --to node-2 --file map.png\n\

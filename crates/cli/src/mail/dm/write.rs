@@ -36,7 +36,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm write --node http://127.0.0.1:8100 --to ADDRESS --text 'call me'\n\
-    Only that node can open it, and nothing in it names you; the node sees your address unless --proxy\n\
+    Only that node can open it, and nothing in it names you; the node sees your IP unless --proxy\n\
     hides it. Memorise the eight words that are shown: `jurat dm fetch` opens answers\n\
     with them, and with --again your next message comes from the same person. They are stored nowhere.\n\
     Without --text and --file the command reads standard input. The size limit is 100 MiB by\n\
@@ -53,11 +53,11 @@ pub(crate) struct Arguments {
     /// The text to send
     #[arg(long, value_name = "TEXT")]
     text: Option<String>,
-    /// A file, which keeps its name; repeat it for several. The text and each file arrive as separate messages from one
+    /// A file to send, including its name; repeatable. The text and each file arrive as separate messages from one
     /// sender
     #[arg(long, value_name = "FILE")]
     file: Vec<PathBuf>,
-    /// Write as the same person as before: asks for the eight words that were shown then
+    /// Reuse an earlier sender identity; prompts for its eight secret words
     #[arg(long, conflicts_with = "key")]
     again: bool,
     #[command(flatten)]

@@ -8,7 +8,7 @@ use jurat_server::{GateAnswer, GateRequest};
 use super::{aside, ask_gates, gates, other_answer, set_aside};
 use crate::{Failure, shared::output::Output};
 
-/// Erase the posts you have read from your node permanently
+/// Permanently erase read posts from your node
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate erase council/node-2 'snow on the pass'\n\
     Unread posts stay. Your node re-encrypts the rest with a new key, so leftover copies on its disk\n\

@@ -6,7 +6,7 @@ use jurat_server::GateRequest;
 use super::change::{ChangeArguments, propose};
 use crate::{Failure, shared::output::Output};
 
-/// Add council members to a gate; they can read posts from then on
+/// Add council members or guests to a gate; they can read posts from then on
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate invite council/node-1 'snow on the pass' node-2 node-3\n\
     An offline member joins if it returns within half a week. If two changes conflict, the council\n\
@@ -14,7 +14,7 @@ use crate::{Failure, shared::output::Output};
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) change: ChangeArguments,
-    /// The names of the council's members to add
+    /// The members or guests to add, by name
     #[arg(required = true, value_name = "MEMBER")]
     members: Vec<String>,
 }

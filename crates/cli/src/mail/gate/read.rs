@@ -28,7 +28,7 @@ use crate::{
     },
 };
 
-/// Show the posts and changes in your node's gates that you have not read yet
+/// Show unread posts and changes in your gates
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat gate read council/node-2 --follow\n\
     jurat gate read council/node-2 --follow --exec ./on-post\n\

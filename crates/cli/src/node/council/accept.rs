@@ -43,7 +43,7 @@ pub(crate) struct Arguments {
     /// Your node's directory from 'jurat council prepare'
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Require this network: its id, or its words in quotes. Also accepts expired member files
+    /// Require this network id, as hex or quoted words. Also accepts expired member files
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     #[command(flatten)]

@@ -41,8 +41,8 @@ const QUORUM_RISK: &str = "lost members will vote with keys whose promises are f
 /// Recover a stopped node whose data is lost, outdated or corrupt
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council rejoin council/node-2\n\
-    Then start the node: it copies the log from the other members, and gets a new voting key. No policy\n\
-    changes. A solo log takes its entries from its backup and its published copy, and first says what is\n\
+    Then start the node: it copies the log from the other members, and gets a new voting key. Policies\n\
+    stay valid. For a solo log, it restores from the backup and published copy, and reports what is\n\
     lost. A solo log, or a council without a quorum of survivors, needs --accept-risk: read\n\
     docs/recovery.md first.")]
 pub(crate) struct Arguments {
@@ -54,11 +54,12 @@ pub(crate) struct Arguments {
     /// All members that lost their data, if the others are not a quorum
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     lost: Vec<String>,
-    /// The lost members that complete the survivors' quorum; each needs its key [default: the first in the council's
+    /// The lost members that vote again to restore a quorum; each needs its key [default: the first in the council's
     /// order]
     #[arg(long, value_delimiter = ',', value_name = "NAMES", requires = "lost")]
     stand_ins: Vec<String>,
-    /// Receipts, checkpoints, mirrors and backups that the log must reach; a solo log also takes entries from them
+    /// Receipts, checkpoints, mirrors and backups that the recovered log must cover; a solo log also restores
+    /// entries from them
     #[arg(long, num_args = 1.., value_name = "FILE|URL|DIR")]
     reach: Vec<OsString>,
     /// Confirm disaster recovery, which the log records; without this flag, only print the risk
@@ -78,7 +79,7 @@ struct Prepared {
     name: String,
     /// True with `--lost`, and for a solo log.
     disaster: bool,
-    /// The lost members that complete the survivors' quorum; empty without `--lost`.
+    /// The lost members that vote again to restore a quorum; empty without `--lost`.
     stand_ins: Vec<String>,
     /// The size of the largest checkpoint that the log must reach.
     minimum_size: u64,

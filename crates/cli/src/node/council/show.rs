@@ -24,11 +24,11 @@ use crate::{
 #[command(after_help = "Example: jurat council show http://127.0.0.1:8100\n\
     The network id is the hash of the genesis: compare it with the one that you know.\n\n\
     Example: jurat council show https://log.example --keep council.json\n\
-    brings your history up to date. The source needs no trust, since each step proves the next.")]
+    brings your history up to date. You needn't trust the source: each council signs its successor.")]
 pub(crate) struct Arguments {
     /// council.json, or the URL or directory of a node or a published copy
     source: OsString,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Update the history in this file, and report any conflict

@@ -47,7 +47,7 @@ pub(super) struct PublicArguments {
     /// Write a new spare admin key to this file; store it on another machine
     #[arg(long, value_name = "FILE")]
     spare: Option<PathBuf>,
-    /// Copy the log to an empty directory on another disk, or to a folder in an S3 bucket. Receipts wait for that copy
+    /// Copy the log to an empty directory on another disk, or to a folder in an S3 bucket. Replication is synchronous
     #[arg(long, value_name = "DIR|URL")]
     copy: Option<String>,
     /// The bucket's credentials file, which the node copies [default: AWS environment variables]

@@ -29,7 +29,7 @@ use crate::{
 const NEEDS_LATER_RULES: &str = "a request to enrol needs version 5 of the registry's rules ('jurat proposal create \
     --adopt-rules 5'); until the council adopts them, see 'jurat federation add-attestors --help'";
 
-/// Ask a federation to vouch for your key: write a request for its admin
+/// Write a request to enrol your key in a federation
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation enrol fed:lab --key ana.key --node http://127.0.0.1:8100\n\
@@ -130,7 +130,7 @@ pub(crate) fn show_request(
     });
 }
 
-/// Vouch for keys that sign attestations
+/// Enrol attestor keys in a federation
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation add-attestors ana.enrol ben.enrol --as fed:lab --key admin.key \\\n    \

@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Add keys to the admin group or a team, and set its threshold; the new keys sign too
+/// Add keys to the admin group or a team, and set its threshold; the new keys must also sign
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat federation add-keys ben.pub --threshold 2 --as fed:lab \\\n    \
     --key ana.key --key ben.key --node http://127.0.0.1:8100\n\
@@ -50,7 +50,7 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
     ask(context, &arguments.by.federation, act, &arguments.ask, output)
 }
 
-/// Replace a key by a new one; only these two sign
+/// Rotate a key; only the old and new keys must sign
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation rotate-key ana.pub ana-2027.pub --as fed:lab --key ana.key \\\n    \
@@ -78,7 +78,7 @@ pub(super) fn rotate(context: &Context, arguments: &RotateArguments, output: Out
     ask(context, &arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
 }
 
-/// Retire a key whose holder leaves; what it signed stays trusted
+/// Retire a key; its earlier signatures stay trusted
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation retire-key '3f2a 91c4' --as fed:lab --key ana.key \\\n    \
@@ -106,7 +106,7 @@ struct EndArguments {
     ask: AskArguments,
 }
 
-/// Report a key as stolen, so that readers are warned of what it signed since
+/// Revoke a compromised key, and warn readers about its later signatures
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors \\\n    \
@@ -116,7 +116,7 @@ struct EndArguments {
     'jurat federation retire-key'."
 )]
 pub(crate) struct RevokeArguments {
-    /// Tell readers that somebody else has had the key since this time; its receipts stay valid
+    /// Report the key as compromised since this time; its receipts stay valid
     #[arg(long, value_name = "TIME", value_parser = past_time, conflicts_with_all = ["until", "grace"])]
     stolen_since: Option<OrderedTime>,
     /// Also revoke all keys that replaced it, as a thief may have rotated it

@@ -22,7 +22,7 @@ fn name(text: &str) -> Result<Name, TextError> {
     Name::new(text)
 }
 
-/// Register a federation; all its keys sign
+/// Register a federation; all its keys must sign
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation register fed:lab --name 'The lab' --admin ana.pub \\\n    \
@@ -73,7 +73,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     ask(context, &arguments.federation, Act::Register(registration), &arguments.ask, output)
 }
 
-/// Change a federation's name and rules
+/// Change a federation's name and settings
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation configure --as fed:lab --min-teams 2 --witness false \\\n    \

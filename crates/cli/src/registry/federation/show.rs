@@ -18,7 +18,7 @@ use crate::{
     },
 };
 
-/// Show a federation: its rules, teams and keys
+/// Show a federation's settings, teams and keys
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat federation show fed:lab --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {

@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// Add a team to a federation; the team's keys sign too
+/// Add a team to a federation; the team's keys must also sign
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation add-team board --as fed:lab --member eva.pub --member kim.pub \\\n    \

@@ -18,7 +18,7 @@ use crate::{
 /// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Submit an operation that enough keys signed, and keep its receipt
+/// Submit a fully signed operation, and save its receipt
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation submit approve.json --node http://127.0.0.1:8100\n\
     writes the receipt to approve.json.jurat.")]

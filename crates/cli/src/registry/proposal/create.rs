@@ -48,10 +48,10 @@ const DEFAULT_DAYS: u64 = 14;
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) by: By,
-    /// The proposing team, which signs too; a vote of the council needs none
+    /// The proposing team, which must also sign; not needed for council votes
     #[arg(long, value_parser = team_id)]
     pub(super) team: Option<TeamId>,
-    /// Another federation that it affects; repeatable; a vote of the council needs none
+    /// Another affected federation; repeatable; not needed for council votes
     #[arg(long = "affects", value_name = "FEDERATION", value_parser = federation_id)]
     pub(super) affects: Vec<FederationId>,
     /// A human-readable description
@@ -155,7 +155,7 @@ fn actions_except(own: &'static str) -> impl Iterator<Item = &'static str> {
     group = clap::ArgGroup::new("any").args(ACTIONS.map(|flags| flags[0])).args(writers::FLAGS).multiple(true).required(true),
 )]
 struct What {
-    /// An action that is recorded only, such as data.share
+    /// A deal's action type, such as data.share; recorded but not enforced
     #[arg(long, value_name = "TYPE", value_parser = action_type, group = "what")]
     action: Option<ActionType>,
     /// The action's payload, as bytes
@@ -178,7 +178,7 @@ struct What {
     /// Set a parameter of the registry's policy, such as trust.success-step=250; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parameter, group = "what")]
     set_policy: Vec<(Parameter, u32)>,
-    /// Replace all admin keys of a federation that opted in at its registration; the new keys sign too
+    /// Replace all admin keys of a federation that opted in at its registration; the new keys must also sign
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "new_admins")]
     recover: Option<FederationId>,
     /// With --recover, a new admin key: a vkey, hex, or a file with either; repeatable

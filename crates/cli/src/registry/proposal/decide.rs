@@ -141,7 +141,7 @@ impl Answer {
 pub(crate) struct ApproveArguments {
     #[command(flatten)]
     answer: Answer,
-    /// A team that approves, and signs too; repeatable; a vote of the council needs none
+    /// An approving team, which must also sign; repeatable; not needed for council votes
     #[arg(long = "team", value_name = "TEAM", value_parser = team_id)]
     teams: Vec<TeamId>,
 }
@@ -167,7 +167,7 @@ pub(crate) struct WithdrawArguments {
     about: About,
 }
 
-/// Witness a proposal that does not affect the federation; the team signs too
+/// Witness a proposal that does not affect the federation; the team must also sign
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat proposal witness PROPOSAL --as fed:court --team board --key admin.key \\\n    \

@@ -32,7 +32,7 @@ pub(crate) struct LogChoice {
     /// or directory [default: the log's location]; also verifies the checkpoint, unless you give --policy
     #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
     council: Option<OsString>,
-    /// Require this network: its id, or its words in quotes
+    /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Read the log as of this signed checkpoint or receipt
