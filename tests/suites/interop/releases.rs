@@ -73,7 +73,7 @@ fn the_release_guide_works() {
     let said = guide.follow("Add provenance and a bill of materials");
     assert_eq!(said.matches(": valid").count(), 4, "{said}");
 
-    guide.follow("Take back a bad download");
+    guide.follow("Withdraw (yank) a bad download");
     let by_provenance = format!("{verify} --receipts provenance --type https://slsa.dev/provenance/v1");
     let codes =
         ["zip", "tar.gz"].map(|kind| guide.shell(&format!("{by_provenance} dist/app-1.4.{kind}")).code);

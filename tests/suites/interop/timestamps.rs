@@ -61,7 +61,7 @@ fn a_stamped_checkpoint_dates_a_receipt_beyond_the_certificates_end() {
         .success();
     guide.shell(&attest("report.pdf")).success();
     guide.shell(&attest("second.pdf")).success();
-    guide.follow("Stamp the checkpoint daily");
+    guide.follow("Timestamp the checkpoint daily");
     let day = guide.shell("basename *.tsr .tsr").stdout;
     guide.replace("2026-12-30", day.trim());
     guide.shell(&attest("later.pdf")).success();
