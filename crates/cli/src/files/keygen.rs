@@ -18,7 +18,8 @@ use crate::{
 
 /// Generate a signing key and print its public key (vkey)
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key")]
+#[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key\n\
+    The key is unencrypted unless you give a passphrase. Only --ask-passphrase prompts for one.")]
 pub(crate) struct Arguments {
     /// The attestor's name, such as lab.example/ana: no spaces, no '+'
     #[arg(long)]
