@@ -150,7 +150,8 @@ impl Bundle {
         Summary { origin: self.id.origin, counter: self.id.counter, operations }
     }
 
-    fn parts(&self) -> impl Iterator<Item = &[u8]> {
+    /// Returns the encoded operations.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = &[u8]> {
         let mut reader = ByteReader(&self.bytes[HEADER_BYTES..]);
         iter::from_fn(move || reader.part())
     }

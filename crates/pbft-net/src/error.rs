@@ -199,7 +199,7 @@ pub enum ProofError {
     /// The bytes are not a proof.
     #[error("the bytes are not a proof")]
     Malformed,
-    /// The proof does not cover the given update.
+    /// The proof does not cover the given update, or one of its type.
     #[error("the proof is for another update")]
     OtherUpdate,
     /// A replacement in the proof was not certified by this cluster.

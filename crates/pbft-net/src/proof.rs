@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jurat_crypto::{ByteReader, Digest, Signature};
 use jurat_pbft::{Batch, BatchTime, CommitProof, EpochLink, ReplicaId, RequestDigest, Sequence, View};
-use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::{
     Cluster, ProofError,
@@ -27,7 +27,7 @@ pub struct Position {
     pub index: usize,
 }
 
-/// Proof that a quorum ordered an update at a position.
+/// Proof that a quorum ordered an update at a position. It contains the update, in the bytes that were ordered.
 ///
 /// It covers neither the output nor that the update was applied. A faulty primary can order an update a second time, or
 /// one of its own under a used counter. All members skip those.
@@ -35,6 +35,7 @@ pub struct Position {
 pub struct Proof {
     pub(crate) bundle: Arc<BundleProof>,
     pub(crate) index: usize,
+    pub(crate) operation: Vec<u8>,
 }
 
 /// The part of a proof that all updates of a bundle share.
@@ -48,14 +49,26 @@ pub(crate) struct BundleProof {
 }
 
 impl Proof {
-    /// Verifies that the cluster ordered this update, and returns its position. `update` must have the type
+    /// Verifies that the cluster ordered this update, and returns its position. `U` must be the cluster's
     /// [`StateMachine::Update`](crate::StateMachine::Update).
     ///
     /// Once a member was replaced, see [`Cluster::learn`].
-    pub fn verify<U: Serialize>(&self, cluster: &Cluster, update: &U) -> Result<Position, ProofError> {
+    pub fn verify<U>(&self, cluster: &Cluster, update: &U) -> Result<Position, ProofError>
+    where
+        U: DeserializeOwned + PartialEq,
+    {
+        // Equal updates may have different encodings, as with a `HashMap`, so their values are compared.
+        let (ordered, position) = self.verified_update::<U>(cluster)?;
+        if ordered == *update { Ok(position) } else { Err(ProofError::OtherUpdate) }
+    }
+
+    /// Verifies the proof like [`verify`](Self::verify), and returns its update instead of comparing it.
+    pub fn verified_update<U: DeserializeOwned>(
+        &self,
+        cluster: &Cluster,
+    ) -> Result<(U, Position), ProofError> {
         let BundleProof { links, batch, commit, summary } = &*self.bundle;
-        let operation = Operation::Update(&jurat_codec::encode(update)).encode();
-        if summary.operations.get(self.index) != Some(&Digest::of(&operation)) {
+        if summary.operations.get(self.index) != Some(&Digest::of(&self.operation)) {
             return Err(ProofError::OtherUpdate);
         }
         let request = summary.digest();
@@ -64,7 +77,13 @@ impl Proof {
         let mut chain = cluster.known.clone();
         extend_chain(&mut chain, links)?;
         commit.verify(chain.council_at(commit.sequence))?;
-        Ok(Position { sequence: commit.sequence.0, bundle, index: self.index })
+
+        // Only bytes that a quorum has signed reach the application's decoder.
+        let Some(Operation::Update(bytes)) = Operation::decode(&self.operation) else {
+            return Err(ProofError::OtherUpdate);
+        };
+        let update = jurat_codec::decode(bytes).map_err(|_| ProofError::OtherUpdate)?;
+        Ok((update, Position { sequence: commit.sequence.0, bundle, index: self.index }))
     }
 
     pub(crate) fn links(&self) -> &[EpochLink] {
@@ -94,6 +113,7 @@ impl Proof {
         push_count(&mut out, summary.operations.len());
         out.extend(summary.operations.iter().flat_map(Digest::as_bytes));
         push_count(&mut out, self.index);
+        push_part(&mut out, &self.operation);
         out
     }
 
@@ -123,7 +143,8 @@ impl Proof {
             operations: read_list(reader, read_digest)?,
         };
         let index = usize::try_from(reader.u32()?).ok()?;
+        let operation = reader.part()?.to_vec();
         reader.end()?;
-        Some(Self { bundle: Arc::new(BundleProof { links, batch, commit, summary }), index })
+        Some(Self { bundle: Arc::new(BundleProof { links, batch, commit, summary }), index, operation })
     }
 }

@@ -81,7 +81,7 @@ fn certified_offer() -> Offer {
 
 /// Builds a proof from the description in `docs/formats.md`.
 fn proof() -> Vec<u8> {
-    let [zero, one] = [0, 1].map(u32::to_be_bytes);
+    let [zero, one, two] = [0, 1, 2].map(u32::to_be_bytes);
     let origin_and_counter = [0; 2 + 16];
     let operation = Digest::of(&[0, UPDATE]);
     let request =
@@ -92,7 +92,7 @@ fn proof() -> Vec<u8> {
         &[b"jurat/v1/pbft-net/proof\n", &zero],
         &[&batch.time.0.to_be_bytes(), &one, request.as_bytes()],
         &[&vote.view.0.to_be_bytes(), &vote.sequence.0.to_be_bytes(), &one, &[0; 2], &sign(&vote).to_bytes()],
-        &[&origin_and_counter, &one, operation.as_bytes(), &zero],
+        &[&origin_and_counter, &one, operation.as_bytes(), &zero, &two, &[0, UPDATE]],
     ];
     sections.concat().concat()
 }

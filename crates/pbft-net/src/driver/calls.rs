@@ -140,7 +140,7 @@ impl Driver {
     }
 
     /// Responds to the callers of an applied bundle, once its batch is durable here.
-    pub(super) fn respond(&mut self, decision: &Decision, bundle: &Bundle, outputs: Vec<AnyOutput>) {
+    pub(super) fn respond(&mut self, decision: &Decision, bundle: Bundle, outputs: Vec<AnyOutput>) {
         let Some((_, replies)) = self.calls.in_flight.remove(&bundle.id.counter) else { return };
         let sequence = decision.sequence.0;
         let shared = Arc::new(BundleProof {
@@ -150,8 +150,9 @@ impl Driver {
             summary: bundle.summary(),
         });
         self.writer.when_durable(move || {
-            for (index, (reply, output)) in replies.into_iter().zip(outputs).enumerate() {
-                let proof = Proof { bundle: shared.clone(), index };
+            let calls = replies.into_iter().zip(outputs);
+            for ((reply, output), (index, operation)) in calls.zip(bundle.parts().enumerate()) {
+                let proof = Proof { bundle: shared.clone(), index, operation: operation.to_vec() };
                 let _ = reply.send(Ok(Committed { output, sequence, proof }));
             }
         });

@@ -94,7 +94,7 @@ impl Driver {
         }
 
         for (bundle, outputs) in applied.outputs {
-            self.respond(&decision, &bundle, outputs);
+            self.respond(&decision, bundle, outputs);
         }
         self.history.push(decision, bundles);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.

@@ -2,7 +2,7 @@
 
 use std::{
     cell::Cell,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering},
@@ -42,7 +42,7 @@ pub(crate) async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool)
     }
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Update {
     Append(u64),
     Grow(String),
@@ -50,6 +50,7 @@ pub(crate) enum Update {
     Forbidden,
     Random,
     Panic,
+    Unordered(HashSet<u8>),
 }
 
 /// A list of numbers with the times of their batches. Each update returns the list's previous length.

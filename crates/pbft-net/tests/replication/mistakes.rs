@@ -47,6 +47,18 @@ async fn equal_updates_are_distinct_and_each_has_its_own_proof() {
 }
 
 #[tokio::test]
+async fn a_proof_holds_for_an_equal_update_with_another_encoding() {
+    let harness = Harness::start(4).await;
+    let [submitted, equal] = [(); 2].map(|()| Update::Unordered((0..100).collect()));
+    assert_ne!(jurat_codec::encode(&submitted), jurat_codec::encode(&equal));
+    let bytes = harness.nodes[&1].commit(submitted).await.unwrap().proof.to_bytes();
+    let proof = Proof::from_bytes(&bytes).unwrap();
+    let position = proof.verify(&harness.cluster, &equal).unwrap();
+    assert_eq!(proof.verified_update(&harness.cluster), Ok((equal, position)));
+    assert_eq!(proof.verified_update::<u8>(&harness.cluster), Err(ProofError::OtherUpdate));
+}
+
+#[tokio::test]
 async fn a_member_with_another_state_stops_and_the_others_continue() {
     let mut harness = Harness::plan(4).await;
     for index in 0..3 {
