@@ -1,11 +1,14 @@
 //! Snapshots, and the certificates that vouch for them.
 
-use std::sync::Arc;
+use std::{sync::Arc, thread};
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_pbft::{CheckpointCertificate, EpochChain, EpochLink, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
+
+/// Size of the pieces of a snapshot that are hashed separately, in bytes.
+const PIECE_BYTES: usize = 8 << 20;
 
 /// The description of a snapshot. It lets a receiver verify the length before it downloads anything.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -14,13 +17,14 @@ pub struct Head {
     pub sequence: Sequence,
     /// Size of the snapshot, in bytes.
     pub length: u64,
-    /// Digest of the snapshot's bytes.
+    /// Digest of the digests of the snapshot's pieces.
     pub content: Digest,
 }
 
 impl Head {
-    pub(crate) fn of(sequence: Sequence, bytes: &[u8]) -> Self {
-        Self { sequence, length: bytes.len() as u64, content: Digest::of(bytes) }
+    /// Describes the snapshot with these bytes.
+    pub fn of(sequence: Sequence, bytes: &[u8]) -> Self {
+        Self { sequence, length: bytes.len() as u64, content: hash_pieces(bytes) }
     }
 
     /// Returns the digest that members sign in every checkpoint until the next snapshot.
@@ -32,6 +36,24 @@ impl Head {
             self.content.as_bytes(),
         ]))
     }
+}
+
+/// Hashes the pieces of a snapshot in parallel, because all commits wait for the result.
+fn hash_pieces(bytes: &[u8]) -> Digest {
+    let mut digests = Vec::new();
+    thread::scope(|scope| {
+        let pieces = bytes.chunks_exact(PIECE_BYTES);
+        let spawn = |piece| thread::Builder::new().spawn_scoped(scope, move || Digest::of(piece)).ok();
+        let threads: Vec<_> = pieces.clone().map(spawn).collect();
+        let last = Digest::of(pieces.remainder());
+        for (piece, thread) in pieces.zip(threads) {
+            // The system may have refused a thread.
+            let digest = thread.and_then(|thread| thread.join().ok()).unwrap_or_else(|| Digest::of(piece));
+            digests.extend_from_slice(digest.as_bytes());
+        }
+        digests.extend_from_slice(last.as_bytes());
+    });
+    Digest::of(&digests)
 }
 
 /// The encoded state after a sequence. Clones share its bytes.

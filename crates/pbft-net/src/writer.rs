@@ -6,7 +6,6 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use jurat_pbft::Sequence;
 use jurat_store::{Journal, JournalError};
 
 use crate::{
@@ -25,56 +24,38 @@ const MAX_GROWTH: u64 = 256 << 20;
 
 #[derive(Default)]
 struct Job {
-    /// If set, the entries replace the journal, which then continues from the snapshot at this sequence.
-    rewrite: Option<Sequence>,
+    /// True if the entries replace the journal.
+    is_rewrite: bool,
     entries: Vec<Entry>,
     bundle_bytes: usize,
     /// Actions that wait until the entries of this job and of all earlier ones are durable.
     sealed: Vec<Box<dyn FnOnce() + Send>>,
 }
 
+enum SnapshotJob {
+    Store(Snapshot),
+    Remove(Snapshot),
+}
+
 /// The driver's handle to the disk. Dropping it waits until the directory is released.
 pub(crate) struct Writer {
     job: Job,
     is_suspended: bool,
-    // Fields are dropped in order: each queue closes before its thread is joined, and the journal holds the lock.
-    snapshots: SyncSender<Snapshot>,
-    _snapshot_thread: Worker,
-    jobs: SyncSender<Job>,
-    _journal_thread: Worker,
+    snapshots: Worker<SnapshotJob>,
+    /// This is dropped last, because the journal holds the directory's lock.
+    journal: Worker<Job>,
 }
 
 impl Writer {
     pub(crate) fn start(mut journal: Journal, directory: &Directory, events: &Events) -> io::Result<Self> {
-        let (snapshots, queue) = sync_channel(1);
-        let files = directory.clone();
-        let snapshot_thread = Worker::start("pbft-snapshots", events, move |events| {
-            for snapshot in &queue {
-                files.write_snapshot(&snapshot)?;
-                events.send(Event::Stored(snapshot));
-            }
-            Ok(())
+        let directory = directory.clone();
+        let snapshots = Worker::start("pbft-snapshots", events, move |queue, events| {
+            write_snapshots(&directory, queue, events)
         })?;
-        let (jobs, queue) = sync_channel(MAX_JOBS);
-        let files = directory.clone();
-        let started = Worker::start("pbft-journal", events, move |events| {
-            write_journal(&mut journal, &files, &queue, events)
-        });
-        match started {
-            Ok(journal_thread) => Ok(Self {
-                job: Job::default(),
-                is_suspended: false,
-                snapshots,
-                _snapshot_thread: snapshot_thread,
-                jobs,
-                _journal_thread: journal_thread,
-            }),
-            Err(error) => {
-                // The first thread can be joined only once its queue is closed.
-                drop(snapshots);
-                Err(error)
-            }
-        }
+        let journal = Worker::start("pbft-journal", events, move |queue, events| {
+            write_journal(&mut journal, queue, events)
+        })?;
+        Ok(Self { job: Job::default(), is_suspended: false, snapshots, journal })
     }
 
     pub(crate) fn append(&mut self, entry: Entry) {
@@ -98,9 +79,9 @@ impl Writer {
         self.is_suspended = true;
     }
 
-    /// Replaces all entries so far, and then deletes the snapshots before `snapshot`.
-    pub(crate) fn rewrite(&mut self, snapshot: Sequence, entries: Vec<Entry>) {
-        self.job.rewrite = Some(snapshot);
+    /// Replaces all entries so far.
+    pub(crate) fn rewrite(&mut self, entries: Vec<Entry>) {
+        self.job.is_rewrite = true;
         self.job.entries = entries;
         self.is_suspended = false;
     }
@@ -109,31 +90,51 @@ impl Writer {
         let has_work = !self.job.entries.is_empty() || !self.job.sealed.is_empty();
         if has_work && !self.is_suspended {
             // A failed thread has already told the driver to stop.
-            let _ = self.jobs.send(mem::take(&mut self.job));
+            let _ = self.journal.queue.send(mem::take(&mut self.job));
         }
     }
 
     /// Writes a snapshot in the background. [`Event::Stored`] follows.
     pub(crate) fn store(&self, snapshot: Snapshot) {
-        let _ = self.snapshots.send(snapshot);
+        let _ = self.snapshots.queue.send(SnapshotJob::Store(snapshot));
+    }
+
+    /// Frees a snapshot's file and memory in the background, once the rewritten journal is durable.
+    pub(crate) fn remove(&mut self, snapshot: Snapshot) {
+        debug_assert!(self.job.is_rewrite);
+        let queue = self.snapshots.queue.clone();
+        self.when_durable(move || drop(queue.send(SnapshotJob::Remove(snapshot))));
     }
 }
 
-fn write_journal(
-    journal: &mut Journal,
+fn write_snapshots(
     directory: &Directory,
-    queue: &Receiver<Job>,
+    queue: &Receiver<SnapshotJob>,
     events: &Events,
 ) -> Result<(), StopReason> {
+    for job in queue {
+        match job {
+            SnapshotJob::Store(snapshot) => {
+                directory.write_snapshot(&snapshot)?;
+                events.send(Event::Stored(snapshot));
+            }
+            SnapshotJob::Remove(snapshot) => {
+                directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?
+            }
+        }
+    }
+    Ok(())
+}
+
+fn write_journal(journal: &mut Journal, queue: &Receiver<Job>, events: &Events) -> Result<(), StopReason> {
     let mut buffer = Vec::new();
     let mut rewrite_at = u64::MAX;
     for first in queue {
         // All jobs that arrived during the last sync share the next one.
         let mut sealed = Vec::new();
         for job in iter::once(first).chain(queue.try_iter().take(MAX_JOBS)) {
-            if let Some(snapshot) = job.rewrite {
+            if job.is_rewrite {
                 journal.rotate_lazily(job.entries.iter().map(jurat_codec::encode))?;
-                directory.remove_snapshots(|sequence| sequence < snapshot)?;
                 rewrite_at = journal.bytes() + MAX_GROWTH;
             } else {
                 for entry in &job.entries {
@@ -167,26 +168,33 @@ fn append(journal: &mut Journal, record: &[u8]) -> Result<(), JournalError> {
     }
 }
 
-/// A thread that stops the driver if it fails, and is joined when dropped.
-struct Worker(Option<JoinHandle<()>>);
+/// A thread that works through a queue, and stops the driver if it fails.
+struct Worker<T> {
+    // Fields are dropped in order, so the queue closes before the thread is joined.
+    queue: SyncSender<T>,
+    _thread: JoinOnDrop,
+}
 
-impl Worker {
+impl<T: Send + 'static> Worker<T> {
     fn start(
         name: &str,
         events: &Events,
-        work: impl FnOnce(&Events) -> Result<(), StopReason> + Send + 'static,
+        work: impl FnOnce(&Receiver<T>, &Events) -> Result<(), StopReason> + Send + 'static,
     ) -> io::Result<Self> {
         let events = events.clone();
+        let (queue, jobs) = sync_channel(MAX_JOBS);
         let thread = thread::Builder::new().name(name.into()).spawn(move || {
-            if let Err(reason) = StopReason::catch(|| work(&events)) {
+            if let Err(reason) = StopReason::catch(|| work(&jobs, &events)) {
                 events.send(Event::Stop(reason));
             }
         })?;
-        Ok(Self(Some(thread)))
+        Ok(Self { queue, _thread: JoinOnDrop(Some(thread)) })
     }
 }
 
-impl Drop for Worker {
+struct JoinOnDrop(Option<JoinHandle<()>>);
+
+impl Drop for JoinOnDrop {
     fn drop(&mut self) {
         if let Some(thread) = self.0.take() {
             let _ = thread.join();

@@ -82,8 +82,11 @@ impl Driver {
         if sequence > self.state.executed.sequence {
             self.install(&snapshot)?;
         }
-        self.snapshots.stored = Some(snapshot);
+        let previous = self.snapshots.stored.replace(snapshot);
         self.rewrite_journal();
+        if let Some(previous) = previous {
+            self.writer.remove(previous);
+        }
         Ok(())
     }
 
@@ -105,6 +108,6 @@ impl Driver {
         self.pool.sweep(self.replica.named_requests());
         entries.extend(self.pool.bundles().cloned().map(Entry::Bundle));
         entries.extend(self.replica.live_records().into_iter().map(Box::new).map(Entry::Consensus));
-        self.writer.rewrite(stored, entries);
+        self.writer.rewrite(entries);
     }
 }

@@ -6,11 +6,22 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_pbft::{Message, Phase};
-use jurat_pbft_net::internal::Frame;
+use jurat_crypto::Digest;
+use jurat_pbft::{Message, Phase, Sequence};
+use jurat_pbft_net::internal::{Frame, Head};
 use jurat_store::{Operation, Survivors};
 
 use crate::harness::{Harness, List, eventually};
+
+#[test]
+fn a_snapshot_is_hashed_in_the_documented_pieces() {
+    let [first, second] = [1, 2].map(|byte| vec![byte; 8 << 20]);
+    let cases: [&[&[u8]]; 3] = [&[b"short"], &[&first, b""], &[&first, &second, b"rest"]];
+    for pieces in cases {
+        let digests: Vec<_> = pieces.iter().flat_map(|piece| *Digest::of(piece).as_bytes()).collect();
+        assert_eq!(Head::of(Sequence(0), &pieces.concat()).content, Digest::of(&digests));
+    }
+}
 
 #[tokio::test]
 async fn a_member_sends_its_vote_before_it_pauses_for_a_snapshot() {
@@ -74,4 +85,31 @@ async fn a_slow_download_from_the_only_source_completes() {
     });
     harness.open(&[3]).await;
     eventually("the snapshot", async || harness.status(3).await.snapshot > 0).await;
+}
+
+#[tokio::test]
+async fn a_member_votes_after_installing_a_snapshot_that_is_older_than_its_certificate() {
+    let mut harness = Harness::plan(4).await;
+    // A state of this size has a snapshot at every second checkpoint, and the journal fills after the checkpoint between.
+    let initial = || List { ballast: "x".repeat(450_000), ..List::default() };
+    for index in 0..3 {
+        let builder = harness.builder(index).journal_bytes(1_400_000);
+        harness.nodes.insert(index, builder.create(initial()).await.unwrap());
+    }
+    harness.outrun(&[0, 1, 2]).await;
+    let (report, offers) = mpsc::channel();
+    harness.network.filter(move |_, _, frame| {
+        if let Frame::Offer(Some(offer)) = &frame {
+            report.send(offer.clone()).ok()?;
+        }
+        Some(vec![frame])
+    });
+    harness.cut_power(&[0], Survivors::Nothing).await;
+    harness.nodes.insert(3, harness.builder(3).create(initial()).await.unwrap());
+    harness.check().await.unwrap();
+    assert!(offers.try_iter().any(|offer| offer.head.sequence < offer.certificate.sequence()));
+
+    harness.cut_power(&[1, 2, 3], Survivors::Nothing).await;
+    harness.open(&[1, 2, 3]).await;
+    harness.check().await.unwrap();
 }
