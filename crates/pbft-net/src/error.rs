@@ -77,8 +77,8 @@ pub enum Error {
     /// [`StateMachine::validate`](crate::StateMachine::validate) returned false.
     #[error("the state machine rejects the update as invalid")]
     Invalid,
-    /// The update's type can't be decoded from its own encoding.
-    #[error("the update's type needs a self-describing format, or does not decode what it encodes: {0}")]
+    /// The update can't be decoded from its own encoding.
+    #[error("the update is nested too deeply, or its type needs a self-describing format: {0}")]
     Encoding(String),
     /// The node's queue stayed full until the timeout. The update was not submitted.
     #[error("the node's queue is full, and nothing was submitted: try again later")]

@@ -14,6 +14,7 @@ mod history;
 mod layout;
 mod link;
 mod machine;
+mod nesting;
 mod network;
 mod node;
 mod pool;

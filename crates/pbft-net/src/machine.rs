@@ -4,7 +4,7 @@ use std::any::Any;
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{BoxError, VerifyingKey};
+use crate::{BoxError, VerifyingKey, nesting};
 
 /// A deterministic state machine. Every member applies the same updates to its own copy, in the same order.
 pub trait StateMachine: Sized + Send + 'static {
@@ -64,12 +64,12 @@ pub(crate) trait Machine: Send {
 /// The state is `None` until a snapshot is restored.
 impl<S: StateMachine> Machine for Option<S> {
     fn is_valid(&self, update: &[u8]) -> bool {
-        jurat_codec::decode(update).is_ok_and(|update| S::validate(&update))
+        nesting::decode_update(update).is_ok_and(|update| S::validate(&update))
     }
 
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {
         let state = self.as_mut().ok_or("no snapshot was restored")?;
-        Ok(Box::new(state.apply(jurat_codec::decode(update)?, context)))
+        Ok(Box::new(state.apply(nesting::decode_update(update)?, context)))
     }
 
     fn snapshot(&self) -> Vec<u8> {

@@ -13,6 +13,7 @@ use crate::{
     bundle::Operation,
     driver::{Call, Event, Events, Read},
     machine::AnyOutput,
+    nesting,
 };
 
 /// Capacity for updates that wait for a bundle, in bytes.
@@ -66,7 +67,7 @@ impl<S: StateMachine> Node<S> {
             return Err(Error::TooLarge(bytes.len()));
         }
         // Other members validate the decoded update, and would drop its whole bundle.
-        let decoded = jurat_codec::decode(&bytes).map_err(|error| Error::Encoding(error.to_string()))?;
+        let decoded = nesting::decode_update(&bytes).map_err(|error| Error::Encoding(error.to_string()))?;
         if !S::validate(&decoded) {
             return Err(Error::Invalid);
         }

@@ -11,6 +11,7 @@ use crate::{
     bundle::{Operation, Summary},
     cluster::extend_chain,
     layout::{push_count, push_part, read_digest, read_list},
+    nesting,
 };
 
 const LABEL: &[u8] = b"jurat/v1/pbft-net/proof\n";
@@ -82,7 +83,7 @@ impl Proof {
         let Some(Operation::Update(bytes)) = Operation::decode(&self.operation) else {
             return Err(ProofError::OtherUpdate);
         };
-        let update = jurat_codec::decode(bytes).map_err(|_| ProofError::OtherUpdate)?;
+        let update = nesting::decode_update(bytes).map_err(|_| ProofError::OtherUpdate)?;
         Ok((update, Position { sequence: commit.sequence.0, bundle, index: self.index }))
     }
 
