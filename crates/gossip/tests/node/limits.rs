@@ -1,7 +1,7 @@
 //! A node delivers everything up to its documented limits, and refuses the rest at once.
 
-use jurat_bulletin::{BoardLimits, Effort, MAX_SIGNED_TEXT_BYTES, Topic};
-use jurat_crypto::{Digest, SigningKey, has_sealed_shape};
+use jurat_bulletin::{BoardLimits, Effort, MAX_CONTENT_BYTES, MAX_SIGNED_TEXT_BYTES, Topic};
+use jurat_crypto::{CodeSize, Digest, SigningKey, TapeHash, has_sealed_shape};
 use jurat_gossip::{
     Carry, MAX_HOPS, MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_UNSTAMPED,
     MAX_WAITING_MESSAGES, MAX_WANTED_TOPICS, MESSAGE_SECONDS, Node, NodeSettings, PublishError, SendError,
@@ -38,6 +38,63 @@ fn a_late_node_gets_a_full_topic() {
     world.run(200_000);
     world.start(1);
     world.until(30, "all posts", |world| world.told(1).posts.len() == posts);
+}
+
+/// Fills a board that has the default limits with posts of one length. Checks that a late node gets them all, also
+/// from its disk, and that no other fits. Returns their number.
+fn fill_and_catch_up(length: usize) -> usize {
+    const BEACON_BYTES: usize = 1_024;
+
+    let mut world = World::new(12, 2, |_, settings| {
+        settings.rules.work.bulletins = Effort::new(0);
+        settings.rules.work.function = TapeHash::V1(CodeSize::new(1).unwrap()).into();
+    });
+    world.kill(1);
+    let topics: Vec<_> = (0..32).map(|number| Topic::new(vec![number]).id()).collect();
+    let publish = |node: &mut Node, number: usize| {
+        let mut content = vec![0; length];
+        content[..8].copy_from_slice(&(number as u64).to_be_bytes());
+        node.publish_unsigned(topics[number % topics.len()], content).unwrap();
+    };
+    let held = |node: &mut Node| -> usize {
+        let ours = node.board().list(None, usize::MAX).filter(|(topic, _)| topics.contains(topic));
+        ours.map(|(_, count)| count).sum()
+    };
+    // The late node's beacon takes the last place.
+    let has_room = |node: &mut Node| {
+        node.board().len() + 1 < BoardLimits::default().bulletins
+            && node.board().has_capacity(length + BEACON_BYTES)
+    };
+
+    let mut posts = 0;
+    while world.with(0, has_room) {
+        world.with(0, |node| publish(node, posts));
+        world.until(5, "the stamp", |world| world.with(0, |node| node.unstamped() == 0));
+        posts += 1;
+    }
+    world.start(1);
+    world.until(120, "all posts", |world| world.with(1, held) == posts);
+    world.kill(1);
+    world.start(1);
+    assert_eq!(world.with(1, held), posts);
+
+    world.with(0, |node| publish(node, posts));
+    world.run(5_000);
+    assert!(world.with(0, |node| node.unstamped() > 0 && node.board().refused().contains_key("full")));
+    assert_eq!(world.with(0, held), posts);
+    posts
+}
+
+#[test]
+fn a_late_node_gets_the_maximum_number_of_bulletins() {
+    // The other two are the nodes' beacons.
+    assert_eq!(fill_and_catch_up(8), 65_536 - 2);
+}
+
+#[test]
+fn a_late_node_gets_the_maximum_number_of_bytes() {
+    // The beacons leave too little for the last post.
+    assert_eq!(fill_and_catch_up(MAX_CONTENT_BYTES), (256 << 20) / MAX_CONTENT_BYTES - 1);
 }
 
 #[test]
