@@ -26,7 +26,7 @@ use crate::{
     promise::{self, Promise},
     rules::{NotNow, timely},
 };
-use tiers::Tiers;
+use tiers::{Tiers, is_in_reserve};
 
 /// Limits on the contents of a board.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -299,7 +299,8 @@ impl Board {
     }
 
     /// Returns the effort that a bulletin of this topic with `length` bytes of content must promise now.
-    /// [`Board::check`] asks a sender with this `trust` for exactly that.
+    /// [`Board::check`] asks a sender with this `trust` for exactly that. Trust earns no discount in the last 1/32
+    /// of a limit.
     #[must_use]
     pub fn price_for(&self, topic: &TopicId, length: usize, trust: u16) -> Effort {
         let loads = [
@@ -307,6 +308,7 @@ impl Board {
             Load { used: self.by_time.len(), quota: self.limits.bulletins },
             Load { used: self.bytes, quota: self.limits.bytes },
         ];
+        let trust = if loads.into_iter().any(is_in_reserve) { 0 } else { trust };
         let rule = self.rules.work.rule;
         price_for_length(price(self.least, rule, &loads, trust), rule, length)
     }

@@ -1,12 +1,13 @@
-//! A board accepts the price that it quotes, and the bulletins of another board in any order.
+//! A board accepts the price that it quotes, and the bulletins of another board in any order. That makes a
+//! topic no cheaper to fill.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use jurat_bulletin::{
-    Board, BoardLimits, Bulletin, Effort, EffortRule, MAX_CONTENT_BYTES, Origin, PAID_BYTES, Posting,
-    Refusal, Rules, TRUSTED, TopicId, UnixSeconds,
+    Board, BoardLimits, Bulletin, Effort, EffortRule, Load, MAX_CONTENT_BYTES, Origin, PAID_BYTES, Posting,
+    Refusal, Rules, TRUSTED, TopicId, UnixSeconds, price,
 };
-use jurat_crypto::{Digest, NetworkId};
+use jurat_crypto::{CodeSize, Digest, NetworkId, TapeHash};
 use proptest::{collection::vec, prelude::*};
 
 const NOW: UnixSeconds = UnixSeconds(1_700_000_000);
@@ -15,6 +16,7 @@ const LIMITS: BoardLimits =
 
 fn rules(rule: EffortRule) -> Rules {
     let mut rules = Rules::new(NetworkId(Digest::of(b"network")));
+    rules.work.function = TapeHash::V1(CodeSize::new(1).unwrap()).into();
     rules.work.rule = rule;
     rules.work.bulletins = Effort::new(1);
     rules
@@ -28,6 +30,62 @@ fn stamped(rules: &Rules, topic: TopicId, time: UnixSeconds, content: Vec<u8>, e
     let posting = Posting::new(effort, Bulletin::new(topic, time, 0, content).unwrap());
     let stamp = posting.subject(rules).search(&rules.work).unwrap().try_attempts(0..1 << 24).unwrap();
     posting.stamped(&stamp).encode()
+}
+
+/// A board with one topic, on which an effort is a number of attempts.
+struct BusyTopic {
+    rules: Rules,
+    limits: BoardLimits,
+    board: Board,
+    now: UnixSeconds,
+    posts: u32,
+}
+
+impl BusyTopic {
+    /// Creates a board on which the topic's limit, or else the board's, is `quota`.
+    fn new(quota: usize, is_per_topic: bool) -> Self {
+        let mut rules = rules(EffortRule::Linear);
+        rules.work.bulletins = Effort::new(8);
+        let limits = if is_per_topic {
+            BoardLimits { per_topic: quota, ..BoardLimits::default() }
+        } else {
+            BoardLimits { bulletins: quota, ..BoardLimits::default() }
+        };
+        Self { rules, limits, board: Board::new(rules, limits), now: NOW, posts: 0 }
+    }
+
+    fn wait(&mut self, seconds: u32) {
+        self.now.0 += seconds;
+        self.board.expire(self.now);
+    }
+
+    fn next_posting(&mut self, effort: Effort) -> Vec<u8> {
+        self.posts += 1;
+        stamped(&self.rules, topic(0), self.now, self.posts.to_be_bytes().into(), effort)
+    }
+
+    /// Posts at the quoted price.
+    fn post(&mut self, trust: u16) {
+        let posting = self.next_posting(self.board.price_for(&topic(0), 4, trust));
+        self.board.receive(self.now, &posting, Origin::Sender { trust }).unwrap();
+    }
+
+    /// Relays the cheapest acceptable bulletins until the topic is full, and returns their total effort.
+    fn flood(&mut self) -> u32 {
+        let mut paid = 0;
+        let mut effort = 0;
+        loop {
+            let posting = self.next_posting(Effort::new(effort));
+            match self.board.receive_relayed(self.now, &posting) {
+                Ok(_) => paid += std::mem::take(&mut effort),
+                Err(Refusal::Cheap { asked, .. }) => effort = asked,
+                Err(refusal) => {
+                    assert!(matches!(refusal, Refusal::Full { .. }), "{refusal}");
+                    return paid;
+                }
+            }
+        }
+    }
 }
 
 #[test]
@@ -83,12 +141,14 @@ proptest! {
         for (number, (name, length, pause, arrival)) in (100..).zip(posts) {
             now.0 += pause;
             early.expire(now);
+            if !early.has_capacity(length) || early.query(&topic(name), None, usize::MAX).count() == LIMITS.per_topic {
+                continue;
+            }
             // Trusted senders pay the least, and leave no margin.
             let effort = early.price_for(&topic(name), length, TRUSTED);
             let posting = stamped(&rules, topic(name), now, vec![number; length], effort);
-            if let Ok(stored) = early.receive(now, &posting, Origin::Sender { trust: TRUSTED }) {
-                accepted.push((arrival, stored.key));
-            }
+            let stored = early.receive(now, &posting, Origin::Sender { trust: TRUSTED }).unwrap();
+            accepted.push((arrival, stored.key));
         }
 
         accepted.sort();
@@ -97,6 +157,53 @@ proptest! {
             prop_assert_eq!(late.receive_relayed(now, &posting.encode()).err(), None);
         }
         prop_assert!(!late.is_empty() && late.len() == early.len());
+    }
+
+    #[test]
+    fn filling_a_busy_topic_costs_a_relay_at_least_the_price_of_an_empty_one(
+        quota in 32..100_usize,
+        is_per_topic: bool,
+        posts in vec((0..100_u32, prop_oneof![4 => Just(0), 1 => Just(TRUSTED)]), 0..150),
+    ) {
+        let mut busy = BusyTopic::new(quota, is_per_topic);
+        let work = busy.rules.work;
+        let price_at = |used| price(work.bulletins, work.rule, &[Load { used, quota }], TRUSTED).amount();
+        let in_order: u32 = (0..quota).map(price_at).sum();
+        for (pause, trust) in posts {
+            busy.wait(pause);
+            // Beyond this load, honest senders pay for the reserve themselves.
+            if busy.board.len() * 16 < quota * 15 {
+                busy.post(trust);
+            }
+        }
+        let to_fill = busy.flood();
+        prop_assert!(to_fill >= in_order, "{to_fill} < {in_order}");
+
+        let mut to_keep_full = 0;
+        for _ in 0..=busy.rules.bulletin_life / 60 {
+            busy.wait(60);
+            to_keep_full += busy.flood();
+        }
+        prop_assert!(to_keep_full >= in_order * 3 / 2, "{to_keep_full}, {in_order}");
+    }
+
+    #[test]
+    fn a_late_board_accepts_a_full_topic_with_its_reserve(
+        is_per_topic: bool,
+        trusts in vec(prop_oneof![1 => Just(0), 4 => Just(TRUSTED)], 48..=64),
+        order in Just((0..64).collect::<Vec<usize>>()).prop_shuffle(),
+    ) {
+        let mut busy = BusyTopic::new(order.len(), is_per_topic);
+        for trust in trusts {
+            busy.post(trust);
+        }
+        busy.flood();
+
+        let postings: Vec<_> = busy.board.query(&topic(0), None, usize::MAX).collect();
+        let mut late = Board::new(busy.rules, busy.limits);
+        for index in order {
+            prop_assert_eq!(late.receive_relayed(busy.now, &postings[index].encode()).err(), None);
+        }
     }
 
     #[test]
