@@ -1,9 +1,11 @@
 //! Logs on a server or in a directory, read as mirrors read them: with a deadline and a minimum speed.
 
+mod outage;
 pub(crate) mod poll;
 
 use std::{
     ffi::OsStr,
+    future::ready,
     sync::{Arc, Mutex, PoisonError, mpsc},
     time::{Duration, Instant},
 };
@@ -19,15 +21,16 @@ use tokio::{
     sync::Semaphore,
 };
 
+use self::outage::Outage;
 use crate::{
     Anchor, Failure, Source,
     threads::OPEN_REQUESTS,
-    view::{Candidate, View},
+    view::{Candidate, MAX_VIEW_AGE, View},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Age from which a kept view is polled again, as after a prompt or a large file.
-const MAX_VIEW_AGE: Duration = Duration::from_secs(5);
+/// Time limit for a poll. It makes the first connection, which through Tor needs a new circuit.
+const POLL_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A log at a URL or in a directory. Clones share their connections.
 ///
@@ -41,11 +44,13 @@ pub struct Location {
     getter: Getter,
     /// The client for questions, unless the log is in a directory.
     client: Option<Client>,
-    /// Limits the questions that are under way.
+    /// Limits the requests that are under way.
     room: Arc<Semaphore>,
     workers: Arc<Workers>,
     /// The place of the last view, if this location serves one command or call.
     kept: Option<Arc<Mutex<Option<KeptView>>>>,
+    /// Only a command, a call or a view remembers a timeout. Any other location tries every request.
+    outage: Option<Outage>,
 }
 
 #[derive(Debug)]
@@ -91,32 +96,62 @@ impl Location {
 
     fn start(place: download::Source, getter: Getter, client: Option<Client>) -> Result<Self, Failure> {
         let room = Arc::new(Semaphore::new(OPEN_REQUESTS));
-        Ok(Self { place, getter, client, room, workers: Arc::new(Workers::start()?), kept: None })
+        Ok(Self {
+            place,
+            getter,
+            client,
+            room,
+            workers: Arc::new(Workers::start()?),
+            kept: None,
+            outage: None,
+        })
     }
 
     /// Returns the node of a view that is reached through a client.
-    fn candidate(&self, rank: usize, client: Client) -> Candidate {
+    fn candidate(&self, rank: usize, client: &Client) -> Candidate {
         let servers = client.servers();
         let location = Self {
             place: download::Source::Http(servers.preferred().into()),
             // A tile that comes from another server must not draw the questions there.
             getter: self.getter.clone().among(Some(servers.detached())),
-            client: Some(client.clone()),
+            client: Some(client.with_timeout(TIMEOUT)),
             kept: None,
+            outage: Some(Outage::default()),
             ..self.clone()
         };
         let mut candidate = Candidate::new(rank, Arc::new(location));
-        candidate.client = Some(client);
+        candidate.client = Some(client.with_timeout(TIMEOUT));
         candidate
     }
 
     fn poll(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
-        let client = self.client()?.clone();
+        let client = self.client()?.with_timeout(POLL_TIMEOUT);
         let location = self.clone();
         let given = anchor.cloned();
-        let ranking =
-            self.workers.run(async move { poll::rank(&location, &client, given.as_ref()).await })??;
+        let outage = self.outage.clone().unwrap_or_default();
+        let ranking = self.workers.run(async move {
+            outage.guard(Box::pin(poll::rank(&location, &client, given.as_ref())), ready(true)).await
+        })??;
         Ok(View::new(ranking, anchor))
+    }
+
+    /// Makes a request as soon as few enough others are under way, and waits for its response.
+    fn request<T: Send + 'static>(
+        &self,
+        request: impl Future<Output = Result<T, Failure>> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let room = self.room.clone();
+        let outage = self.outage.clone().unwrap_or_default();
+        let probe = self.outage.as_ref().and(self.client.clone());
+        let is_frozen = async move {
+            let Some(client) = probe else { return false };
+            client.get("/checkpoint").await.is_err()
+        };
+        let request = Box::pin(request);
+        self.workers.run(async move {
+            let _seat = room.acquire().await;
+            outage.guard(request, is_frozen).await
+        })?
     }
 }
 
@@ -133,7 +168,11 @@ impl Location {
     /// polls, so that an object that lives long misses no withdrawal.
     #[must_use]
     pub fn keeping_view(&self) -> Self {
-        Self { kept: Some(self.kept.clone().unwrap_or_default()), ..self.clone() }
+        Self {
+            kept: Some(self.kept.clone().unwrap_or_default()),
+            outage: Some(self.outage.clone().unwrap_or_default()),
+            ..self.clone()
+        }
     }
 
     /// Returns the kept view if it is recent and suits the anchor, and otherwise polls the nodes.
@@ -164,6 +203,9 @@ impl Location {
 
     /// Makes the next step poll again, because the log may have grown. `size` is that of a verified receipt, or 0.
     pub fn expire_view(&self, size: u64) {
+        if let Some(outage) = &self.outage {
+            outage.forget();
+        }
         if let Some(kept) = &self.kept
             && let Some(last) = &*kept.lock().unwrap_or_else(PoisonError::into_inner)
         {
@@ -190,9 +232,11 @@ fn parse_place(text: &str) -> Result<download::Source, Failure> {
 impl Source for Location {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
         let (getter, place, path) = (self.getter.clone(), self.place.clone(), path.to_owned());
-        let got = self.workers.run(async move { getter.get_exact(&place, &path, limit).await })?;
-        got.map_err(|failure| {
-            Failure::Unreachable(format!("can't read the log at {}: {}", self.place, failure.error))
+        self.request(async move {
+            let got = getter.get_exact(&place, &path, limit).await;
+            got.map_err(|failure| {
+                Failure::Unreachable(format!("can't read the log at {place}: {}", failure.error))
+            })
         })
     }
 
@@ -203,12 +247,7 @@ impl Source for Location {
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
         let path = format!("/{path}");
-        let room = self.room.clone();
-        let answer = self.workers.run(async move {
-            let _seat = room.acquire().await;
-            client.get(&path).await
-        });
-        Ok(answer??.success()?.into())
+        self.request(async move { Ok(client.get(&path).await?.success()?.into()) })
     }
 
     fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {

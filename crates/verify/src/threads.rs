@@ -2,7 +2,7 @@
 
 use std::{num::NonZero, panic::resume_unwind, thread};
 
-/// Maximum number of questions that are under way at a node. The manual's reverse proxy allows a reader twice as many.
+/// Maximum number of requests that are under way at a node. The manual's reverse proxy allows a reader twice as many.
 pub(crate) const OPEN_REQUESTS: usize = 16;
 /// Number of files that are asked about together, before any of their answers is used.
 pub(crate) const FILES_AT_ONCE: usize = 8 * OPEN_REQUESTS;

@@ -10,6 +10,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use jurat_council::CouncilHistory;
@@ -21,6 +22,9 @@ use crate::{
     lookup::{Cache, Lookup, Snapshot},
     source::SharedSource,
 };
+
+/// Age from which a command polls again, as after a prompt or a large file.
+pub(crate) const MAX_VIEW_AGE: Duration = Duration::from_secs(5);
 
 /// A log as its nodes showed it at one moment. Clones share everything that they learn.
 #[derive(Clone)]
@@ -48,8 +52,6 @@ pub(crate) struct Ranking {
     pub(crate) size: u64,
     /// The offered histories of the anchor's network, or else the first one of another.
     pub(crate) histories: Vec<CouncilHistory>,
-    /// True if the only node has just failed to respond.
-    pub(crate) is_down: bool,
 }
 
 /// One node of a view.
@@ -107,12 +109,12 @@ impl Candidate {
 
 impl Ranking {
     pub(crate) const fn of(only: Candidate) -> Self {
-        Self { first: only, others: Vec::new(), size: 0, histories: Vec::new(), is_down: false }
+        Self { first: only, others: Vec::new(), size: 0, histories: Vec::new() }
     }
 }
 
 impl View {
-    /// Returns the view of the log behind a source. Fails if it has several nodes, and none can be reached.
+    /// Returns the view of the log behind a source. Fails if its nodes are polled, and none can be reached.
     pub fn of(source: SharedSource, anchor: Option<&Anchor>) -> Result<Self, Failure> {
         let polled = source.polled_view(anchor);
         polled.unwrap_or_else(|| Ok(Self::new(Ranking::of(Candidate::new(0, source)), anchor)))
@@ -126,7 +128,7 @@ impl View {
         {
             let network = known.genesis().network();
             // A directory is not polled, and a published log may have its history under another name.
-            if ranking.histories.is_empty() && !ranking.is_down {
+            if ranking.histories.is_empty() {
                 ranking.histories.extend(history_at(&*ranking.first.source));
             }
             let mut ours = ranking.histories.iter().filter(|offered| offered.genesis().network() == network);

@@ -79,7 +79,7 @@ struct Poll<'a> {
 
 /// Puts a client's nodes in the order in which to ask them. Without an anchor, the first history serves as one.
 ///
-/// Fails only if there are several nodes, and none can be reached.
+/// Fails only if no node can be reached.
 pub(super) async fn rank(
     location: &Location,
     client: &Client,
@@ -99,7 +99,7 @@ pub(super) async fn rank(
         latency: Duration::ZERO,
     };
     if own.len() + spares.len() < 2 {
-        return Ok(poll.of_only_node().await);
+        return poll.of_only_node().await;
     }
 
     let patience = if own.len() == servers.count() {
@@ -121,17 +121,14 @@ pub(super) async fn rank(
 
 impl Poll<'_> {
     /// Has nothing to compare, but saves a round trip if the caller needs both the history and the checkpoint.
-    async fn of_only_node(mut self) -> Ranking {
+    async fn of_only_node(mut self) -> Result<Ranking, Failure> {
         if self.anchor.and_then(Anchor::history).is_some() {
-            self.offers.insert(0, Some(Offer::fetch(self.client, self.anchor.cloned()).await));
+            let offer = Offer::fetch(self.client, self.anchor.cloned()).await?;
+            self.offers.insert(0, Some(Ok(offer)));
             self.judge();
         }
-        let only = self.candidate(0, 0, self.client.clone(), self.best());
-        Ranking {
-            histories: self.offered_histories(),
-            is_down: self.rank(0, None) == Rank::Down,
-            ..Ranking::of(only)
-        }
+        let only = self.candidate(0, 0, self.client, self.best());
+        Ok(Ranking { histories: self.offered_histories(), ..Ranking::of(only) })
     }
 
     fn offered_histories(&self) -> Vec<CouncilHistory> {
@@ -143,7 +140,7 @@ impl Poll<'_> {
     }
 
     /// Returns a node for the view, with the responses that it need not give again.
-    fn candidate(&self, node: usize, place: usize, client: Client, target: Option<Head>) -> Candidate {
+    fn candidate(&self, node: usize, place: usize, client: &Client, target: Option<Head>) -> Candidate {
         let candidate = self.location.candidate(place, client);
         let Some(Some(Ok(offer))) = self.offers.get(&node) else { return candidate };
         if let Some(history) = &offer.history {
@@ -292,7 +289,7 @@ impl Poll<'_> {
             let client = self.client.among(servers.select(0, &order[1..]));
             return Ok(Ranking {
                 histories: self.offered_histories(),
-                ..Ranking::of(self.location.candidate(0, client))
+                ..Ranking::of(self.location.candidate(0, &client))
             });
         };
 
@@ -312,12 +309,12 @@ impl Poll<'_> {
             let equals = order[place..].iter().filter(|node| rank(**node) == Rank::Current).count();
             let later = servers.select(order[place], &order[place + 1..]);
             let client = self.client.among(later.with_equals(equals, PATIENCE + ROUND_TRIPS * self.latency));
-            self.candidate(order[place], place, client, target)
+            self.candidate(order[place], place, &client, target)
         };
         let stand_ins = servers.with_role(Role::StandIn);
         let is_worth_asking = |node: usize| rank(node) < Rank::Silent && !stand_ins.contains(&node);
         let others = (1..order.len()).filter(|place| is_worth_asking(order[*place])).map(node_at).collect();
-        Ok(Ranking { first: node_at(0), others, size, histories: self.histories.clone(), is_down: false })
+        Ok(Ranking { first: node_at(0), others, size, histories: self.histories.clone() })
     }
 }
 
