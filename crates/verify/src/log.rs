@@ -19,12 +19,14 @@ pub struct Log {
     is_in_conflict: bool,
     /// The view whose other nodes are asked if this one leaves a gap, and the rank of this one.
     view: Option<(View, usize)>,
+    /// The source that can be asked for a later checkpoint. A replay has none, since it would read the whole log again.
+    source: Option<SharedSource>,
 }
 
 impl Log {
     #[doc(hidden)]
     pub const fn new(lookup: Result<Lookup, Failure>, is_replay: bool) -> Self {
-        Self { lookup, is_replay, is_in_conflict: false, view: None }
+        Self { lookup, is_replay, is_in_conflict: false, view: None, source: None }
     }
 
     /// The reason why the log could not be opened, for a caller who wants to try another source.
@@ -93,10 +95,34 @@ impl Verifier {
     /// can't prove that a key was *not* reported stolen, so a file without bad news is unchecked, with
     /// [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
     pub fn ask(&mut self, source: impl Source) -> Log {
-        self.open(Arc::new(source), false, |view, _| {
+        self.ask_shared(Arc::new(source))
+    }
+
+    /// Opens an asked log at its source's latest checkpoint. Returns `None` if the source can't prove that this extends the
+    /// earlier one, and fails if they conflict.
+    pub(crate) fn ask_again(&mut self, earlier: &Log) -> Result<Option<Log>, Failure> {
+        let (Ok(known), Some(source)) = (&earlier.lookup, &earlier.source) else { return Ok(None) };
+        let later = self.ask_shared(source.clone());
+        if let Some(conflict) = later.conflict() {
+            return Err(Failure::unreachable(conflict));
+        }
+        let Ok(lookup) = &later.lookup else { return Ok(None) };
+        match lookup.has_in_history(&known.log.checkpoint) {
+            Ok(true) => Ok(Some(later)),
+            Ok(false) => Err(Failure::False(format!(
+                "the log has forked: its checkpoints at sizes {} and {} are both signed, but conflict",
+                known.size(),
+                lookup.size()
+            ))),
+            Err(_) => Ok(None),
+        }
+    }
+
+    fn ask_shared(&mut self, source: SharedSource) -> Log {
+        self.open(source.clone(), false, |view, _| {
             let (lookup, rank) =
                 view.read(|node| Ok((view.open(node)?, node.rank)), |(lookup, _)| lookup.lag().is_none())?;
-            Ok(Log { view: Some((view, rank)), ..Log::new(Ok(lookup), false) })
+            Ok(Log { view: Some((view, rank)), source: Some(source), ..Log::new(Ok(lookup), false) })
         })
     }
 

@@ -1,6 +1,10 @@
 //! One of the logs that a reader relies on, with the signers whom the reader trusts there.
 
-use std::{cell::OnceCell, fmt, time::SystemTime};
+use std::{
+    cell::{Cell, OnceCell, RefCell},
+    fmt,
+    time::{Instant, SystemTime},
+};
 
 use jurat_council::CouncilHistory;
 use jurat_log::Policy;
@@ -9,7 +13,12 @@ use crate::{
     Anchor, Failure, Log, Verdict, Verifier, Vkey,
     anchor::Signers,
     lookup::{Answers, Keys},
+    view::MAX_VIEW_AGE,
 };
+
+/// Least time between two refreshes, as a multiple of the time that the last one took with its first files. A refresh may
+/// wait for a frozen node, and empties the caches.
+const REFRESH_SPACING: u32 = 4;
 
 type Open<'a> = Box<dyn Fn(&mut Verifier) -> Result<Log, Failure> + 'a>;
 
@@ -21,16 +30,27 @@ pub struct PinnedLog<'a> {
     verifier: Verifier,
     open: Option<Open<'a>>,
     opened: OnceCell<Result<(Verifier, Log), Failure>>,
+    /// The log at a later checkpoint, so that a long survey sees the withdrawals that are logged while it runs.
+    refreshed: RefCell<Option<(Verifier, Log)>>,
+    next_refresh: Cell<Option<Instant>>,
 }
 
 impl<'a> PinnedLog<'a> {
     /// Relies on the evidence at hand.
     pub fn new(verifier: Verifier) -> Self {
-        Self { verifier, open: None, opened: OnceCell::new() }
+        Self {
+            verifier,
+            open: None,
+            opened: OnceCell::new(),
+            refreshed: RefCell::new(None),
+            next_refresh: Cell::new(None),
+        }
     }
 
     /// Confirms each verdict with the log. `open` should call [`Verifier::ask`] or [`Verifier::replay`]. It runs at most
     /// once, when a file needs this log. Its error ends the survey.
+    ///
+    /// A long survey polls the source of an asked log again, and moves on to its latest checkpoint.
     #[must_use]
     pub fn asking(self, open: impl Fn(&mut Verifier) -> Result<Log, Failure> + 'a) -> Self {
         Self { open: Some(Box::new(open)), ..self }
@@ -42,6 +62,7 @@ impl<'a> PinnedLog<'a> {
         let opened = self.opened.get_or_init(|| {
             let mut verifier = self.verifier.clone();
             let log = open(&mut verifier)?;
+            self.next_refresh.set(Some(Instant::now() + MAX_VIEW_AGE));
             Ok((verifier, log))
         });
         let (verifier, log) = opened.as_ref().map_err(Failure::clone)?;
@@ -79,10 +100,27 @@ impl<'a> PinnedLog<'a> {
         if verdicts.is_empty() {
             return Ok(verdicts);
         }
-        Ok(match self.open()? {
-            (verifier, Some(log)) => verifier.confirm_all(verdicts, log, SystemTime::now()),
-            (_, None) => verdicts,
-        })
+        let (verifier, Some(log)) = self.open()? else { return Ok(verdicts) };
+        let first = (verifier, log);
+        let mut refreshed = self.refreshed.borrow_mut();
+
+        let start = Instant::now();
+        let is_due = self.next_refresh.get().is_some_and(|due| due <= start);
+        if is_due {
+            let (verifier, log) = refreshed.as_ref().map_or(first, |(verifier, log)| (verifier, log));
+            let mut verifier = verifier.clone();
+            // Otherwise the last checkpoint serves on. Each verdict states its time, and is unchecked once it is stale.
+            if let Some(later) = verifier.ask_again(log)? {
+                *refreshed = Some((verifier, later));
+            }
+        }
+
+        let (verifier, log) = refreshed.as_ref().map_or(first, |(verifier, log)| (verifier, log));
+        let confirmed = verifier.confirm_all(verdicts, log, SystemTime::now());
+        if is_due {
+            self.next_refresh.set(Some(Instant::now() + MAX_VIEW_AGE.max(REFRESH_SPACING * start.elapsed())));
+        }
+        Ok(confirmed)
     }
 }
 

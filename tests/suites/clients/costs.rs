@@ -4,14 +4,16 @@ use std::{
     collections::BTreeSet,
     fs,
     sync::atomic::{AtomicBool, Ordering},
+    thread,
     time::Duration,
 };
 
 use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
 use jurat_tests::Attestor;
+use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
 use super::{
-    Conduct, FOUNDER, Front, Scene,
+    COPY, Conduct, FOUNDER, Front, Scene,
     meter::{Meter, Traffic},
 };
 
@@ -138,6 +140,40 @@ fn a_long_batch_and_a_kept_attester_see_later_withdrawals() {
     };
     Batch::of_files(&signer, &files, &Claim::plain(), &on_event).unwrap().submit(&council).unwrap();
     assert!(is_skipped.into_inner());
+}
+
+#[test]
+fn a_long_survey_sees_later_withdrawals_and_never_goes_back() {
+    let mut scene = Scene::new();
+    let nodes = format!("{},{}", scene.url(FOUNDER), scene.url(COPY));
+    let verifier = Verifier::new(Council::unpinned(&nodes).unwrap().history().unwrap().into());
+    let open = || {
+        let log =
+            PinnedLog::new(verifier.clone()).asking(|verifier| Ok(verifier.ask(Location::new(&nodes)?)));
+        log.open().unwrap();
+        log
+    };
+    let mut selection = Selection::default();
+    selection.paths.push(scene.dir.path().join("retracted"));
+    let judge = |log| {
+        let mut outcomes = Vec::new();
+        Survey::of(&selection)
+            .unwrap()
+            .verify(&[log], &|_| {}, |verdict| outcomes.push(verdict.outcome()))
+            .unwrap();
+        outcomes
+    };
+
+    let before = open();
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    let after = open();
+    // Both views age, as they do while a large file is hashed.
+    thread::sleep(Duration::from_secs(5));
+    assert_eq!(judge(before), [Outcome::Withdrawn]);
+
+    // Only the copy is left, and it lacks the withdrawal.
+    scene.running.remove(0).stop();
+    assert_eq!(judge(after), [Outcome::Unchecked]);
 }
 
 #[test]
