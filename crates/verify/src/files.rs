@@ -37,11 +37,17 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Failure {
 /// Reads the first `limit` bytes of a file. A file with a secret key is refused before anything quotes it.
 pub fn read_up_to(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let content = read_start(path, limit, what)?;
-    if is_secret(&content) {
+    refuse_secret(path, &content, what)?;
+    Ok(content)
+}
+
+/// Fails if a file's content is a secret key.
+pub(crate) fn refuse_secret(path: &Path, content: &[u8], what: &str) -> Result<(), Failure> {
+    if is_secret(content) {
         let message = format!("{} holds a secret key, not a {what}", path.display());
         return Err(Failure::Unreachable(message));
     }
-    Ok(content)
+    Ok(())
 }
 
 /// Returns the name under which a file is sent.

@@ -2,6 +2,7 @@
 
 mod answers;
 mod attestor_key;
+mod bundles;
 mod cache;
 mod keys;
 mod node;
@@ -30,6 +31,7 @@ use jurat_log::{
 };
 use jurat_trust::FederationId;
 
+use self::bundles::{Bundle, Bundles};
 use crate::{
     Anchor, DatedBy, Failure, Statement,
     advice::Advice,
@@ -59,9 +61,6 @@ const STALE_AFTER: Duration = Duration::from_hours(1);
 /// Time by which a fresh checkpoint may be dated ahead. It allows for a reader whose clock is set to another time zone.
 const MAX_AHEAD: Duration = Duration::from_hours(24);
 
-/// The entries of a bundle. A failure is kept too, so that it is not repeated for each of them.
-type Bundle = Result<Vec<Vec<u8>>, Failure>;
-
 /// A log at one checkpoint. Every entry that an answer rests on is checked against that checkpoint.
 pub struct Lookup {
     pub log: OpenedLog,
@@ -75,8 +74,9 @@ pub struct Lookup {
     target: u64,
     /// Number of answers so far that the source has refused, withheld or failed to prove.
     gaps: Cell<u64>,
-    /// The bundle that was read last, with its index.
+    /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
     bundle: RefCell<Option<(u64, Bundle)>>,
+    bundles: Arc<Bundles>,
     /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
     erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
     /// The time since which a council vouches for the solo log, once a receipt has needed it.
@@ -122,6 +122,7 @@ impl Lookup {
             as_of,
             search: RefCell::default(),
             bundle: RefCell::default(),
+            bundles: Arc::default(),
             erasures: RefCell::default(),
             takeover: OnceCell::new(),
             target: 0,
@@ -285,7 +286,7 @@ impl Lookup {
     /// Returns the decision that erased a receipt's entry, if the source shows one and the checkpoint proves it.
     pub fn erased_by(&self, receipt: &Verified) -> Option<u64> {
         let read = |bundle: &u64| {
-            let items = self.log.bundle(*bundle).unwrap_or_default();
+            let items = self.bundles.get(&self.log, *bundle).unwrap_or_default();
             let redactions = items.iter().filter_map(|item| self.log.redaction(item));
             redactions.filter_map(|item| Some((item.tombstone.leaf_hash, item.decision()?.value()))).collect()
         };
@@ -302,7 +303,7 @@ impl Lookup {
         let mut last = self.bundle.borrow_mut();
         let (_, entries) = match &mut *last {
             Some(bundle) if bundle.0 == wanted => bundle,
-            last => last.insert((wanted, self.log.bundle(wanted))),
+            last => last.insert((wanted, self.bundles.get(&self.log, wanted))),
         };
         let entries = entries.as_ref().inspect_err(|_| self.note_gap()).map_err(Failure::clone)?;
         let entry = usize::try_from(index % TILE_WIDTH as u64).ok().and_then(|place| entries.get(place));

@@ -28,7 +28,7 @@ pub fn shown(path: &Path) -> String {
 /// Escapes all control characters but line ends in a text of several lines, whoever wrote its parts.
 pub fn printable_lines(text: &str) -> Cow<'_, str> {
     let is_command = |c: char| c.is_control() && c != '\n';
-    if is_plain(text) || !text.contains(is_command) {
+    if text.split('\n').all(is_plain) || !text.contains(is_command) {
         return Cow::Borrowed(text);
     }
     let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };

@@ -10,7 +10,7 @@ use jurat_log::{
 use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Term};
 
 use crate::{
-    Anchor, Verdict,
+    Anchor, Failure, Verdict,
     advice::Advice,
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
@@ -30,6 +30,8 @@ pub struct Verifier {
     pub(crate) federations: Vec<FederationId>,
     pub(crate) predicate_type: Option<String>,
     requires_signer: bool,
+    /// True if a verdict must hold the statements about all equal files, and not only those that decide it.
+    pub(crate) reads_every_copy: bool,
 }
 
 impl Verifier {
@@ -41,6 +43,7 @@ impl Verifier {
             federations: Vec::new(),
             predicate_type: None,
             requires_signer: false,
+            reads_every_copy: false,
         }
     }
 
@@ -88,10 +91,22 @@ impl Verifier {
     }
 
     pub(crate) fn judge_receipt(&self, file: &Path, receipt: &Path, sha256: &Digest) -> Judged {
+        let unchecked =
+            |failure: Failure| Judged::Fails(Report::unchecked(file, "receipt", failure.message().into()));
         // Reading one byte more than the limit is enough to refuse the file.
-        match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
-            Ok(bytes) => self.judge_bytes(file, &files::restore_signed(bytes, files::is_receipt), sha256),
-            Err(failure) => Judged::Fails(Report::unchecked(file, "receipt", failure.message().into())),
+        let bytes = match files::read_start(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
+            Ok(bytes) => bytes,
+            Err(failure) => return unchecked(failure),
+        };
+        let judged = self.judge_bytes(file, &bytes, sha256);
+        // A receipt that holds is not a key file, and no editor has changed it. Looking for either is slow.
+        if matches!(judged, Judged::Holds(_)) {
+            return judged;
+        }
+        match files::refuse_secret(receipt, &bytes, "receipt") {
+            Err(failure) => unchecked(failure),
+            Ok(()) if files::is_receipt(&bytes) => judged,
+            Ok(()) => self.judge_bytes(file, &files::restore_signed(bytes, files::is_receipt), sha256),
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_crypto::Digest;
 use jurat_log::{Note, UnixMillis};
 
-use super::{Claims, Lookup, Node};
+use super::{Bundles, Claims, Lookup, Node};
 use crate::{
     Failure,
     threads::{OPEN_REQUESTS, in_parallel},
@@ -22,6 +22,7 @@ pub(crate) struct Snapshot {
     as_of: Option<UnixMillis>,
     target: u64,
     proves_keys: bool,
+    bundles: Arc<Bundles>,
     copies: Arc<CopyCache>,
 }
 
@@ -32,7 +33,12 @@ impl Snapshot {
         if self.proves_keys {
             lookup.prove_keys();
         }
-        Ok(Lookup { claims: Claims::Node, copies: self.copies.clone(), ..lookup })
+        Ok(Lookup {
+            claims: Claims::Node,
+            bundles: self.bundles.clone(),
+            copies: self.copies.clone(),
+            ..lookup
+        })
     }
 }
 
@@ -46,6 +52,7 @@ impl Lookup {
             as_of: self.as_of,
             target: self.target,
             proves_keys: self.keys.records.is_some(),
+            bundles: self.bundles.clone(),
             copies: self.copies.clone(),
         }
     }

@@ -66,7 +66,7 @@ impl<'a> BagWriter<'a> {
     }
 
     pub fn add_bytes(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        self.add(name, bytes, bytes.len() as u64, &Digest::of(bytes))
+        self.add(name, bytes, bytes.len() as u64, &files::digest_of_stream(bytes)?)
     }
 
     /// Ends the bag. `more_info` has further lines for its metadata.

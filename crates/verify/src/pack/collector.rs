@@ -133,6 +133,9 @@ impl<'a> Collector<'a> {
     /// Adds the statements about the sizes of photos that are not packed. If one is left out, a reader who trusts the
     /// photo's signer finds the pack's files unchecked.
     pub(super) fn add_other_sizes(&mut self) -> Result<(), Failure> {
+        if self.sizes.is_empty() && self.unsure_sizes.is_empty() {
+            return Ok(());
+        }
         let is_finding = |attestation: &Attestation| {
             validate_attestation(attestation)
                 .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
@@ -320,7 +323,8 @@ impl<'a> Collector<'a> {
     fn earliest_receipt(&self, index: u64, attestation: &Attestation) -> Result<Vec<u8>, Failure> {
         let kept = self.kept.get(&index).into_iter().flatten();
         let kept = kept.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
-        let kept: Vec<_> = kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
+        let mut candidates: Vec<_> =
+            kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
 
         let index = LeafIndex::new(index).map_err(Failure::unreachable)?;
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
@@ -335,11 +339,12 @@ impl<'a> Collector<'a> {
         };
 
         let served = self.lookup.log.source.receipt(&leaf).unwrap_or_default();
-        let candidates = kept.iter().map(Vec::as_slice).chain(served.iter().map(String::as_bytes));
-        if let Some((_, earliest)) =
-            candidates.filter_map(|bytes| Some((size_of(bytes)?, bytes))).min_by_key(|(size, _)| *size)
-        {
-            return Ok(earliest.into());
+        candidates.extend(served.map(String::into_bytes));
+        // A member usually serves the receipt that the attestor kept.
+        candidates.dedup();
+        let holding = candidates.into_iter().filter_map(|bytes| Some((size_of(&bytes)?, bytes)));
+        if let Some((_, earliest)) = holding.min_by_key(|(size, _)| *size) {
+            return Ok(earliest);
         }
 
         let log = &self.lookup.log;

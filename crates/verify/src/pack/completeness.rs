@@ -22,6 +22,7 @@ use super::{
 use crate::{
     Anchor, Failure, PackScope,
     anchor::{Rule, checkpoint, has_only_members},
+    assessment::Holds,
     dated_by::{Date, dated_by},
     evidence::MAX_CANDIDATES,
     lookup::Keys,
@@ -87,10 +88,11 @@ fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u
     shared.retain(|digest| recording.list(digest).len() > MAX_CANDIDATES);
     // A file can be made to have the digest under which withdrawals are listed, and these are never left out.
     for entry in recording.entries.values() {
-        shared.remove(&withdrawal_subject(&entry.attestation));
+        shared.remove(&withdrawal_subject(&entry.holds.attestation));
     }
 
-    let is_grave = |index: &u64| recording.entries.get(index).is_none_or(|entry| entry.is_finding);
+    let is_grave =
+        |index: &u64| recording.entries.get(index).is_none_or(|entry| entry.holds.claim == Nature::Finding);
     let grave =
         |digest: &Digest| recording.list(digest).iter().map(|index| index.value()).filter(is_grave).collect();
     shared.into_iter().map(|digest| (digest, grave(&digest))).collect()
@@ -119,8 +121,9 @@ impl Recording {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
         let logged_by = Date::of(&verified.endorsement, &rule.policy);
-        let is_finding = Nature::of(statement.predicate_type(), statement.predicate()) == Nature::Finding;
-        self.entries.insert(index, Recorded { attestation, logged_by, is_finding });
+        let claim = Nature::of(statement.predicate_type(), statement.predicate());
+        let holds = Holds { verified, rule, attestation, claim, files: Arc::default() };
+        self.entries.insert(index, Recorded { holds, logged_by });
         Ok(())
     }
 
@@ -221,8 +224,10 @@ fn under_anchor<T>(
             let note = Note::parse(note.as_bytes()).map_err(wrong)?;
             match rule.witnessed(&note) {
                 None => return Ok((verified, rule)),
-                Some(Ok(witnessed)) => {
-                    endorsement(&mut verified).cosigners.extend(witnessed.cosigners);
+                Some(Ok(mut witnessed)) => {
+                    let cosigners = &mut endorsement(&mut verified).cosigners;
+                    witnessed.cosigners.retain(|cosigner| !cosigners.contains(cosigner));
+                    cosigners.extend(witnessed.cosigners);
                     return Ok((verified, rule));
                 }
                 Some(Err(error)) => error.into(),

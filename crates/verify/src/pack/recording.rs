@@ -10,6 +10,7 @@ use jurat_log::{
 
 use crate::{
     Anchor, Failure, PackScope, Statement,
+    assessment::Holds,
     dated_by::Date,
     lookup::{Answers, Keys},
     tiles::redactions::withheld_warning,
@@ -34,9 +35,8 @@ pub(super) struct Recording {
 
 /// An entry whose receipt holds.
 pub(super) struct Recorded {
-    pub(super) attestation: Attestation,
+    pub(super) holds: Holds,
     pub(super) logged_by: Option<Date>,
-    pub(super) is_finding: bool,
 }
 
 impl Recording {
@@ -46,7 +46,7 @@ impl Recording {
 
     pub(super) fn about(&self, subject: &Digest) -> impl Iterator<Item = (u64, &Attestation)> {
         let indexes = self.list(subject).iter().map(|index| index.value());
-        indexes.filter_map(|index| Some((index, &self.entries.get(&index)?.attestation)))
+        indexes.filter_map(|index| Some((index, &self.entries.get(&index)?.holds.attestation)))
     }
 
     /// Returns the erased and withheld entries about a subject.
@@ -96,7 +96,7 @@ impl Answers for Recording {
 
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
         match (self.entries.get(&index), self.redacted.get(&index)) {
-            (Some(entry), _) => Ok(entry.attestation.clone()),
+            (Some(entry), _) => Ok(entry.holds.attestation.clone()),
             (None, Some(stand_in)) => Err(Failure::Unreachable(withheld_warning(stand_in))),
             (None, None) => Err(Failure::Unreachable(format!("the pack has no entry {index}"))),
         }

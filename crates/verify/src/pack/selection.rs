@@ -105,8 +105,17 @@ impl Selection {
         let mut matcher = Matcher::new(verifier, &mut evidence, &progress);
         for (name, target) in &targets {
             let (_, assessments) = matcher.assess(target)?;
-            for one in assessments.iter().filter(|one| one.holds.is_some()) {
-                selection.keep_receipt(&one.source);
+            for one in &assessments {
+                // A pipe can't be read again.
+                if let Some(holds) = &one.holds
+                    && one.source.is_file()
+                {
+                    selection
+                        .receipts
+                        .entry(holds.verified.index.value())
+                        .or_default()
+                        .insert(one.source.clone());
+                }
             }
             if target.file.is_dir() {
                 selection.add_folder(name, target, &assessments, &mut matcher)?;

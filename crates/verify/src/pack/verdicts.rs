@@ -328,12 +328,12 @@ impl<'a> Sorter<'a> {
         files.map_while(move |(name, digest)| Some((name.as_str(), name.strip_prefix(&prefix)?, *digest)))
     }
 
+    /// Returns the receipts about a content. They were verified when the pack was opened.
     fn receipts(&self, digest: &Digest) -> Vec<(PathBuf, Judged)> {
         let judge = |(index, _)| {
-            let name = PathBuf::from(receipt_name(index));
-            let judged =
-                self.pack.verifier.judge_bytes(self.root, self.pack.contents.receipts.get(&index)?, digest);
-            Some((name, judged))
+            let mut holds = self.pack.recording.entries.get(&index)?.holds.clone();
+            holds.verified.subject = holds.verified.statement.subject(digest)?.clone();
+            Some((PathBuf::from(receipt_name(index)), Judged::Holds(Box::new(holds))))
         };
         self.pack.recording.about(digest).filter_map(judge).collect()
     }
