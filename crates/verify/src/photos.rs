@@ -120,7 +120,7 @@ impl PhotoSearch {
         self.add_from(PhotoSource::new(verifier.clone(), Arc::new(node), false), now)
     }
 
-    /// Like [`ask`](Self::ask), for a published log. All of it is read to judge a hit, or if its lists are missing or behind.
+    /// Like [`ask`](Self::ask), for a published copy. All of it is read to judge a hit, or if its lists are missing or behind.
     pub fn replay(
         &mut self,
         verifier: &Verifier,

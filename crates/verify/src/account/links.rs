@@ -59,6 +59,11 @@ impl Links {
         self.all.push(link);
     }
 
+    #[cfg(test)]
+    pub(crate) const fn count(&self) -> usize {
+        self.all.len()
+    }
+
     pub(crate) fn has_original(&self, original: &Digest) -> bool {
         self.photos.contains_key(original)
     }

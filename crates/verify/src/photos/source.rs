@@ -109,11 +109,13 @@ impl PhotoSource {
         let Some(searched) = searched(verifier, lookup, key, index) else { return Ok(None) };
 
         // Bad news counts for any signer who is searched. Good news counts only for a trusted one.
-        let judge = match searched {
+        let mut judge = match searched {
             Searched::Trusted => verifier.clone(),
             Searched::Predecessor => verifier.clone().trust(key),
             Searched::Admitted => with_admitted(verifier, lookup, &photo).trust(key),
         };
+        // Each copy's statement may have another address.
+        judge.reads_every_copy = true;
         let digest = photo.original.digest;
         let name = photo.original.name.as_deref().unwrap_or_default();
         let Some((receipt, statement)) = receipt_of(&judge, lookup, index, &attestation, &digest)? else {

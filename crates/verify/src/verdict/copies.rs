@@ -30,7 +30,7 @@ const MAX_NAME_BYTES: usize = 255;
 /// Maximum number of groups for one content. Each keeps a statement, and strangers can bring any number.
 const MAX_GROUPS: usize = 64;
 /// Maximum size of a grouped statement, in bytes.
-const MAX_STATEMENT_BYTES: usize = 2048;
+const MAX_STATEMENT_BYTES: usize = 8192;
 
 /// The long lists of one log at one checkpoint, which all threads share.
 #[derive(Default)]
@@ -61,6 +61,8 @@ pub(super) struct Copies {
 /// The statements of one key that say the same under different names.
 pub(super) struct Group {
     pub(super) first: Statement,
+    /// The photo's original, if these are photo statements. All of them then name the same sizes.
+    pub(super) original: Option<Digest>,
     /// The indexes, in ascending order.
     pub(super) indexes: Vec<u64>,
     by_name: HashMap<String, Vec<u64>>,
@@ -126,17 +128,18 @@ impl Copies {
 
             let statement = Statement::of_entry(index, attestation);
             captions.extend(statement.caption().map(|caption| Digest::of(caption.as_bytes())));
+            let sizes = PhotoStatement::parse(statement.attestation.payload()).map(|photo| photo.digests());
+            let original = sizes.iter().flatten().next().copied();
             let claim = (
                 KeyBytes::from(statement.attestor().key()),
                 statement.predicate_type().to_owned(),
                 statement.predicate().map(String::from),
+                sizes,
             );
             let has_room = groups.len() < MAX_GROUPS || groups.contains_key(&claim);
-            match statement.name().map(comparable_name) {
-                Some(name)
-                    if has_room && name.len() <= MAX_NAME_BYTES && is_ordinary(&statement, content) =>
-                {
-                    let group = groups.entry(claim).or_insert_with(|| Group::new(statement));
+            match ordinary_name(&statement, content, original.is_some()) {
+                Some(name) if has_room && name.len() <= MAX_NAME_BYTES => {
+                    let group = groups.entry(claim).or_insert_with(|| Group::new(statement, original));
                     group.indexes.push(index);
                     group.by_name.entry(name).or_default().push(index);
                 }
@@ -154,19 +157,22 @@ impl Copies {
     }
 }
 
-/// Returns true if a statement concerns only this content, and is neither a finding nor a photo's.
-fn is_ordinary(statement: &Statement, content: &Digest) -> bool {
-    let payload = statement.attestation.payload();
-    statement.nature != Nature::Finding
-        && payload.len() <= MAX_STATEMENT_BYTES
-        && PhotoStatement::parse(payload).is_none()
-        && validate_attestation(&statement.attestation)
-            .is_ok_and(|parsed| parsed.subjects().len() == 1 && parsed.subject(content).is_some())
+/// Returns the one name that a statement gives a content, unless it is a finding, or concerns more than one file or photo.
+fn ordinary_name(statement: &Statement, content: &Digest, is_photo: bool) -> Option<String> {
+    if statement.nature == Nature::Finding || statement.attestation.payload().len() > MAX_STATEMENT_BYTES {
+        return None;
+    }
+    let parsed = validate_attestation(&statement.attestation).ok()?;
+    let own: Vec<_> = parsed.subjects().iter().filter(|subject| subject.sha256() == Some(*content)).collect();
+    match own[..] {
+        [only] if is_photo || parsed.subjects().len() == 1 => only.name().map(comparable_name),
+        _ => None,
+    }
 }
 
 impl Group {
-    fn new(first: Statement) -> Self {
-        Self { first, indexes: Vec::new(), by_name: HashMap::new(), fates: OnceLock::new() }
+    fn new(first: Statement, original: Option<Digest>) -> Self {
+        Self { first, original, indexes: Vec::new(), by_name: HashMap::new(), fates: OnceLock::new() }
     }
 
     /// Returns the number of statements that are not among some entries.

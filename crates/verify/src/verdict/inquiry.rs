@@ -1,33 +1,25 @@
 //! Collection of the facts about a file: the statements in its receipts and in the log, and the fate of each.
 
+mod entries;
+mod subjects;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_api::internal::PhotoStatement;
-use jurat_crypto::{Digest, Vkey};
-use jurat_log::{
-    SearchTerm,
-    internal::{Redaction, withdrawal_subject},
-};
+use jurat_crypto::Digest;
+use jurat_log::internal::{Redaction, withdrawal_subject};
 use jurat_trust::KeyBytes;
 
-use super::{
-    Asked, Case, Way,
-    copies::{Copies, Group, needs_of_fate},
-    lines::FORKED,
-};
+use super::{Asked, Case, lines::FORKED};
 use crate::{
-    Doubt, Failure, Question, Statement,
-    account::{
-        AuthorId,
-        links::{Link, Tie},
-    },
+    Doubt, Question, Statement,
+    account::{AuthorId, links::Link},
     advice::Advice,
     assessment::Assessment,
-    lookup::{Answers, Keys, MAX_LISTED, Need},
+    lookup::{Answers, Keys},
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
-    threads::FILES_AT_ONCE,
     tiles::redactions::withheld_warning,
     withdrawal::{Status, Withdrawal},
 };
@@ -178,194 +170,6 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Reads the log's statements about the file, and about the manifests that list it.
-    fn read_log(&mut self, asked: Asked<'_>) {
-        let answers = match asked.answers {
-            Ok(answers) => answers,
-            Err(failure) => return self.doubt(Doubt::Incomplete, failure.message()),
-        };
-        if let Some(reason) = asked.staleness {
-            self.doubt(Doubt::Stale, reason);
-        }
-
-        let manifests = self.case.assessments.iter().filter(|given| given.report.manifest.is_some());
-        let manifests = manifests.filter_map(|given| {
-            Some((given.holds.as_ref()?.verified.subject.sha256()?, Statement::of_receipt(given)))
-        });
-        let mut subjects: BTreeMap<_, _> = manifests.collect();
-        let digest = self.digest_to_ask(asked.way);
-        let parts = self.parts_to_ask(asked.way);
-        self.is_searched = digest.is_some() || !parts.is_empty();
-        subjects.extend(digest.map(|digest| (digest, None)));
-
-        let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
-        let at_hand = self.read.clone();
-        for (subject, manifest) in &subjects {
-            let about = manifest.as_ref().map_or(About::File, About::Manifest);
-            self.read_list(answers, subject, about, preferred.as_ref(), &at_hand);
-        }
-        for manifest in &self.case.unread_manifests {
-            self.read_list(answers, manifest, About::Part, None, &at_hand);
-        }
-        self.add_near_links();
-        if self.read_parts(answers, &parts, preferred.as_ref(), &at_hand) {
-            self.read_sizes(answers, preferred.as_ref(), &at_hand);
-        }
-    }
-
-    /// Reads the findings about the photo's other sizes.
-    fn read_sizes(&mut self, answers: &dyn Answers, preferred: Option<&Vkey>, at_hand: &BTreeSet<u64>) {
-        let in_every_pack = self.facts.links.digests(Tie::Firm);
-        let mut asked = BTreeSet::from_iter(self.case.digest);
-        // Each strength takes two passes, since the list about an original may show further sizes.
-        for tie in [Tie::Firm, Tie::Firm, Tie::Loose, Tie::Loose] {
-            let mut sizes = self.facts.links.digests(tie);
-            sizes
-                .retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
-
-            let known: BTreeSet<_> = self.candidates.keys().copied().collect();
-            let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
-            if tie == Tie::Loose {
-                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(*id)));
-            }
-            if !is_complete {
-                return;
-            }
-        }
-    }
-
-    /// Reads the findings about other files. Returns false at the first gap, since a source that fails would do so for each
-    /// of thousands of files.
-    fn read_parts(
-        &mut self,
-        answers: &dyn Answers,
-        parts: &BTreeSet<Digest>,
-        preferred: Option<&Vkey>,
-        at_hand: &BTreeSet<u64>,
-    ) -> bool {
-        let parts: Vec<_> = parts.iter().copied().collect();
-        parts.chunks(FILES_AT_ONCE).all(|parts| {
-            // The file's own statement often is the only one about its other sizes, but never about a folder's files.
-            let need = if self.case.digest.is_some() { Need::Proof } else { Need::List };
-            answers.prefetch(parts.iter().copied().map(need).collect());
-            parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
-        })
-    }
-
-    /// Reads the entries about a subject that are not at hand. Returns false if some may be missing.
-    fn read_list(
-        &mut self,
-        answers: &dyn Answers,
-        subject: &Digest,
-        about: About<'_>,
-        preferred: Option<&Vkey>,
-        at_hand: &BTreeSet<u64>,
-    ) -> bool {
-        if answers.only_entry(subject).is_some_and(|index| at_hand.contains(&index)) {
-            return true;
-        }
-        let (mut indexes, mut gap) = self.entries_to_read(answers, subject, about, preferred, at_hand);
-        indexes.retain(|index| !at_hand.contains(index));
-        for some in indexes.chunks(Need::ENTRIES_AT_ONCE) {
-            let mut statements = Vec::new();
-            for index in answers.reading(some) {
-                match self.read_entry(answers, index, subject) {
-                    Ok(statement) => statements.extend(statement),
-                    Err(failure) => gap = gap.or(Some(failure)),
-                }
-            }
-            self.prefetch_for(&statements, about, answers);
-            for statement in statements {
-                self.add_logged(statement, subject, about);
-            }
-        }
-        if let Some(gap) = &gap {
-            self.doubt(Doubt::Incomplete, gap.message());
-        }
-        gap.is_none()
-    }
-
-    /// Returns the entries about a subject on which the verdict depends, in ascending order, and the reason if some may be
-    /// missing.
-    fn entries_to_read(
-        &mut self,
-        answers: &dyn Answers,
-        subject: &Digest,
-        about: About<'_>,
-        preferred: Option<&Vkey>,
-        at_hand: &BTreeSet<u64>,
-    ) -> (Vec<u64>, Option<Failure>) {
-        // A receipt that the log has not confirmed is not at hand, and would be counted twice.
-        let are_confirmed = self.facts.doubts.iter().all(|(doubt, _)| *doubt != Doubt::Incomplete);
-        let cache = if are_confirmed && matches!(about, About::File) { answers.copies() } else { None };
-        let cached = || cache?.get(subject, answers);
-        if let Some(copies) = cached() {
-            return (self.select(&copies, answers, at_hand), None);
-        }
-
-        let (mut indexes, gap) = answers.entries_about(subject, preferred);
-        indexes.sort_unstable();
-        indexes.dedup();
-        // Other threads have waited for the same list, and only one of them needs to read all of it.
-        if gap.is_none()
-            && cache.is_some_and(|cache| cache.insert(subject, &indexes))
-            && let Some(copies) = cached()
-        {
-            indexes = self.select(&copies, answers, at_hand);
-        }
-        (indexes, gap)
-    }
-
-    /// Returns the statements about a shared content that have to be read, and counts the strangers among the others.
-    fn select(&mut self, copies: &Copies, answers: &dyn Answers, at_hand: &BTreeSet<u64>) -> Vec<u64> {
-        let Case { file, verifier, assessments, .. } = self.case;
-        let may_be_corrected =
-            copies.has_corrections || assessments.iter().any(|given| given.report.manifest.is_some());
-        let mut selected: BTreeSet<u64> = copies.others.iter().chain(at_hand).copied().collect();
-        for group in &copies.groups {
-            if !self.is_candidate(&group.first) {
-                self.strangers_unread += group.count_without(&selected);
-            } else if !self.is_uniform(group) || (may_be_corrected && group.first.caption().is_some()) {
-                selected.extend(&group.indexes);
-            } else {
-                selected.extend(group.decisive(file, at_hand, answers, &verifier.anchor));
-                if !self.facts.has_pins {
-                    self.strangers_unread += group.count_without(&selected);
-                }
-            }
-        }
-        Vec::from_iter(selected)
-    }
-
-    /// Returns true if the reader accepts all statements of a group alike, and a thief can have signed none.
-    fn is_uniform(&self, Group { first, indexes, .. }: &Group) -> bool {
-        let verifier = &self.case.verifier;
-        let key = first.attestor().key();
-        // A key's term has no gaps, so its ends decide.
-        let mut ends = indexes.first().into_iter().chain(indexes.last());
-        let is_wanted =
-            verifier.predicate_type.as_ref().is_none_or(|wanted| wanted == first.predicate_type());
-        is_wanted
-            && (!self.facts.has_pins || ends.all(|index| verifier.trusts(&key.into(), *index, self.keys)))
-            && self
-                .keys
-                .and_then(|keys| keys.standing(key, first.index, None))
-                .is_none_or(|key| !key.signed_after_theft)
-    }
-
-    /// Fetches the keys that tell whose statements these are, and then all that decides the fate of the reader's own.
-    fn prefetch_for(&self, statements: &[Statement], about: About<'_>, answers: &dyn Answers) {
-        let counting =
-            statements.iter().filter(|it| matches!(about, About::File) || it.nature == Nature::Finding);
-        let keys = counting.clone().map(|statement| KeyBytes::from(statement.attestor().key()));
-        answers.prefetch(
-            keys.filter(|key| self.case.verifier.names(key, None).is_none()).map(Need::Key).collect(),
-        );
-        answers.prefetch(
-            counting.filter(|statement| self.is_candidate(statement)).flat_map(needs_of_fate).collect(),
-        );
-    }
-
     /// Notes the photo statements that name the file.
     fn add_near_links(&mut self) {
         let mut candidates = std::mem::take(&mut self.candidates);
@@ -411,77 +215,6 @@ impl Inquiry<'_> {
         }
         let stands = withdrawal.as_ref().is_none_or(|withdrawal| withdrawal.status != Status::Withdrawn);
         Some(Link { index: statement.index, author: AuthorId::of(&key, self.keys), photo, stands })
-    }
-
-    /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.
-    fn parts_to_ask(&mut self, way: Way) -> BTreeSet<Digest> {
-        // Without pins no finding decides anything, and only a pack has the answers at no cost.
-        if !self.facts.has_pins && way != Way::Pack {
-            return BTreeSet::new();
-        }
-        let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
-        let parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
-        if parts.is_empty() || way != Way::Node {
-            return parts;
-        }
-        if self.has_private_manifest() {
-            self.is_silenced = true;
-            return BTreeSet::new();
-        }
-        if parts.len() > MAX_LISTED {
-            let replay = Advice::Replay;
-            self.doubt(
-                Doubt::Incomplete,
-                format!("a node is asked about at most {MAX_LISTED} files of a folder; {replay}"),
-            );
-            return BTreeSet::new();
-        }
-        parts
-    }
-
-    fn has_private_manifest(&self) -> bool {
-        self.case.assessments.iter().any(|given| {
-            given.is_private || given.report.manifest.as_ref().is_some_and(|manifest| manifest.private)
-        })
-    }
-
-    /// Returns the file's digest, unless asking about it could tell a node a secret.
-    fn digest_to_ask(&mut self, way: Way) -> Option<Digest> {
-        let Case { file, assessments, .. } = self.case;
-        let digest = self.case.digest?;
-        // The receipt of a manifest, even of a public one, has only the manifest's digest.
-        let is_published =
-            assessments.iter().any(|given| given.holds.is_some() && given.report.manifest.is_none());
-        if way != Way::Node || is_published {
-            return Some(digest);
-        }
-        if self.has_private_manifest() {
-            self.is_silenced = true;
-            return None;
-        }
-
-        // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
-        let has_no_evidence = || {
-            assessments.iter().all(|given| given.report.is_absent)
-                && !file.with_added_extension("jurat.json.jurat").exists()
-        };
-        (!self.signers.is_empty() || has_no_evidence()).then_some(digest)
-    }
-
-    /// Returns the statement in an entry if it is about the subject, and notes an entry that is missing.
-    fn read_entry(
-        &mut self,
-        answers: &dyn Answers,
-        index: u64,
-        subject: &Digest,
-    ) -> Result<Option<Statement>, Failure> {
-        if let Some(redaction) = answers.redaction(index)? {
-            if redaction.decision().is_none() || redaction.tombstone.has(SearchTerm::Subject(*subject)) {
-                self.add_missing(&redaction);
-            }
-            return Ok(None);
-        }
-        Ok(Statement::about(&self.case.file, subject, index, answers.attestation(index)?))
     }
 
     fn add_logged(&mut self, statement: Statement, subject: &Digest, about: About<'_>) {

@@ -1,11 +1,35 @@
 //! Work that many files share is done once, and changes no verdict.
 
 use jurat_log::{Note, Receipt, Subject};
+use serde_json::json;
 
 use super::*;
 use crate::{Anchor, Log};
 
+/// The ways to attest a copy: as a file, with a caption, as a photo, and as a rendition.
+const KINDS: [fn(&mut Story, Who); 4] = [
+    |story, who| story.copy(who, None),
+    |story, who| story.copy(who, Some(r#"{"caption":"none"}"#)),
+    |story, who| story.picture(who, &[photo(), other_size(0)]),
+    |story, who| story.picture(who, &[other_size(0), photo()]),
+];
+
+fn other_size(number: u8) -> Digest {
+    Digest::of(&[number])
+}
+
+fn shown(verdict: &Verdict) -> String {
+    let reports = serde_json::to_string(&verdict.reports()).unwrap();
+    format!("{reports} {:?} {:?}", verdict.trusted().map(ToString::to_string), verdict.warnings())
+}
+
 impl Story {
+    fn node_with_sizes(&self) -> Files {
+        let mut files = self.node(None);
+        self.log.answer(&mut files, vec![other_size(0), other_size(1)], &[]);
+        files
+    }
+
     /// Attests a copy of the photo, whose name is the number of its statement.
     fn copy(&mut self, who: Who, predicate: Option<&str>) {
         let name = KeyName::new("desk").unwrap();
@@ -13,6 +37,32 @@ impl Story {
         let subject = Subject::file(self.said.len().to_string(), &photo());
         let payload = jurat_log::Statement::compose(&[subject], PLAIN_TYPE, predicate, &vkey).unwrap();
         let attestation = Attestation::sign(&who.key(), name, STATEMENT_PAYLOAD_TYPE, payload).unwrap();
+        self.record(attestation);
+    }
+
+    /// Attests a copy of a photo in some sizes, the original first. All are named after the number of the statement.
+    fn picture(&mut self, who: Who, sizes: &[Digest]) {
+        let subject = |size: &Digest| {
+            json!({
+                "name": self.said.len().to_string(),
+                "digest": { "sha256": size.to_string() },
+                "annotations": { "pdq": "ab".repeat(32), "width": 640, "height": 480 },
+            })
+        };
+        let payload = json!({
+            "_type": "https://in-toto.io/Statement/v1",
+            "subject": sizes.iter().map(subject).collect::<Vec<_>>(),
+            "predicateType": PLAIN_TYPE,
+            "predicate": {},
+        });
+        let name = KeyName::new("desk").unwrap();
+        self.record(
+            Attestation::sign(&who.key(), name, STATEMENT_PAYLOAD_TYPE, payload.to_string().into_bytes())
+                .unwrap(),
+        );
+    }
+
+    fn record(&mut self, attestation: Attestation) {
         let index = self.log.entries.len();
         self.said.extend(self.log.attest(&attestation).map(|receipt| (index, attestation, receipt)));
     }
@@ -30,22 +80,37 @@ impl Story {
 
 #[test]
 fn the_statements_about_equal_files_are_read_once() {
+    for attest in KINDS {
+        let mut story = Story::of(&[]);
+        (0..40).for_each(|_| attest(&mut story, Desk));
+        for mut verifier in story.readers() {
+            let log = verifier.ask(story.node_with_sizes());
+            let count = |copy| {
+                let facts = story.judge_copy(&verifier, &log, copy, copy).facts;
+                facts.theirs.len().max(facts.links.count())
+            };
+            let read: Vec<_> = (0..40).map(count).collect();
+            assert!(read[0] == 40 && read[1..].iter().all(|count| *count <= 3), "{read:?}");
+        }
+    }
+}
+
+#[test]
+fn a_finding_about_a_far_size_disputes_every_copy() {
     let mut story = Story::of(&[]);
-    (0..40).for_each(|_| story.copy(Desk, Some(r#"{"caption":"no picture"}"#)));
-    for mut verifier in story.readers() {
-        let log = verifier.ask(story.node(None));
-        let read: Vec<_> =
-            (0..40).map(|copy| story.judge_copy(&verifier, &log, copy, copy).facts.theirs.len()).collect();
-        assert!(read[0] == 40 && read[1..].iter().all(|count| *count <= 3), "{read:?}");
+    for size in [photo(), other_size(1)] {
+        (0..5).for_each(|_| story.picture(Desk, &[other_size(0), size]));
+    }
+    story.record(Desk.sign(&other_size(1), PLAIN_TYPE, r#"{"finding":"staged"}"#));
+    let [mut verifier, _] = story.readers();
+    let log = verifier.ask(story.node_with_sizes());
+    for copy in 0..5 {
+        assert_eq!(story.judge_copy(&verifier, &log, copy, copy).outcome(), Outcome::Disputed);
     }
 }
 
 #[test]
 fn a_copy_gets_the_verdict_that_it_would_get_alone() {
-    let shown = |verdict: Verdict| {
-        let reports = serde_json::to_string(&verdict.reports()).unwrap();
-        format!("{reports} {:?} {:?}", verdict.trusted().map(ToString::to_string), verdict.warnings())
-    };
     let stories: [&[Step]; 10] = [
         &[],
         &[Withdraw(Ana, 0), Withdraw(Admin, 2)],
@@ -58,25 +123,23 @@ fn a_copy_gets_the_verdict_that_it_would_get_alone() {
         &[Retire(Ana)],
         &[Enrol(Stranger)],
     ];
-    for (steps, predicate) in
-        stories.iter().flat_map(|steps| [(steps, None), (steps, Some(r#"{"caption":"none"}"#))])
-    {
+    for (steps, attest) in stories.iter().flat_map(|steps| KINDS.map(|attest| (steps, attest))) {
         let mut story = Story::of(&[Enrol(Ana)]);
         for who in [Ana, Ana, Ana, Ana, Ana, Stranger, Stranger, Stranger] {
-            story.copy(who, predicate);
+            attest(&mut story, who);
         }
         assert!(steps.iter().all(|step| story.take(*step)), "{steps:?}");
         for who in [Ana, Stranger, Ana, Stranger, Ana, Stranger] {
-            story.copy(who, predicate);
+            attest(&mut story, who);
         }
 
-        let node = story.node(None);
+        let node = story.node_with_sizes();
         for mut verifier in story.readers() {
             let shared = verifier.ask(node.clone());
             for (name, receipt) in [(1, 1), (0, 0), (2, 2), (3, 1), (99, 4), (6, 6)] {
                 let fresh = verifier.ask(node.clone());
                 let [among_others, alone] =
-                    [&shared, &fresh].map(|log| shown(story.judge_copy(&verifier, log, name, receipt)));
+                    [&shared, &fresh].map(|log| shown(&story.judge_copy(&verifier, log, name, receipt)));
                 assert_eq!(among_others, alone, "{steps:?}, copy {name}");
             }
         }

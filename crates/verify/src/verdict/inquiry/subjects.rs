@@ -1,0 +1,146 @@
+//! The subjects that a log is asked about: the file, its manifests, a folder's files and a photo's other sizes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_crypto::{Digest, Vkey};
+
+use super::{About, Inquiry};
+use crate::{
+    Doubt, Statement,
+    account::links::Tie,
+    advice::Advice,
+    lookup::{Answers, MAX_LISTED, Need},
+    threads::FILES_AT_ONCE,
+    verdict::{Asked, Case, Way},
+};
+
+impl Inquiry<'_> {
+    /// Reads the log's statements about the file, and about the manifests that list it.
+    pub(super) fn read_log(&mut self, asked: Asked<'_>) {
+        let answers = match asked.answers {
+            Ok(answers) => answers,
+            Err(failure) => return self.doubt(Doubt::Incomplete, failure.message()),
+        };
+        if let Some(reason) = asked.staleness {
+            self.doubt(Doubt::Stale, reason);
+        }
+
+        let manifests = self.case.assessments.iter().filter(|given| given.report.manifest.is_some());
+        let manifests = manifests.filter_map(|given| {
+            Some((given.holds.as_ref()?.verified.subject.sha256()?, Statement::of_receipt(given)))
+        });
+        let mut subjects: BTreeMap<_, _> = manifests.collect();
+        let digest = self.digest_to_ask(asked.way);
+        let parts = self.parts_to_ask(asked.way);
+        self.is_searched = digest.is_some() || !parts.is_empty();
+        subjects.extend(digest.map(|digest| (digest, None)));
+
+        let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
+        let at_hand = self.read.clone();
+        for (subject, manifest) in &subjects {
+            let about = manifest.as_ref().map_or(About::File, About::Manifest);
+            self.read_list(answers, subject, about, preferred.as_ref(), &at_hand);
+        }
+        for manifest in &self.case.unread_manifests {
+            self.read_list(answers, manifest, About::Part, None, &at_hand);
+        }
+        self.add_near_links();
+        if self.read_parts(answers, &parts, preferred.as_ref(), &at_hand) {
+            self.read_sizes(answers, preferred.as_ref(), &at_hand);
+        }
+    }
+
+    /// Reads the findings about the photo's other sizes.
+    fn read_sizes(&mut self, answers: &dyn Answers, preferred: Option<&Vkey>, at_hand: &BTreeSet<u64>) {
+        let in_every_pack = self.facts.links.digests(Tie::Firm);
+        let mut asked = BTreeSet::from_iter(self.case.digest);
+        // Each strength takes two passes, since the list about an original may show further sizes.
+        for tie in [Tie::Firm, Tie::Firm, Tie::Loose, Tie::Loose] {
+            let mut sizes = self.facts.links.digests(tie);
+            sizes
+                .retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
+
+            let known: BTreeSet<_> = self.candidates.keys().copied().collect();
+            let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
+            if tie == Tie::Loose {
+                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(*id)));
+            }
+            if !is_complete {
+                return;
+            }
+        }
+    }
+
+    /// Reads the findings about other files. Returns false at the first gap, since a source that fails would do so for each
+    /// of thousands of files.
+    fn read_parts(
+        &mut self,
+        answers: &dyn Answers,
+        parts: &BTreeSet<Digest>,
+        preferred: Option<&Vkey>,
+        at_hand: &BTreeSet<u64>,
+    ) -> bool {
+        let parts: Vec<_> = parts.iter().copied().collect();
+        parts.chunks(FILES_AT_ONCE).all(|parts| {
+            // The file's own statement often is the only one about its other sizes, but never about a folder's files.
+            let need = if self.case.digest.is_some() { Need::Proof } else { Need::List };
+            answers.prefetch(parts.iter().copied().map(need).collect());
+            parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
+        })
+    }
+
+    /// Returns the digests of a folder's files, against which a trusted key may have logged a finding.
+    fn parts_to_ask(&mut self, way: Way) -> BTreeSet<Digest> {
+        // Without pins no finding decides anything, and only a pack has the answers at no cost.
+        if !self.facts.has_pins && way != Way::Pack {
+            return BTreeSet::new();
+        }
+        let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
+        let parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
+        if parts.is_empty() || way != Way::Node {
+            return parts;
+        }
+        if self.has_private_manifest() {
+            self.is_silenced = true;
+            return BTreeSet::new();
+        }
+        if parts.len() > MAX_LISTED {
+            let replay = Advice::Replay;
+            self.doubt(
+                Doubt::Incomplete,
+                format!("a node is asked about at most {MAX_LISTED} files of a folder; {replay}"),
+            );
+            return BTreeSet::new();
+        }
+        parts
+    }
+
+    fn has_private_manifest(&self) -> bool {
+        self.case.assessments.iter().any(|given| {
+            given.is_private || given.report.manifest.as_ref().is_some_and(|manifest| manifest.private)
+        })
+    }
+
+    /// Returns the file's digest, unless asking about it could tell a node a secret.
+    fn digest_to_ask(&mut self, way: Way) -> Option<Digest> {
+        let Case { file, assessments, .. } = self.case;
+        let digest = self.case.digest?;
+        // The receipt of a manifest, even of a public one, has only the manifest's digest.
+        let is_published =
+            assessments.iter().any(|given| given.holds.is_some() && given.report.manifest.is_none());
+        if way != Way::Node || is_published {
+            return Some(digest);
+        }
+        if self.has_private_manifest() {
+            self.is_silenced = true;
+            return None;
+        }
+
+        // Evidence that can't be checked may be a private manifest, and so may one of which only the receipt is left.
+        let has_no_evidence = || {
+            assessments.iter().all(|given| given.report.is_absent)
+                && !file.with_added_extension("jurat.json.jurat").exists()
+        };
+        (!self.signers.is_empty() || has_no_evidence()).then_some(digest)
+    }
+}
