@@ -23,6 +23,12 @@ pub(super) struct Context<'a> {
     pub(super) advice: Option<&'a str>,
 }
 
+impl Context<'_> {
+    pub(super) fn advice_on_signer(&self) -> String {
+        line("advice", self.advice.unwrap_or(COMPARE))
+    }
+}
+
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     let file = names::shown(verdict.path());
@@ -54,14 +60,14 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
 
     match verdict.outcome() {
         Outcome::Trusted => text.extend(checked(verdict).into_iter().chain(not_checked(verdict))),
-        Outcome::UnknownSigner => text += &line("advice", context.advice.unwrap_or(COMPARE)),
+        Outcome::UnknownSigner => text += &context.advice_on_signer(),
         _ => {}
     }
     text.trim_end().into()
 }
 
 /// Returns the reason for the outcome, with any finding that it quotes in words.
-fn reason(verdict: &Verdict) -> String {
+pub(super) fn reason(verdict: &Verdict) -> String {
     let mut reason = verdict.reason().to_owned();
     for finding in verdict.account().into_iter().flat_map(|account| &account.doubtful_findings) {
         reason = reason.replace(&finding.to_string(), &format!("{finding:#}"));

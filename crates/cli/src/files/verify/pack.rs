@@ -27,4 +27,5 @@ pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>)
     for verdict in pack.verdicts() {
         printer.verdict(pack.verifier(), verdict);
     }
+    printer.sum_up();
 }

@@ -8,11 +8,7 @@ use std::{
 
 use jurat_verify::{Doubt, Log, Outcome, Question, Tally, Verdict, Verifier, internal::Report};
 
-use super::{
-    Arguments, answer, indirect,
-    total::{Total, is_ordinary},
-    words,
-};
+use super::{Arguments, answer, indirect, total::Total, words};
 use crate::{
     Failure, names,
     shared::{advice::with_flags, network::tell_once, output::Output},
@@ -31,7 +27,7 @@ pub(super) struct Printer<'a> {
     /// The log that confirms the verdicts of a pack.
     log: Option<&'a Log>,
     tally: Tally,
-    /// The ordinary files of folders, if they get a total instead of short answers.
+    /// The files of folders or of one pack, if they get a total instead of short answers.
     total: Option<Total>,
     /// The number of answers and reports so far.
     printed: usize,
@@ -45,14 +41,14 @@ impl<'a> Printer<'a> {
     pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
         let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
         let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
-        let has_folder = !arguments.pack && arguments.files.iter().any(|path| path.is_dir());
+        let has_many = arguments.pack || arguments.files.iter().any(|path| path.is_dir());
         Self {
             arguments,
             output,
             is_brief,
             log: None,
             tally,
-            total: (is_brief && has_folder).then(Total::default),
+            total: (is_brief && has_many).then(Total::default),
             printed: 0,
             is_explained: false,
             advice_on_copy: None,
@@ -107,11 +103,14 @@ impl<'a> Printer<'a> {
                 || !answer::withdrawn_entries(&verdict).is_empty();
             let context = answer::Context { is_strict, explanation: explanation.as_deref(), advice };
             let text = answer::describe(&verdict, &context);
-            let is_named = || self.arguments.files.iter().any(|path| path == verdict.path());
-            match &mut self.total {
-                Some(total) if is_ordinary(&verdict) && !is_named() => total.add(&verdict, text),
-                _ => self.output.say(&text),
+            if let Some(total) = &mut self.total {
+                let is_named = self.arguments.files.iter().any(|path| path == verdict.path());
+                if !is_named && total.hold(&verdict, &text, &context) {
+                    return;
+                }
+                total.count_shown();
             }
+            self.output.say(&text);
             return;
         }
         let refused = verdict.trusted().err().filter(|_| is_strict);
@@ -140,10 +139,16 @@ impl<'a> Printer<'a> {
         self.output.result(&report, || text.unwrap_or_else(|| words::refusal(&report)));
     }
 
-    pub(super) fn finish(&self) -> Result<(), Failure> {
-        if let Some(text) = self.total.as_ref().and_then(|total| total.describe(self.printed)) {
+    /// Prints the total of the files so far, and starts a new one.
+    pub(super) fn sum_up(&mut self) {
+        let Some(total) = &mut self.total else { return };
+        for text in std::mem::take(total).describe() {
             self.output.say(&text);
         }
+    }
+
+    pub(super) fn finish(&mut self) -> Result<(), Failure> {
+        self.sum_up();
         self.output.complain_of(self.advice_on_copy.clone());
         let reword = |message| match self.tally.refused() {
             // One answer needs no summary.

@@ -1,23 +1,133 @@
-//! The total that a terminal shows for a folder, in place of one answer for each ordinary file.
+//! The total that a terminal shows for a folder or a pack, in place of one answer for each ordinary file.
 
-use std::{collections::BTreeSet, time::SystemTime};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::SystemTime,
+};
 
-use jurat_verify::{Author, Statement, Verdict};
+use jurat_verify::{Author, Doubt, Outcome, Statement, Verdict, internal::Status};
 
-use super::{answer, lines::line};
+use super::{
+    answer::{self, Context},
+    lines::line,
+};
 
-/// Returns true if a file is trusted, and its answer has no correction, withdrawal or warning.
-pub(super) fn is_ordinary(verdict: &Verdict) -> bool {
+/// Maximum number of untrusted files by the same signers that are listed as exceptions.
+const MAX_LISTED: usize = 10;
+
+/// The files of a folder or a pack so far.
+#[derive(Default)]
+pub(super) struct Total {
+    /// Number of files whose answers were printed.
+    shown: usize,
+    trusted: Trusted,
+    /// The answers for files whose only flaw is their signer. Only the end tells whether they are the rule or exceptions.
+    untrusted: BTreeMap<Summary, Vec<String>>,
+}
+
+/// What some files have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Summary {
+    outcome: &'static str,
+    lines: String,
+}
+
+impl Total {
+    /// Holds back a file's answer. Returns false if the file is an exception, which the caller prints.
+    pub(super) fn hold(&mut self, verdict: &Verdict, answer: &str, context: &Context<'_>) -> bool {
+        if !is_uneventful(verdict) {
+            return false;
+        }
+        if verdict.trusted().is_ok() && verdict.statement().is_some_and(Statement::is_plain) {
+            self.trusted.add(verdict, answer.into());
+            return true;
+        }
+        let Some(summary) = Summary::of_untrusted(verdict, context) else { return false };
+        self.untrusted.entry(summary).or_default().push(answer.into());
+        true
+    }
+
+    pub(super) const fn count_shown(&mut self) {
+        self.shown += 1;
+    }
+
+    /// Returns the remaining exceptions, and then the total.
+    pub(super) fn describe(self) -> Vec<String> {
+        let Self { shown, trusted, untrusted } = self;
+        let all = shown + trusted.files + untrusted.values().map(Vec::len).sum::<usize>();
+        if all <= 1 {
+            return untrusted.into_values().flatten().chain(trusted.first_answer).collect();
+        }
+
+        let mut texts = Vec::new();
+        let mut groups = Vec::new();
+        for (summary, answers) in untrusted {
+            if answers.len() > MAX_LISTED.min(all / 2) {
+                groups.push((answers.len(), summary));
+            } else {
+                texts.extend(answers);
+            }
+        }
+        if trusted.files > 0 {
+            groups.push((trusted.files, trusted.summary()));
+        }
+
+        let shown = shown + texts.len();
+        if groups.is_empty() {
+            texts.push(format!("{all} files: all shown above"));
+        }
+        for (position, (files, Summary { outcome, lines })) in groups.into_iter().enumerate() {
+            let count = match (position, shown) {
+                _ if files == all => format!("{all} files: all"),
+                (0, 0) => format!("{all} files: {files}"),
+                (0, _) => format!("{all} files: {shown} shown above, {files} more"),
+                _ => format!("{files} more"),
+            };
+            texts.push(format!("{count} {outcome} (--details lists them)\n{}", lines.trim_end()));
+        }
+        texts
+    }
+}
+
+/// Returns true if a file's answer has no correction, withdrawal or warning.
+fn is_uneventful(verdict: &Verdict) -> bool {
     let is_unchanged = |author: &Author| author.replaced.is_empty() && author.withdrawals.is_empty();
-    verdict.trusted().is_ok()
-        && verdict.statement().is_some_and(Statement::is_plain)
-        && verdict.warnings().is_empty()
+    verdict.warnings().is_empty()
         && verdict.account().is_some_and(|account| account.authors.iter().all(is_unchanged))
 }
 
-/// A summary of the ordinary files.
+impl Summary {
+    /// Returns `None` if anything but its signers keeps a file from being an ordinary one.
+    fn of_untrusted(verdict: &Verdict, context: &Context<'_>) -> Option<Self> {
+        let (outcome, last_line) = match (verdict.outcome(), verdict.doubt()) {
+            (Outcome::UnknownSigner, _) => ("by an UNKNOWN SIGNER", context.advice_on_signer()),
+            (Outcome::Unchecked, Some(Doubt::KeyUnproven)) => {
+                ("UNCHECKED", line("reason", &answer::reason(verdict)))
+            }
+            _ => return None,
+        };
+
+        // The account may lack the corrections and withdrawals of signers who are not trusted.
+        let statements = verdict.statements_at_hand();
+        let captions: BTreeSet<_> = statements.iter().filter_map(Statement::caption).collect();
+        let mut withdrawals = verdict.reports().into_iter().filter_map(|report| report.withdrawal);
+        let is_ordinary = verdict.statement().is_none()
+            && !statements.is_empty()
+            && statements.iter().all(Statement::is_plain)
+            && captions.len() <= 1
+            && withdrawals.all(|it| it.status != Status::Withdrawn);
+        if !is_ordinary {
+            return None;
+        }
+        let signers: BTreeSet<_> =
+            statements.iter().map(|it| line("signed by", &answer::signer(it, false))).collect();
+        Some(Self { outcome, lines: answer::limited(Vec::from_iter(signers)) + &last_line })
+    }
+}
+
+/// The ordinary files that are trusted.
 #[derive(Default)]
-pub(super) struct Total {
+struct Trusted {
     files: usize,
     /// The first file's answer, which is no longer than a summary of that file alone.
     first_answer: Option<String>,
@@ -28,8 +138,8 @@ pub(super) struct Total {
     caveats: BTreeSet<String>,
 }
 
-impl Total {
-    pub(super) fn add(&mut self, verdict: &Verdict, answer: String) {
+impl Trusted {
+    fn add(&mut self, verdict: &Verdict, answer: String) {
         self.files += 1;
         self.first_answer.get_or_insert(answer);
         self.signers.extend(verdict.statement().map(|it| line("signed by", &answer::signer(it, true))));
@@ -39,21 +149,10 @@ impl Total {
         self.caveats.extend(answer::not_checked(verdict));
     }
 
-    /// Describes the ordinary files among `all` that were checked.
-    pub(super) fn describe(&self, all: usize) -> Option<String> {
-        if all <= 1 {
-            return self.first_answer.clone();
-        }
-        let mut text = match (self.files, all - self.files) {
-            (0, _) => format!("{all} files: all shown above"),
-            (_, 0) => format!("{all} files: all trusted (--details lists them)\n"),
-            (rest, shown) => {
-                format!("{all} files: {shown} shown above, {rest} more trusted (--details lists them)\n")
-            }
-        };
-        text += &answer::limited(self.signers.iter().cloned().collect());
-        text.extend(self.oldest_check.iter().map(|(_, line)| line.as_str()));
-        text.extend(self.caveats.iter().map(String::as_str));
-        Some(text.trim_end().into())
+    fn summary(self) -> Summary {
+        let mut lines = answer::limited(Vec::from_iter(self.signers));
+        lines.extend(self.oldest_check.map(|(_, line)| line));
+        lines.extend(self.caveats);
+        Summary { outcome: "trusted", lines }
     }
 }
