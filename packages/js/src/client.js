@@ -5,7 +5,7 @@ import { captioned, saidIn, wordsIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
 import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
-import { inherit, isRenamed, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
+import { inherit, isKnownCaption, isRenamed, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
@@ -78,7 +78,7 @@ export async function attest(file, key, node, anchor, options = {}) {
   const past = vouches ? await desk.pastOf(sha256) : { statements: [] };
 
   /** @type {api.Notice[]} */
-  const notices = [];
+  let notices = [];
   const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
   if (isCaption) notices.push(...notEnrolled(past));
   if (isCaption && options.photo) notices.push(...unreached(subjects, past, desk));
@@ -86,6 +86,10 @@ export async function attest(file, key, node, anchor, options = {}) {
     const inherited = inherit(subject, past, desk);
     subjects = inherited.subjects;
     notices.push(...inherited.notices);
+  }
+  // A routine run corrects nothing with such a caption, so no size misses a correction.
+  if (options.routine && isKnownCaption(predicate.caption, past)) {
+    notices = notices.filter(({ kind }) => kind !== "sizes-left-out");
   }
 
   // The statement vouches for each of its sizes.
@@ -197,7 +201,11 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const desk = writer.desk();
   const past = await desk.pastOf(sha256);
   if (colleagues && past.ruling && past.standing?.role !== "admin") {
-    throw new Failure("attestor", "the log doesn't prove that this key is an admin's, so nothing was withdrawn");
+    const advice = "without the option colleagues, the call withdraws your own statements and names those that stay";
+    throw new Failure(
+      "attestor",
+      `the log doesn't prove that this key is an admin's, so nothing was withdrawn; ${advice}`,
+    );
   }
   /** @param {Known} one */
   const isMeant = (one) => one.isPlain && (colleagues || desk.isOwn(one));

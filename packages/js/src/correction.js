@@ -1,6 +1,6 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
-import { provenFederation } from "./account.js";
+import { provenFederation, wordsIn } from "./account.js";
 import { baseName } from "./claim.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
@@ -46,6 +46,10 @@ export function notEnrolled({ ruling, standing }) {
 /** Returns the author's plain photo statements about a file and its originals, the newest first. @param {Past} past */
 const photosIn = ({ statements, ruling }) =>
   photosAmong([...statements, ...(ruling?.far ?? [])].filter(({ isPlain }) => isPlain));
+
+/** Whether a photo has had a caption before. @param {unknown} caption @param {Past} past */
+export const isKnownCaption = (caption, past) =>
+  photosIn(past).some(({ claim }) => wordsIn(claim.verdict).caption === caption);
 
 /** A statement whose fate the log leaves open may have been withdrawn. @param {Known} one */
 export const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;

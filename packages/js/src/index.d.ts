@@ -372,7 +372,7 @@ export interface Demands extends NetworkOptions {
 export interface VerifyOptions extends Demands {
   /** The manifest that lists the file. The receipt is then the manifest's. */
   manifest?: Text | Blob;
-  /** Asks this node or published log for findings, withdrawals and thefts, and whether the receipt is of its history. */
+  /** Asks this node or published copy for findings, withdrawals and thefts, and whether the receipt is of its history. */
   node?: Nodes;
 }
 
@@ -551,7 +551,7 @@ export interface Redacted {
 }
 
 export interface Found extends Proven, Judgement {
-  /** The proof, for `verifyProof` or `jurat verify --proof`. A published log gives none. */
+  /** The proof, for `verifyProof` or `jurat verify --proof`. A published copy gives none. */
   proof: string | null;
   /** Whether `attestations` is proven to have all that the council has not erased. */
   complete: boolean;
@@ -613,7 +613,7 @@ export function verifyProof(
   options?: NetworkOptions,
 ): Promise<ProofVerdict>;
 
-/** Finds and verifies a file's attestations at a node or in a published log. It judges up to 10 000, and by default returns 100. */
+/** Finds and verifies a file's attestations at a node or in a published copy. It judges up to 10 000, and by default returns 100. */
 export function find(
   file: Content,
   log: Nodes,
@@ -654,7 +654,8 @@ export function withdraw(
 /**
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
  * For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole federation.
- * Returns the new withdrawals. Rejects if there never was such a statement, or if the node doesn't prove its list.
+ * Returns the new withdrawals. Rejects if there never was such a statement, if the node doesn't prove its list, or if
+ * `colleagues` comes without an admin key.
  */
 export function withdrawAll(
   file: Content,
@@ -696,7 +697,7 @@ export function digest(file: Content, options?: Options): Promise<string>;
 export function describePolicy(policy: Text | Anchor): { origins: string[]; witnesses: string[]; fewest: number };
 
 /**
- * The URL of a node or a published log, or several of one log in the order that you prefer. All are asked for their
+ * The URL of a node or a published copy, or several of one log in the order that you prefer. All are asked for their
  * checkpoints. The question goes to the first that has the largest, and to the next if that one fails.
  */
 export type Nodes = string | URL | readonly (string | URL)[];

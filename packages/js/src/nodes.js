@@ -1,4 +1,4 @@
-// The nodes and published logs that are asked. The next one answers if one is silent, behind or can't prove its answer.
+// The nodes and published copies that are asked. The next one answers if one is silent, behind or can't prove its answer.
 
 import { updateAnchor } from "./anchor.js";
 import { bestOf, FINAL } from "./answers.js";

@@ -33,7 +33,7 @@ const KEYS_AT_ONCE = 64;
 const MAX_KEYS = 4096;
 /** A source could otherwise fill the reader's memory. */
 const MAX_ROWS = 4_000_000;
-/** Maximum number of files that are read from a published log. */
+/** Maximum number of files that are read from a published copy. */
 const MAX_FILES = 20_000;
 /** Any proof comes with a checkpoint, and this subject tells the source nothing. */
 export const NO_SUBJECT = "0".repeat(64);

@@ -24,7 +24,7 @@ import { signedMessage, withdrawalSubject } from "./statement.js";
  */
 
 export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
-/** The reason for "unknown" if a published log shows no withdrawal at all. */
+/** The reason for "unknown" if a published copy shows no withdrawal at all. */
 export const ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node";
 export const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by: null, federation: null, reason: null };
 

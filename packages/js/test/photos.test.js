@@ -96,7 +96,7 @@ describe("photos", { skip }, () => {
     }
   });
 
-  test("a row of a node or a published log counts only if its entry is proven, and by a searched signer", async (t) => {
+  test("a row of a node or a published copy counts only if its entry is proven, and by a searched signer", async (t) => {
     log.write("mia.key", await enrolled.export());
     log.run(`federation enrol fed:lab --key mia.key --node ${log.url}`);
     log.run(`federation add-attestors mia.enrol --as fed:lab --key log --node ${log.url}`);

@@ -74,29 +74,82 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
 }
 
 #[test]
-fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
+fn an_admin_finishes_a_retraction_with_the_sizes_that_were_dropped() {
     let desk = Desk::newsroom();
     desk.draw("a", 1);
     desk.write("dropped.png", Drawing::new(1, 240, 160).png());
     desk.run("attest --photo a.png --rendition dropped.png --key day.key -o first.jurat").success();
     desk.run("attest --photo a.png --rendition a-s.png --key day.key").success();
-    desk.run("attest a-s.png dropped.png --key night.key -o apart/").success();
+    desk.run("attest --photo a-s.png dropped.png --key night.key -o apart/").success();
     desk.run("withdraw first.jurat --reason wrong --key day.key").success();
 
     let day = desk.attester_with("day.key");
+    let warnings = day.prepare_retraction(desk.at("a.png"), "staged").unwrap().warnings;
+    assert_eq!(warnings.iter().filter(|it| matches!(it, Warning::StillStands { .. })).count(), 2);
+    assert!(!warnings.iter().any(|it| matches!(it, Warning::LookAlike { .. })), "{warnings:?}");
     assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::False(_))));
     assert_eq!(desk.outcome("a-s.png --online"), "trusted");
-    desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
+    desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
     assert_eq!(desk.outcome("a-s.png --online"), "withdrawn");
-    assert_eq!(desk.outcome("dropped.png --online"), "trusted");
+    assert_eq!(desk.outcome("dropped.png --online"), "withdrawn");
 
-    desk.attester_with("night.key").retract(desk.at("dropped.png"), "staged").unwrap();
     fs::remove_file(desk.at("a.png")).unwrap();
     desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
     let routine = Claim::caption("new").routine();
     assert!(matches!(day.attest_file(desk.at("a-s.png"), &routine), Err(Failure::False(_))));
     let content = fs::read(desk.at("a-s.png")).unwrap();
     assert!(matches!(day.attest_bytes("a-s.png", &content, &routine), Err(Failure::False(_))));
+}
+
+#[test]
+fn a_size_that_was_named_by_mistake_does_not_link_two_photos() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.write("next.png", Drawing::new(1, 270, 180).png());
+    desk.write("next-s.png", Drawing::new(1, 240, 160).png());
+    desk.run("attest --photo a.png --rendition next-s.png --key day.key -o first.jurat").success();
+    desk.run("attest --photo a.png --rendition a-s.png --key day.key").success();
+    desk.run("attest --photo next.png --rendition next-s.png --key day.key").success();
+    desk.run("withdraw first.jurat --reason wrong --key day.key").success();
+
+    let day = desk.attester_with("day.key");
+    assert_eq!(day.prepare_retraction(desk.at("next-s.png"), "staged").unwrap().targets.len(), 1);
+    desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
+    assert_eq!(desk.outcome("next-s.png --online"), "trusted");
+}
+
+#[test]
+fn a_routine_run_names_the_sizes_that_it_leaves_out_only_for_a_new_caption() {
+    let desk = Desk::with_key();
+    desk.draw("a", 1);
+    desk.write("tiny.png", Drawing::new(1, 240, 160).png());
+    desk.run("attest --photo a.png --rendition a-s.png --caption one").success();
+    let warns = |caption: &str| {
+        let line = format!("attest --routine --photo a.png --rendition tiny.png --caption {caption}");
+        desk.run(&line).success().stderr.contains("leaves out")
+    };
+    assert_eq!(["one", "two", "one"].map(warns), [false, true, false]);
+}
+
+#[test]
+fn packs_and_folders_get_exceptions_and_a_total_whoever_signed_them() {
+    let desk = Desk::newsroom();
+    for name in ["a", "b", "c", "d", "e"] {
+        desk.write(&format!("box/{name}"), name);
+    }
+    desk.run("keygen --name visitor -o visitor.key").success();
+    desk.run("attest box/a box/b box/c box/d --caption one --key visitor.key").success();
+    desk.run("attest box/d --caption two --key visitor.key").success();
+    desk.run("attest box/e --key day.key").success();
+    desk.run("pack box/a box/b box/c box/d box/e -o box.zip").success();
+
+    let total = ["/d: ", "5 files: 1 shown above, 3 more by an UNKNOWN SIGNER", "1 more trusted"];
+    for line in ["verify -r box --online", "verify --pack box.zip"] {
+        let code = desk.run(line).code.unwrap();
+        let Some(shown) = desk.shows(line, "n", code, &total) else { return };
+        assert!(!shown.contains("/a: "), "{shown}");
+    }
+    desk.shows("verify -r box", "n", 3, &["/e: CAN'T CHECK", "3 more UNCHECKED"]);
 }
 
 #[test]

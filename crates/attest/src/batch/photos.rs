@@ -119,7 +119,7 @@ impl Photos {
             && let Some(lineage) = self.earlier.lineage(signer, &selected.file, digest)
         {
             let given = described.others.iter().map(|(_, content)| *content).chain([*digest]);
-            reporter.warn_of(lineage.left_out(given.collect()));
+            reporter.warn_of(lineage.left_out(claim, given.collect()));
         }
         Ok(Some(described))
     }

@@ -101,20 +101,27 @@ impl<'a> Lineage<'a> {
 
         let kept: BTreeSet<_> = files.iter().map(|(size, _)| size.digest).chain([self.digest]).collect();
         let mut warnings = self.taken_from_colleagues(&sources, &kept);
-        warnings.extend(self.left_out_of(self.all.iter(), kept));
+        warnings.extend(self.left_out_of(claim, self.all.iter(), kept));
         Inherited { files, warnings }
     }
 
     /// Names the standing sizes that a caption with these files doesn't reach.
-    pub(crate) fn left_out(&self, files: BTreeSet<Digest>) -> Option<Warning> {
-        self.left_out_of(self.standing(), files)
+    pub(crate) fn left_out(&self, claim: &Claim, files: BTreeSet<Digest>) -> Option<Warning> {
+        self.left_out_of(claim, self.standing(), files)
     }
 
     fn left_out_of<'s>(
         &self,
+        claim: &Claim,
         statements: impl Iterator<Item = &'s (Authored, PhotoStatement)>,
         mut known: BTreeSet<Digest>,
     ) -> Option<Warning> {
+        // A routine run corrects nothing if the photo has had its caption before, or is withdrawn.
+        let caption = claim.words();
+        let is_known = self.all.iter().any(|(it, _)| it.found.caption == caption);
+        if claim.is_routine && (is_known || self.standing().next().is_none()) {
+            return None;
+        }
         let files = statements.flat_map(|(_, photo)| photo.files());
         let sizes: Vec<_> = files.filter(|size| known.insert(size.digest)).map(name_of).collect();
         (!sizes.is_empty()).then(|| Warning::SizesLeftOut { file: self.file.into(), sizes })

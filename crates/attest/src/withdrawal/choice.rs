@@ -48,6 +48,10 @@ impl Choice {
         }
     }
 
+    fn leaves(&self, entry: u64) -> bool {
+        self.warnings.iter().any(|it| matches!(it, Warning::StillStands { index, .. } if *index == entry))
+    }
+
     fn subjects(&self) -> BTreeSet<Digest> {
         self.statements.iter().map(|found| withdrawal_subject(&found.attestation)).collect()
     }
@@ -188,7 +192,9 @@ impl Chooser<'_> {
             choice.leave(found);
         }
         choice.warnings.dedup();
-        choice.warnings.extend(self.log.look_alikes(&choice.statements));
+        let mut look_alikes = self.log.look_alikes(&choice.statements);
+        look_alikes.retain(|it| !matches!(it, Warning::LookAlike { index, .. } if choice.leaves(*index)));
+        choice.warnings.extend(look_alikes);
         choice
     }
 

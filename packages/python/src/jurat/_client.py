@@ -19,6 +19,7 @@ from ._correction import (
     Notice,
     digest_of,
     inherit,
+    is_known_caption,
     is_renamed,
     not_checked,
     not_enrolled,
@@ -91,7 +92,7 @@ class Found(Proven, Judgement):
     """A file's attestations. It is true only if one of them is valid; `outcome` is the answer about the file."""
 
     proof: bytes | None = None
-    """The proof, for `verify_proof` or `jurat verify --proof`. A published log gives none."""
+    """The proof, for `verify_proof` or `jurat verify --proof`. A published copy gives none."""
     complete: bool = False
     """Whether `attestations` is proven to have all that the council has not erased."""
     attestations: tuple[Attested, ...] = ()
@@ -179,6 +180,9 @@ def attest(
         else:
             subjects, of_sizes = inherit(subjects[0], past, desk)
             notices += of_sizes
+        # A routine run corrects nothing with such a caption, so no size misses a correction.
+        if routine and is_known_caption(words["caption"], past):
+            notices = [notice for notice in notices if notice.kind != "sizes-left-out"]
 
     known = {sha256: past}
     of_files = pasts_of(subjects, known, desk) if vouches else []
@@ -259,8 +263,8 @@ def withdraw_all(
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
     For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole
-    federation. Returns the new withdrawals. Raises `Failure` if there never was such a statement, or if the node
-    doesn't prove its list.
+    federation. Returns the new withdrawals. Raises `Failure` if there never was such a statement, if the node
+    doesn't prove its list, or if `colleagues` comes without an admin key.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
@@ -269,7 +273,9 @@ def withdraw_all(
     desk = Desk(key.vkey, nodes)
     past = desk.past_of(sha256)
     if colleagues and past.conclusion and not (past.standing and past.standing.role == "admin"):
-        raise Failure("attestor", "the log doesn't prove that this key is an admin's, so nothing was withdrawn")
+        refusal = "the log doesn't prove that this key is an admin's, so nothing was withdrawn"
+        advice = "without colleagues=True, the call withdraws your own statements and names those that stay"
+        raise Failure("attestor", f"{refusal}; {advice}")
 
     def is_meant(statement: Known) -> bool:
         return statement.is_plain and (colleagues or desk.is_own(statement))
@@ -331,7 +337,7 @@ def find(
     limit: int = 100,
     now: datetime.datetime | None = None,
 ) -> Found:
-    """Finds a file's attestations at a node or in a published log. It judges up to 10 000, and returns `limit`."""
+    """Finds a file's attestations at a node or in a published copy. It judges up to 10 000, and returns `limit`."""
     question = Question(file, None, Pins(attestors, federations), type)
     sha256 = question.sha256()
     inquiry = question.inquire([], anchor, None, log, limit=limit)

@@ -84,7 +84,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
 
     # A run over an archive logs each size as a photo of its own.
     model = next((each for each in near if len(each.digests) > 1), near[0])
-    sources = [each for each in standing if _picture_of(each) == _picture_of(model)]
+    sources = [each for each in standing if picture_of(each) == picture_of(model)]
     offered = [subject for each in sources for subject in subjects_in(each.claim.attestation)]
     # Under the earlier names alone, the writer's own file would count as renamed.
     if is_renamed(subject, offered):
@@ -103,6 +103,11 @@ def unreached(subjects: Sequence[Subject], past: Past, desk: Desk) -> list[Notic
     return _left_out(subjects, [each for each in _photos_in(past) if each.stands and desk.counts(each)])
 
 
+def is_known_caption(caption: object, past: Past) -> bool:
+    """Whether a photo has had a caption before."""
+    return any(each.said.caption == caption for each in _photos_in(past))
+
+
 def _photos_in(past: Past) -> list[Known]:
     """The author's plain photo statements about a file and its originals, the newest first."""
     far = past.conclusion.far if past.conclusion else []
@@ -113,10 +118,10 @@ def digest_of(subject: Subject) -> str:
     return text_of(fields_of(subject["digest"]).get("sha256"))
 
 
-def _picture_of(photo: Known) -> tuple[str, object]:
+def picture_of(photo: Known) -> tuple[str, str]:
     """The original's digest and hash."""
     original = subjects_in(photo.claim.attestation)[0]
-    return digest_of(original), fields_of(original["annotations"])["pdq"]
+    return digest_of(original), text_of(fields_of(original["annotations"])["pdq"])
 
 
 def is_renamed(own: Subject, subjects: Sequence[Subject]) -> bool:

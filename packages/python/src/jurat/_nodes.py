@@ -1,4 +1,4 @@
-"""The nodes and published logs that are asked. The next one answers if one is silent, behind or unproven."""
+"""The nodes and published copies that are asked. The next one answers if one is silent, behind or unproven."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from ._text import Failure
 # Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines.
 ROUND_TRIPS = 4
 
-# The URL of a node or a published log, or several of one log in the order in which they are preferred.
+# The URL of a node or a published copy, or several of one log in the order in which they are preferred.
 Urls = str | Sequence[str]
 T = TypeVar("T")
 

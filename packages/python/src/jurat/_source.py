@@ -1,4 +1,4 @@
-"""Requests to a node or a published log, bounded in time, size and number. No error quotes the URL."""
+"""Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL."""
 
 import http.client
 import time

@@ -65,7 +65,7 @@ def verify(
     - `type` accepts only this predicate type, and `network` only the history with this id.
     - `name` is the file's present name, by default that in its path.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
-    - `node` asks this node or published log for findings, withdrawals and thefts, and whether the receipt is of its
+    - `node` asks this node or published copy for findings, withdrawals and thefts, and whether the receipt is of its
       history. Of a list of URLs, the first with the largest checkpoint is asked, and the next if that one fails.
       Without it, nothing is sent anywhere.
     - `now` is the time against which the age of the log's answer is measured, by default the present.

@@ -18,7 +18,7 @@ from ._verdict import Withdrawal, with_standing
 from ._vkey import Vkey
 
 WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1"
-# The reason for "unknown" if a published log shows no withdrawal at all.
+# The reason for "unknown" if a published copy shows no withdrawal at all.
 ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node"
 
 
