@@ -4,6 +4,7 @@
 //! or a repair needs no step of its own.
 
 mod run;
+pub(crate) mod tags;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,8 +23,8 @@ use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Standing};
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::warn;
 
-use self::run::Run;
 pub(crate) use self::run::row_of;
+use self::{run::Run, tags::EntryTags};
 
 /// Interval at which the task looks for new entries.
 const LOOK: Duration = Duration::from_millis(500);
@@ -49,6 +50,8 @@ pub(crate) struct PhotoLists {
     /// Held during a step, so that readers of the lists never wait for the disk.
     stepping: Mutex<()>,
     lists: RwLock<Lists>,
+    /// The explorer's index, which shares the reading of the entries.
+    pub(crate) tags: EntryTags,
 }
 
 #[derive(Debug, Default)]
@@ -73,7 +76,8 @@ struct Attestor {
 impl PhotoLists {
     pub(crate) fn new(log: LogReader, data: &Path) -> Arc<Self> {
         let dir = data.join("photos");
-        Arc::new(Self { log, dir, stepping: Mutex::default(), lists: RwLock::default() })
+        let tags = EntryTags::new(log.clone(), dir.clone());
+        Arc::new(Self { log, dir, stepping: Mutex::default(), lists: RwLock::default(), tags })
     }
 
     /// Follows the log until `stop` changes.
@@ -143,9 +147,10 @@ impl PhotoLists {
         let from = self.size();
         let number = from / LOOKUP_RUN;
         let end = (number + 1) * LOOKUP_RUN;
-        let stored =
-            if from.is_multiple_of(LOOKUP_RUN) { Run::load(&self.dir, number, &self.log) } else { None };
-        if let Some(mut run) = stored {
+        if from.is_multiple_of(LOOKUP_RUN)
+            && self.tags.is_stored(number)
+            && let Some(mut run) = Run::load(&self.dir, number, &self.log)
+        {
             let has_changed = run.remove(&self.read().erased);
             self.write().add(number, run, end);
             if has_changed {
@@ -156,6 +161,7 @@ impl PhotoLists {
 
         let entries = self.log.entries_within(from..end, STEP_BYTES)?;
         let size = from + entries.len() as u64;
+        self.tags.add(from, &entries);
         self.write().add(number, Run::of_entries(from, &entries), size);
         if size == end {
             self.save(number);

@@ -17,7 +17,7 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_api::internal::{Growth, Stretch, SubmittedRecords, counts};
-use jurat_crypto::Vkey;
+use jurat_crypto::Digest;
 use jurat_http::{
     Answer, Problem,
     internal::{Lane, Reads},
@@ -25,9 +25,11 @@ use jurat_http::{
 use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
+use jurat_trust::KeyBytes;
 use serde::{Deserialize, Serialize};
 
 use super::{PAGE_BYTES, hidden, intake::Intake, read::BRIEF, state::LogView};
+use crate::photos::tags::Filter;
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
@@ -40,10 +42,26 @@ pub(crate) struct Span {
     count: u64,
     #[serde(default)]
     order: Order,
-    attestor: Option<String>,
+    key: Option<String>,
     kind: Option<newest::Kind>,
     /// Seconds between the sizes in a series of the log's growth.
     interval: Option<NonZeroU32>,
+}
+
+impl Span {
+    fn filter(&self) -> Result<Option<Filter>, Problem> {
+        match (&self.key, self.kind) {
+            (None, None) => Ok(None),
+            (None, Some(newest::Kind::Statements)) => Ok(Some(Filter::Statements)),
+            (None, Some(newest::Kind::Governance)) => Ok(Some(Filter::Governance)),
+            (Some(key), None) => {
+                let key: Digest =
+                    key.parse().map_err(|_| wrong("key", "a key has 64 lower-case hex digits".into()))?;
+                Ok(Some(Filter::Key(KeyBytes(*key.as_bytes()))))
+            }
+            (Some(_), Some(_)) => Err(wrong("kind", "give key or kind, not both".into())),
+        }
+    }
 }
 
 /// The end of the range that comes first.
@@ -192,14 +210,11 @@ fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
         return Err(log.pruned());
     }
     if span.order == Order::Newest {
-        // An unescaped plus sign arrives as a space, which a vkey can't contain.
-        let attestor = span.attestor.as_ref().map(|vkey| vkey.replace(' ', "+").parse::<Vkey>());
-        let attestor = attestor.transpose().map_err(|error| wrong("attestor", error.to_string()))?;
-        return newest::read(log, &*log.withheld()?, span, attestor.as_ref())
+        return newest::read(log, &*log.withheld()?, span, span.filter()?)
             .map_err(|error| Problem::internal(&error));
     }
-    if span.attestor.is_some() || span.kind.is_some() || span.interval.is_some() {
-        return Err(wrong("order", "attestor, kind and interval need order=newest".into()));
+    if span.key.is_some() || span.kind.is_some() || span.interval.is_some() {
+        return Err(wrong("order", "key, kind and interval need order=newest".into()));
     }
     if start > log_size {
         let detail = format!("the log has {}", counts::entries(log_size));

@@ -145,7 +145,7 @@ fn path(dir: &Path, number: u64) -> PathBuf {
 }
 
 /// The checksum covers the log's root at the end of the run, so the file fits no other log.
-fn checksum(body: &[u8], number: u64, log: &LogReader) -> io::Result<Digest> {
+pub(super) fn checksum(body: &[u8], number: u64, log: &LogReader) -> io::Result<Digest> {
     let end = TreeSize::new((number + 1) * LOOKUP_RUN).map_err(io::Error::other)?;
     let root = log.root_at(end).map_err(io::Error::other)?;
     Ok(Digest::of(&[LAYOUT, root.as_bytes(), body].concat()))

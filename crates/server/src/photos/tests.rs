@@ -6,7 +6,7 @@ use jurat_crypto::{Digest, NetworkId, Vkey};
 use jurat_log::UnixMillis;
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
-use super::*;
+use super::{tags::Filter, *};
 
 const DESK: KeyBytes = KeyBytes([1; 32]);
 const STRANGER: KeyBytes = KeyBytes([2; 32]);
@@ -101,6 +101,29 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
 
     let other = log_of(SIZE, |index| index.to_be_bytes().into());
     assert_eq!(built(&other, data.path()).0.count(), 0);
+}
+
+#[test]
+fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
+    let data = tempfile::tempdir().unwrap();
+    let log = log_of(SIZE, |index| match index {
+        3 | LOOKUP_RUN => [&[1, 2][..], &index.to_be_bytes()].concat(),
+        5 => photo(DESK, index),
+        _ => index.to_be_bytes().into(),
+    });
+    let found = |lists: &PhotoLists, filter| lists.tags.candidates(filter, 0..SIZE).collect::<Vec<_>>();
+    let (lists, _) = built(&log, data.path());
+    assert_eq!(found(&lists, Filter::Governance), [LOOKUP_RUN, 3]);
+    assert_eq!(found(&lists, Filter::Statements), [5]);
+    assert_eq!(found(&built(&log, data.path()).0, Filter::Key(DESK)), [5]);
+    assert_eq!(lists.tags.candidates(Filter::Governance, 4..LOOKUP_RUN).count(), 0);
+
+    let file = data.path().join("photos/0.tags");
+    let mut content = fs::read(&file).unwrap();
+    content[40..].fill(0);
+    fs::write(&file, content).unwrap();
+    assert!(found(&lists, Filter::Governance).contains(&3));
+    assert_eq!(found(&built(&log, data.path()).0, Filter::Governance), [LOOKUP_RUN, 3]);
 }
 
 #[test]
