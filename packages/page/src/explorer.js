@@ -7,7 +7,7 @@ import { responses } from "./explorer/data.js";
 import { entriesView } from "./explorer/entries.js";
 import { entryView } from "./explorer/entry.js";
 import { federationView } from "./explorer/federation.js";
-import { chosenNames, fileView } from "./explorer/file.js";
+import { chosenFiles, fileView } from "./explorer/file.js";
 import { keyView } from "./explorer/key.js";
 import { address } from "./explorer/links.js";
 import { overviewView } from "./explorer/overview.js";
@@ -47,7 +47,9 @@ const VIEWS = {
 const CACHES = [responses, checks];
 
 export class Explorer {
-  constructor() {
+  /** @param {(files: Promise<Picked[]>) => void} check Opens files in the checker. */
+  constructor(check) {
+    this.check = check;
     this.place = byId("explorer");
     this.task = new Task(byId("search-busy"));
     /** @type {Status | undefined} */
@@ -84,7 +86,7 @@ export class Explorer {
         return sha256;
       },
       (sha256) => {
-        chosenNames.set(sha256, picked.path);
+        chosenFiles.set(sha256, { name: picked.path, check: () => this.check(Promise.resolve([picked])) });
         location.hash = address("file", sha256);
       },
       (error) => byId("search-failure").replaceChildren(problem(error)),

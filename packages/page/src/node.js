@@ -30,6 +30,12 @@ async function keepFresh() {
   }
 }
 
+/** @param {Promise<import("./files.js").Picked[]>} files */
+function check(files) {
+  checker.take(files, "document", { asksLog: true });
+  if (currentView() !== FRONT) location.hash = FRONT;
+}
+
 translatePage();
 byId("unsupported").remove();
 byId("insecure").hidden = isSecureContext;
@@ -40,17 +46,16 @@ showTopics();
 showView();
 addEventListener("hashchange", showView);
 
-const explorer = new Explorer();
+const explorer = new Explorer(check);
 const checker = new Checker(byId("found"), editorsTools);
-for (const id of ["file", "folder"]) onChoice(field(id), (files) => checker.take(files, "document", { asksLog: true }));
+for (const id of ["file", "folder"]) onChoice(field(id), check);
 onDrop(document.documentElement, async (files) => {
   if (currentView() === "attest") return choose(files);
   // The explorer searches for one file. Folders and receipts need the checker.
   const picked = currentView() === FRONT ? [] : await files.catch(() => []);
   if (picked.length === 1 && !picked[0].path.endsWith(".jurat")) return explorer.searchFile(picked[0]);
-  checker.take(files, "document", { asksLog: true });
-  location.hash = FRONT;
+  check(files);
 });
-onPaste((files) => currentView() === FRONT && checker.take(files, "document", { asksLog: true }));
+onPaste((files) => currentView() === FRONT && check(files));
 
 keepFresh();

@@ -163,7 +163,9 @@ test("a deleted photo gives no good news, but its withdrawal reaches a crop and 
   publish("staged.png", photoOf(STAGED), "--caption 'The rescue' --key desk.key");
   rmSync(council.path("staged.png"));
   const cropped = crop(photoOf(STAGED), CROP);
-  assert.match(await search(cropped), /^No similar photo.*may still know this exact file.*Weak leads/s);
+  const lead = await search(cropped);
+  assert.match(lead, /^One photo may match.*another picture.*error 403.*may still know this exact file/s);
+  assert.doesNotMatch(lead, /The rescue|signed by/i);
   await follow({ file: "staged.png" });
   await expectVerdict(page, "unchecked", /^Nothing was checked\s+\S+ doesn't give the file \(error 403\).\s*$/);
 

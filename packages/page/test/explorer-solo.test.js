@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { chmodSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { hex } from "../../js/src/bytes.js";
+import { LOG, parseVkey, writeVkey } from "../../js/src/vkey.js";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
 import { expectAccessible, freeAddresses, get, runNode, settled, visit } from "./explored.js";
@@ -27,6 +30,7 @@ function attest(...names) {
 }
 const asPaper = (line) => council.submit(`${line} --as fed:paper --key council`)[0];
 const records = async (query, url = council.url) => (await get(`${url}/records?${query}`)).json();
+const inHex = (vkey) => hex(parseVkey(vkey).key);
 const indexesIn = ({ newest }) => newest.positions.map(({ index }) => index);
 
 test("an empty log has an overview", async () => {
@@ -68,19 +72,45 @@ test("a page of a long log needs one request for its rows", async () => {
 });
 
 test("records are read backwards with filters, but never before the minimum index", async (t) => {
-  assert.deepEqual(indexesIn(await records(`order=newest&start=999&count=2&attestor=${desk}`)), [302, 301]);
+  assert.deepEqual(indexesIn(await records(`order=newest&start=999&count=2&key=${inHex(desk)}`)), [302, 301]);
   assert.deepEqual(indexesIn(await records("order=newest&start=999&count=2&kind=governance")), []);
   assert.deepEqual(Object.keys(await records("start=0&count=1")), ["log_size", "start", "records"]);
-  for (const wrong of ["order=up", "kind=statements", "order=newest&attestor=x", "order=newest&interval=0"]) {
+  for (const wrong of ["order=up", "kind=statements", "order=newest&key=x", "order=newest&interval=0"]) {
     assert.equal((await records(`start=0&count=1&${wrong}`)).status, 400, wrong);
   }
 
   const [{ http }] = council.run(`init copy --name copy --follow ${council.url} --council council.json`);
   await runNode(t, council.path("copy"), `${http}/readyz`, "--http-minimum-index", "256");
-  for (const filter of ["", `&attestor=${desk}`]) {
+  for (const filter of ["", `&key=${inHex(desk)}`]) {
     const last = await records(`order=newest&start=257&count=9${filter}`, http);
     assert.deepEqual([indexesIn(last), last.newest.next], [[257, 256], null]);
   }
+});
+
+test("a withdrawal names its file, even if the statement is on another page", async () => {
+  council.submit("withdraw 250.txt --reason Outdated --key desk.key");
+  assert.match(await visit(page, "overview"), /withdrawal of entry \d+, about 250.txt/);
+});
+
+test("a key's page and the governance list reach behind more entries than a node reads for a page", async () => {
+  const early = council.makeKey("early", "early.example");
+  council.submit("attest 0.txt --key early.key");
+  const nameAndId = (vkey) => vkey.split("+", 2).join("+");
+  const renamed = writeVkey("renamed.example", LOG, parseVkey(early).key);
+  council.write("renamed.key", String(council.read("early.key")).replace(nameAndId(early), nameAndId(renamed)));
+  chmodSync(council.path("renamed.key"), 0o600);
+  council.submit("attest 1.txt --key renamed.key");
+  asPaper("federation configure --name Gazette");
+  // Long statements exceed a page's limit in bytes much sooner than short ones exceed its limit in entries.
+  const files = Array.from({ length: 40 }, (_, at) => `${at}.txt`).join(" ");
+  council.write("long.json", JSON.stringify({ padding: "x".repeat(40_000) }));
+  council.submit(`attest ${files} --predicate @long.json --type urn:test:long --key desk.key`);
+
+  assert.match(await visit(page, "entries?kind=governance"), /Gazette/);
+  assert.match(
+    await visit(page, `search/${inHex(early)}`),
+    /renamed.example.*Other names\s+“early.example”.*1.txt.*0.txt/s,
+  );
 });
 
 test("a stranger's id stays whole in a link and in a command, and can't widen the page", async () => {

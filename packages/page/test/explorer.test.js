@@ -202,6 +202,8 @@ test("one box finds entries, files, keys, federations, proposals and words", asy
   }
   await drop(page, [["mine.jpg", "flood.jpg"]]);
   await page.getByRole("heading", { name: "Disputed by lab" }).waitFor();
+  await page.getByRole("button", { name: "Check this copy" }).click();
+  await page.locator("#found").getByText("Taken in another city").first().waitFor();
 });
 
 test("links work by keyboard, and survive a reload and the back button", async () => {
@@ -236,6 +238,9 @@ test("each view passes axe-core and fits a phone", async () => {
     await visit(page, view);
     await expectAccessible(page);
   }
+  await linkTo("Topics").click();
+  await page.locator("#known-topics li").first().waitFor();
+  await expectAccessible(page);
 });
 
 test("a proposal names the missing voters, and its command decides it", async () => {

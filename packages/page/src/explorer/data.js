@@ -8,7 +8,7 @@ import { Cache, optional } from "./cache.js";
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import * as api from "./types.js" */
 /** @typedef {{ index: number, time: string, bytes: Uint8Array, attestation?: Attestation }} Entry */
-/** @typedef {{ start?: number, count: number, kind?: string, attestor?: string, interval?: number }} Selection */
+/** @typedef {{ start?: number, count: number, kind?: string, key?: string, interval?: number }} Selection */
 
 export const PAGE_ROWS = 20;
 /** The log has no index of names or words, so the browser searches this many of the newest statements for them. */

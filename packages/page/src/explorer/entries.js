@@ -1,13 +1,14 @@
 // Lists of entries, the newest first.
 
+import { hex } from "../../../js/src/bytes.js";
 import { element, hint, localTime, paragraph, prose } from "../dom.js";
 import { brief } from "../statement.js";
 import { optional } from "./cache.js";
-import { entries, PAGE_ROWS } from "./data.js";
+import { entries, PAGE_ROWS, SLOW_MS } from "./data.js";
 import { address, choice, indexIn, keyLink, link, pager } from "./links.js";
 import { marksOfEntry, olderRulesHint, ownerOf } from "./marks.js";
 import { attempt, box, dotted, entryCount, heading, panel, reported } from "./parts.js";
-import { describeEntry, isWithdrawal } from "./sentences.js";
+import { describeEntry, isWithdrawal, targetsOf } from "./sentences.js";
 import { rulingOnEntry } from "./verification.js";
 
 /** @import { Entry } from "./data.js" */
@@ -15,6 +16,10 @@ import { rulingOnEntry } from "./verification.js";
 /** @import { Context, Status } from "./types.js" */
 
 const QUOTED_CHARACTERS = 160;
+/** Maximum number of signers whose withdrawn statements a list looks for. Each costs a request. */
+const SEARCHED_SIGNERS = 4;
+/** Number of statements that are searched for each of them. */
+const SEARCHED_STATEMENTS = 100;
 /** @type {[string, string | undefined][]} */
 const KINDS = [
   ["All", undefined],
@@ -49,9 +54,24 @@ function row(entry, hints) {
   );
 }
 
+/** Adds earlier statements to a list's rows, since a withdrawal names its statement only by a hash. @param {Entry[]} rows */
+function withWithdrawn(rows) {
+  /** The oldest withdrawal of each key that the rows don't explain. @type {Map<string, number>} */
+  const starts = new Map();
+  for (const { index, attestation } of rows) {
+    if (!attestation || !isWithdrawal(attestation)) continue;
+    const isExplained = targetsOf(attestation, rows).length === attestation.statement.subjects.length;
+    if (!isExplained) starts.set(hex(attestation.attestor.key), index);
+  }
+  const earlier = [...starts]
+    .slice(0, SEARCHED_SIGNERS)
+    .flatMap(([key, start]) => optional(() => entries({ key, start, count: SEARCHED_STATEMENTS }, SLOW_MS).rows) ?? []);
+  return [...rows, ...earlier.filter(({ index }) => !rows.some((row) => row.index === index))];
+}
+
 /** @param {Entry[]} rows @param {Status} status */
 export function entryList(rows, status, empty = "No entries yet.", id = "") {
-  const hints = { neighbours: rows, hasRegistry: !status.following };
+  const hints = { neighbours: withWithdrawn(rows), hasRegistry: !status.following };
   if (rows.length === 0) return hint(empty);
   const marked = rows.find(hasMarks);
   return box(
@@ -64,6 +84,12 @@ export function entryList(rows, status, empty = "No entries yet.", id = "") {
     ),
   );
 }
+
+/** Explains a short page that is not the last. @param {Entry[]} rows @param {number | null} next */
+export const coverageHint = (rows, next) =>
+  next !== null &&
+  rows.length < PAGE_ROWS &&
+  hint(`This page covers the log back to entry ${next + 1}. Older pages may have more.`);
 
 /** @param {Context} context */
 export function entriesView({ query, status }) {
@@ -78,10 +104,8 @@ export function entriesView({ query, status }) {
     const newer = !isLive && !kind && start + PAGE_ROWS < size - 1 && pageAt(start + PAGE_ROWS);
     const oldest = rows[rows.length - 1]?.index;
     return [
-      entryList(rows, status, kind && "No such entries in this part of the log.", "latest"),
-      next !== null &&
-        rows.length < PAGE_ROWS &&
-        hint(`This page covers the log back to entry ${next + 1}. Older pages may have more.`),
+      entryList(rows, status, kind && "None.", "latest"),
+      coverageHint(rows, next),
       !kind && next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`),
       pager(
         ["Newest", !isLive && pageAt()],

@@ -120,7 +120,7 @@ const targetPanel = (start, withdrawal, status) =>
   reportedPanel("Statements that it names", () => {
     const own = targetsOf(
       withdrawal,
-      entries({ start, count: SCANNED_OF_SIGNER, attestor: withdrawal.attestor.text }, SLOW_MS).rows,
+      entries({ start, count: SCANNED_OF_SIGNER, key: hex(withdrawal.attestor.key) }, SLOW_MS).rows,
     );
     const targets =
       own.length === withdrawal.statement.subjects.length ? own : targetsOf(withdrawal, recentStatements(start).rows);

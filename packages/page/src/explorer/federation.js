@@ -3,7 +3,7 @@
 import { definitions, hint, isolated, localTime, paragraph } from "../dom.js";
 import { notice } from "../explain.js";
 import { optional } from "./cache.js";
-import { attestors, get, PAGE_ROWS, rings } from "./data.js";
+import { attestors, get, PAGE_ROWS, recentStatements, rings } from "./data.js";
 import { keyState, vkeysOf } from "./key.js";
 import { address, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
 import {
@@ -46,7 +46,7 @@ function provenStanding(id) {
 function attestorTable(id, skip) {
   const { attestors: keys, next } = attestors(id, skip);
   const rows = keys.map((key) => {
-    const [vkey] = optional(() => vkeysOf(key.key, key.name)) ?? [];
+    const [vkey] = vkeysOf(key.key, key.name, key.name ? [] : optional(recentStatements)?.rows);
     return [box("", vkey && signerLink(vkey), " ", keyLink(key.key)), keyState(key)];
   });
   return [

@@ -1,7 +1,7 @@
 // A file's verdict and history, from the ordinary verifier.
 
 import { parseHexHash } from "../../../js/src/bytes.js";
-import { code, element, hint, isolated, localTime, paragraph, prose } from "../dom.js";
+import { button, code, element, hint, isolated, localTime, paragraph, prose } from "../dom.js";
 import { asOf, card, notice, revocation, whoseDates } from "../explain.js";
 import { headlineOf, signed } from "../headline.js";
 import { signerOf } from "../signer.js";
@@ -20,8 +20,8 @@ import { rulingOnFile } from "./verification.js";
 
 const MAX_STEPS = 100;
 
-/** The names of the files that the reader has searched for, by digest. @type {Map<string, string>} */
-export const chosenNames = new Map();
+/** The files that the reader has searched for, by digest. @type {Map<string, { name: string, check: () => void }>} */
+export const chosenFiles = new Map();
 
 /** Returns a statement and its withdrawals. @param {Known} statement @param {Ruling} ruling @returns {Step[]} */
 function stepsOf(statement, ruling) {
@@ -103,10 +103,12 @@ export function fileHistory(ruling, current) {
 export function fileView({ id }) {
   if (!parseHexHash(id))
     return [heading("File", "Not a digest"), hint("A SHA-256 digest has 64 lower-case hex digits.")];
-  const name = chosenNames.get(id);
+  const chosen = chosenFiles.get(id);
   return [
-    heading("File", name ? isolated(name) : shortHex(id), hint("SHA-256 ", code(id))),
+    heading("File", chosen ? isolated(chosen.name) : shortHex(id), hint("SHA-256 ", code(id))),
     ...attempt(() => [fileHistory(rulingOnFile(id))], "Not verified"),
-    hint("To find a photo from a resized or edited copy, ", link("#who", "check the copy"), "."),
+    chosen
+      ? paragraph("Is it a resized or edited photo? ", button("Check this copy", chosen.check))
+      : hint("To find a photo from a resized or edited copy, ", link("#who", "check the copy"), "."),
   ];
 }

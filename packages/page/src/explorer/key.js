@@ -7,8 +7,8 @@ import { code, definitions, hint, isolated } from "../dom.js";
 import { notice } from "../explain.js";
 import { describeRevocation, nameIn } from "../signer.js";
 import { optional } from "./cache.js";
-import { entries, get, PAGE_ROWS, recentStatements } from "./data.js";
-import { entryList } from "./entries.js";
+import { entries, get, PAGE_ROWS } from "./data.js";
+import { coverageHint, entryList } from "./entries.js";
 import { address, entryLink, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
 import {
   box,
@@ -27,6 +27,7 @@ import { standingTags } from "./registry.js";
 import { standingOfKey } from "./verification.js";
 
 /** @import { Standing } from "jurat" */
+/** @import { Entry } from "./data.js" */
 /** @import { Context, Key } from "./types.js" */
 
 /** @param {Standing} standing */
@@ -37,19 +38,18 @@ export function keyState(standing) {
 }
 
 /**
- * The log finds statements by a key together with its name. Without an enrolled name, recent statements supply one.
+ * Returns a key's names as vkeys: the enrolled one first, then those in some entries.
  * @param {string} key In hex.
- * @param {string | null} [enrolledName]
+ * @param {string | null | undefined} enrolledName
+ * @param {Entry[]} rows
  */
-export function vkeysOf(key, enrolledName) {
+export function vkeysOf(key, enrolledName, rows = []) {
   const bytes = parseHexHash(key);
-  if (enrolledName && bytes) return [writeVkey(enrolledName, LOG, bytes)];
-  const own = recentStatements().rows.flatMap(({ attestation: one }) =>
-    one && hex(one.attestor.key) === key ? one : [],
-  );
+  const enrolled = enrolledName && bytes ? [writeVkey(enrolledName, LOG, bytes)] : [];
+  const own = rows.flatMap(({ attestation: one }) => (one && hex(one.attestor.key) === key ? one : []));
   // Anyone can log a copy under another name, unless the signature covers the name.
   own.sort((one, other) => Number(other.statement.isNamed) - Number(one.statement.isNamed));
-  return [...new Set(own.map(({ attestor }) => attestor.text))];
+  return [...new Set([...enrolled, ...own.map(({ attestor }) => attestor.text)])];
 }
 
 /** @param {Standing} standing */
@@ -73,37 +73,32 @@ function showStanding(standing) {
   ];
 }
 
-/** @param {string[]} vkeys @param {Context} context */
-function statements([attestor, ...aliases], { query, status }) {
-  if (!attestor)
-    return [
-      hint(
-        "It signed none of the recent statements. To find older ones, search for the key with its name: NAME+ID+KEY.",
-      ),
-    ];
-  const start = indexIn(query.get("from"));
-  const { rows, next } = entries({ start, attestor, count: PAGE_ROWS });
+/** @param {ReturnType<typeof entries>} page @param {Context} context */
+function statements({ rows, next }, { id, query, status }) {
   return [
-    entryList(rows, status, "It has signed nothing under this name."),
+    entryList(rows, status, "None."),
+    coverageHint(rows, next),
     pager(
-      ["Newest", start !== undefined && address("key", attestor)],
-      ["Older", next !== null && address("key", attestor, { from: next })],
+      ["Newest", query.has("from") && address("key", id)],
+      ["Older", next !== null && address("key", id, { from: next })],
     ),
-    aliases.length > 0 && hint(words`The key also appears as ${few(aliases, signerLink, 10)}.`),
   ];
 }
 
 /** @param {Context} context */
 export function keyView(context) {
-  const { id, status } = context;
+  const { id, query, status } = context;
   const given = parseVkey(id);
   const key = given?.type === LOG ? given.key : parseHexHash(id);
   if (!key) return [heading("Key", "Not a public key"), hint("A key is NAME+ID+KEY, or 64 hex digits.")];
 
   /** @returns {Key | undefined} */
   const registered = () => (status.following ? undefined : get(`registry/keys/${hex(key)}`));
-  const vkeys = () => (given ? [id] : vkeysOf(hex(key), registered()?.name));
-  const [vkey] = optional(vkeys) ?? [];
+  const page = () => entries({ start: indexIn(query.get("from")), key: hex(key), count: PAGE_ROWS });
+  const enrolledName = optional(registered)?.name;
+  const vkeys = vkeysOf(hex(key), enrolledName, optional(page)?.rows);
+  const vkey = given ? id : vkeys[0];
+  const aliases = vkeys.filter((other) => other !== vkey);
   const said = !optional(() => standingOfKey(key)) && optional(registered);
   const standing = said
     ? reportedPanel("Standing", () => showStanding(said))
@@ -113,11 +108,11 @@ export function keyView(context) {
         return [...showStanding(proven), provenAt(proven.as_of ?? null)];
       });
   // Anyone can write a link that puts any name on a trusted key.
-  const enrolledName = optional(registered)?.name;
   const enrolled = enrolledName && writeVkey(enrolledName, LOG, key);
   const identity = definitions([
     ["Fingerprint", code(fingerprintOf(key))],
     ["With its name", vkey && code(vkey)],
+    ["Other names", aliases.length > 0 && few(aliases, signerLink, 10)],
     ["In hex", code(hex(key))],
     ["Held by", nodeWith(hex(key))],
   ]);
@@ -131,6 +126,6 @@ export function keyView(context) {
       enrolled !== vkey &&
       notice(words`This node has the key enrolled under another name: ${signerLink(enrolled)}.`),
     columns([standing], [panel("Public key", null, identity)]),
-    reportedPanel("Statements", () => statements(vkeys(), context)),
+    reportedPanel("Statements", () => statements(page(), context)),
   ];
 }

@@ -6,8 +6,8 @@ import { parseVkey } from "../../../js/src/vkey.js";
 import { hint, isolated, paragraph } from "../dom.js";
 import { brief } from "../statement.js";
 import { count } from "../text.js";
-import { Pending } from "./cache.js";
-import { attestors, get, PAGE_ROWS, proposal, recentStatements, SLOW_MS, summary } from "./data.js";
+import { optional, Pending } from "./cache.js";
+import { attestors, entries, get, PAGE_ROWS, proposal, recentStatements, SLOW_MS, summary } from "./data.js";
 import { entryList } from "./entries.js";
 import { address, indexIn, keyLink, signerLink } from "./links.js";
 import { heading, panel, reportedPanel, table, words } from "./parts.js";
@@ -41,9 +41,7 @@ function resolveHash(id, status) {
   }
   const receipt = probe(() => get(`receipts/${id}`));
   if (receipt) return address("entry", receipt.index);
-  const isSigner = probe(() =>
-    recentStatements().rows.some(({ attestation: one }) => one && hex(one.attestor.key) === id),
-  );
+  const isSigner = probe(() => entries({ key: id, count: 1 }).rows.length > 0);
   return address(isSigner ? "key" : "file", id);
 }
 
@@ -62,13 +60,13 @@ function resolve(term, status) {
 
 /** Returns the federations, keys and proposals that are searched for words. @param {Status} status */
 function searchedRegistry(status) {
-  if (status.following) return { federations: [], keys: [], proposals: [] };
+  if (status.following) return { federations: [], keys: () => [], proposals: [] };
   const known = summary().known_federations;
   /** @type {Voucher[]} */
   const listed = get("federations?limit=500", SLOW_MS).federations;
   return {
     federations: [...known, ...listed.filter(({ id }) => !known.some((one) => one.id === id))],
-    keys: known.slice(0, SEARCHED_FEDERATIONS).flatMap(({ id }) => attestors(id).attestors),
+    keys: () => known.slice(0, SEARCHED_FEDERATIONS).flatMap(({ id }) => attestors(id).attestors),
     proposals: recentProposals().proposals,
   };
 }
@@ -95,7 +93,7 @@ function results(term, status) {
   );
 
   /** @type {Map<string, { name: string | null, text?: string }>} */
-  const signers = new Map(registry.keys.map((one) => [one.key, one]));
+  const signers = new Map(optional(registry.keys)?.map((one) => [one.key, one]));
   for (const { attestation: one } of rows) if (one) signers.set(hex(one.attestor.key), one.attestor);
   const keys = [...signers]
     .filter(
@@ -117,6 +115,8 @@ function results(term, status) {
     group("Proposals", proposals, proposalList),
     group("Statements", statements, (shown) => entryList(shown, status)),
   ];
+  // The keys cost a request for each federation, so only an empty result waits for them.
+  if (!groups.some(Boolean)) registry.keys();
   return [
     ...groups,
     !groups.some(Boolean) &&

@@ -40,10 +40,20 @@ import { few, words } from "./parts.js";
 /** @param {Attestation} attestation */
 export const isWithdrawal = ({ statement }) => statement.predicateType === WITHDRAWAL_TYPE;
 
+/** A view is drawn many times, and must not hash each statement again. @type {WeakMap<Attestation, string>} */
+const knownIds = new WeakMap();
+
+/** @param {Attestation} attestation */
+function idOf(attestation) {
+  const id = knownIds.get(attestation) ?? withdrawalSubject(attestation);
+  knownIds.set(attestation, id);
+  return id;
+}
+
 /** Returns the entries that a withdrawal names. @param {Attestation} withdrawal @param {Entry[]} candidates */
 export function targetsOf(withdrawal, candidates) {
   const ids = new Set(withdrawal.statement.subjects.map(({ sha256 }) => sha256));
-  return candidates.filter(({ attestation }) => attestation && ids.has(withdrawalSubject(attestation)));
+  return candidates.filter(({ attestation }) => attestation && ids.has(idOf(attestation)));
 }
 
 /** @param {Attestation} attestation */

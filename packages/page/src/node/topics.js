@@ -35,7 +35,7 @@ export async function listTopics() {
     return element("li", {}, made);
   };
   const more = next ? [element("li", {}, `Only the first ${known.length} topics are listed. Enter another one by name.`)] : [];
-  fill(byId("known-topics"), [known, next], () => [...known.map(button), ...more]);
+  fill(byId("known-topics"), [known, next], () => (known.length > 0 ? [...known.map(button), ...more] : [element("li", {}, "None.")]));
 }
 
 function show(topic) {
@@ -53,6 +53,7 @@ async function read(topic) {
     // A bulletin from another node may arrive after a newer one.
     const older = [...place.children].find((row) => row.querySelector("time")?.dateTime <= bulletin.time);
     place.insertBefore(element("li", {}, hint(localTime(bulletin.time)), element("p", {}, lines(text(bulletin.content)))), older ?? null);
+    if (seen.size === 1) byId("bulletins-scope").textContent = "";
     if (place.childElementCount <= SHOWN) return;
     place.lastElementChild.remove();
     byId("bulletins-scope").textContent = CUT_SHORT;
@@ -74,6 +75,7 @@ async function read(topic) {
   if (stream !== own) return;
   bulletins.reverse().concat(early).forEach(add);
   early = null;
+  if (seen.size === 0) byId("bulletins-scope").textContent = "This topic has no bulletins yet.";
   if (next) byId("bulletins-scope").textContent = CUT_SHORT;
 }
 

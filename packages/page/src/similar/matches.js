@@ -29,10 +29,14 @@ export function sortOut(candidates) {
   const distant = open.filter((match) => !isClose(match)).sort((one, other) => one.bits - other.bits);
   // A desk that retracts a photo deletes it too, so bad news can't wait for a comparison.
   const possible = distant.filter((match) => match.bits <= RELATED_DISTANCE && isBadNews(match));
+  const guesses = distant.filter((match) => !possible.includes(match));
+  // If nothing matches, the nearest related photo is worth the reader's trouble of fetching it.
+  const hasLead = !open.some(isClose) && guesses[0]?.bits <= RELATED_DISTANCE;
   return {
     matches: ranked(open.filter(isClose)),
     possible,
-    guesses: distant.filter((match) => !possible.includes(match)),
+    lead: hasLead ? guesses[0] : undefined,
+    guesses: hasLead ? guesses.slice(1) : guesses,
     refuted: all.length - open.length,
   };
 }

@@ -135,7 +135,7 @@ export class Panel {
   describe(found, isFinal) {
     const { decoded, copy } = this.finder;
     if (!decoded) return [];
-    const { matches, possible, guesses, refuted } = sortOut(found.candidates);
+    const { matches, possible, lead, guesses, refuted } = sortOut(found.candidates);
     const photos = matches.filter(({ kind }) => kind === "photos");
     /** @type {Context} */
     const context = {
@@ -183,7 +183,15 @@ export class Panel {
     return [
       matches.length > 0 && overview,
       ...cards,
-      matches.length === 0 && this.miss(possible.length > 0, warnings),
+      lead &&
+        summary(
+          "similar.lead",
+          paragraph(say("similar.possible.advice")),
+          askForFile(lead, context),
+          !this.isAsked && hint(say("similar.unasked")),
+          ...warnings,
+        ),
+      matches.length === 0 && !lead && this.miss(possible.length > 0, warnings),
       // Unrelated photos come this near, so these get neither a signer nor a caption.
       guesses.length > 0 &&
         details(

@@ -91,6 +91,17 @@ for (const [name, engine] of Object.entries(ENGINES)) {
       await browser.expect(".verdict.good", /Signed by Paper.*Corrected.*On Saturday/s);
     });
 
+    test("a crop that is given to the explorer leads to its photo, once the reader supplies that", async () => {
+      await browser.open(`${council.url}/#entries`);
+      await browser.choose("#search-file", council.path("cropped.png"));
+      await browser.expect("#explorer", /nothing about this file/);
+      await browser.click('//button[.="Check this copy"]');
+      await browser.click(".offer button");
+      await browser.expect(".resemblance", /One photo may match/);
+      await browser.choose(".resemblance .zone input", council.path("photo.png"));
+      await browser.expect(".resemblance .match", /On Saturday/);
+    });
+
     test("a crop of a fake leads to its debunk and to the photo", async () => {
       await attest("checker", "fake.png", "A flag was added", "#is-finding");
       await search("viral.png");
@@ -105,6 +116,30 @@ for (const [name, engine] of Object.entries(ENGINES)) {
       await browser.expect(".resemblance .withdrawn", /Staged/);
       await follow();
       await browser.expect(".verdict.withdrawn", /No file was checked.*Staged/s);
+    });
+
+    test("the explorer verifies the checkpoint, and its links lead from a search to a proposal", async () => {
+      council.submit("proposal create --bulletin-price 8 --description Spam --as fed:paper --key council");
+      const expectView = (pattern) => browser.expect("#explorer[aria-busy=false]", pattern);
+      await browser.open(`${council.url}/#overview`);
+      await expectView(/A solo log.*entries in the last.*Checkpoint\s*Verified in your browser.*withdrawal of entry/s);
+      await browser.type("#search-term", "Saturday");
+      await browser.click("#search button");
+      await expectView(/Search.*On Saturday.*Withdrawn/s);
+
+      for (const [link, pattern] of [
+        ["entry", /Proven complete.*Staged.*Inclusion proof\s*Verified in your browser/s],
+        ["key", /Standing\s*Verified in your browser.*In use.*On Sunday/s],
+        ["federation", /On the council.*Keys that sign files.*desk/s],
+        ["proposal", /To require 8 bits.*Executed/s],
+      ]) {
+        await browser.click(`#explorer a[href^="#${link}/"]`);
+        await expectView(pattern);
+      }
+      await browser.send("/refresh", {});
+      await expectView(/Executed/);
+      await browser.send("/back", {});
+      await expectView(/Keys that sign files/);
     });
   });
 }
