@@ -34,7 +34,7 @@ pub struct Status {
     pub left_out: bool,
     /// The last executed sequence; batches are counted from 1.
     pub sequence: u64,
-    /// The last stable checkpoint of consensus, which is its low watermark: a multiple of 32.
+    /// The last stable checkpoint of consensus, which is its low watermark.
     pub stable_sequence: u64,
     /// The high watermark. Members don't vote on higher sequence numbers before the next stable checkpoint.
     pub high_watermark: u64,

@@ -13,7 +13,7 @@ pub struct NodeStatus {
     /// The state of recoveries.
     #[serde(flatten)]
     pub recovery: RecoveryStatus,
-    /// Everything that the node's operator should know or do. Earlier programs don't report this list.
+    /// Everything that the node's operator should know or do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problems: Option<Vec<Trouble>>,
 }
