@@ -65,7 +65,9 @@ impl<L: Ledger> Core<L> {
     #[doc(hidden)]
     pub fn has_vote(&self, id: ReplicaId) -> bool {
         let joined = self.history.seat(id).map(|seat| seat.joined);
-        let has_arrived = self.replica.status_of(id).is_none_or(|status| Some(status.epoch) >= joined);
+        // A removed replica keeps the statuses from before its removal.
+        let has_arrived = self.replica.is_retired()
+            || self.replica.status_of(id).is_none_or(|status| Some(status.epoch) >= joined);
         has_arrived && self.roll.rejoining.get(&id).or(self.roll.answers.get(&id)) != Some(&false)
     }
 

@@ -34,7 +34,7 @@ pub(super) struct Comparison {
     is_strict: bool,
     /// The size that the copy has reached since the start. A shorter one is another copy.
     pub(super) reached: TreeSize,
-    /// True if the log was empty at the start, and has not been published since.
+    /// True if this node was alone with an empty log at the start, which has not been published since.
     is_new_log: bool,
     /// The state of the copy; `None` at the start and after a failure.
     found: Option<Found>,
@@ -70,6 +70,8 @@ impl Publisher {
         self.comparison.rollback = rollback;
         self.comparison.is_strict = later.synchronous.is_some();
         self.source.replication = replication;
+        // A successor starts empty too, but its predecessor has used the copy.
+        self.comparison.is_new_log &= self.source.is_solo();
         self
     }
 

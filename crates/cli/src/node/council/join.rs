@@ -10,13 +10,13 @@ use clap::Args;
 use jurat_api::internal::counts;
 use jurat_client::{internal::is_url, url::check_peer};
 use jurat_crypto::{KeyUse, Seed};
-use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer, Seat};
+use jurat_member::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
 use jurat_server::internal::predecessor_of;
 use serde::Serialize;
 
 use super::{
     change_file, invitation, leave, new,
-    node_files::{genesis_json, new_seed, node_toml, reuse_seed, write_key},
+    node_files::{genesis_json, new_seed, node_toml, require_data, reuse_seed, write_key},
     succession::{PredecessorArguments, Progress, Successor},
     typed_places::Places,
 };
@@ -177,7 +177,7 @@ pub(super) fn request(
         }
     } else {
         let config = node_toml(&name, http_listen, peer_listen, &addresses);
-        make(arguments, &name, &seed, &history, &config)?;
+        make(arguments, &name, &seed, &history, &config, leaves.is_some())?;
     }
     files::write_whole(&NodeDir::as_written(&arguments.dir)?.config.council, history.to_json().as_bytes())?;
     change_file::write_request(&path, &history, &change, output)?;
@@ -299,10 +299,17 @@ fn make(
     seed: &Seed,
     history: &CouncilHistory,
     config: &str,
+    is_successor: bool,
 ) -> Result<(), Failure> {
     let (dir, passphrase) = (&arguments.dir, arguments.passphrase.read()?);
     files::make_empty_dir(dir)?;
     write_key(dir, name, seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     files::write_whole(&dir.join("genesis.json"), genesis_json(history.genesis())?.as_bytes())?;
-    files::write_whole(&dir.join("node.toml"), config.as_bytes())
+    files::write_whole(&dir.join("node.toml"), config.as_bytes())?;
+    if is_successor && history.council().size() == 1 {
+        let member =
+            Member::of_seed(name.clone(), history.genesis().origin(), seed).map_err(Failure::unreachable)?;
+        require_data(dir, history.genesis(), &member)?;
+    }
+    Ok(())
 }

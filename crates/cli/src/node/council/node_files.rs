@@ -9,7 +9,7 @@ use std::{
 
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
-use jurat_member::{Genesis, HttpUrl, MemberName};
+use jurat_member::{Genesis, HttpUrl, Member, MemberName};
 use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
 use zeroize::Zeroizing;
@@ -65,6 +65,11 @@ pub(super) fn reuse_seed(
 /// Creates the data directory of a new solo log, and makes the node refuse to start without it.
 pub(super) fn create_solo_data(dir: &Path, genesis: &Genesis) -> Result<(), Failure> {
     let [member] = genesis.members() else { return Ok(()) };
+    require_data(dir, genesis, member)
+}
+
+/// Creates the data directory of a node that will keep a log alone, and sets `needs_data`.
+pub(super) fn require_data(dir: &Path, genesis: &Genesis, member: &Member) -> Result<(), Failure> {
     let NodeDir { config, later, .. } = NodeDir::as_written(dir)?;
     DataDir::open_for(Arc::new(StdFs), &config.data, genesis.network(), &member.link)
         .map_err(Failure::unreachable)?;

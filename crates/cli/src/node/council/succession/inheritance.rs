@@ -8,7 +8,7 @@ use jurat_log::{Checkpoint, Cosignature, Note};
 use jurat_member::{CouncilHistory, Member, Seat};
 use jurat_server::{
     Config,
-    internal::{Restored, layout},
+    internal::{Restored, is_unused, layout},
 };
 use jurat_store::{StdFs, WitnessDir};
 
@@ -47,7 +47,7 @@ impl Successor<'_> {
             return Err(Failure::Usage("--from names the old node's directory, not the new one's".into()));
         }
         let former = read_former(from, self.former, self.history)?;
-        let has_run = NodeDir::at(self.dir).is_some_and(|own| own.config.data.exists());
+        let has_run = NodeDir::at(self.dir).is_some_and(|own| !is_unused(&own.config.data));
         let node = self.inherit_settings(from, &former.config, has_run)?;
         let withheld = carry_over(&former, &node, |file| file.successor)?;
         proxy::redirect(&former, &node, self.output)?;
