@@ -130,15 +130,15 @@ impl Salvage {
         logs.filter(|log| log.join("checkpoint").exists()).collect()
     }
 
-    /// Prepares a member of a council to rejoin at its next start. Unless its data is sound, it begins an empty log.
+    /// Prepares a member of a council to rejoin at its next start. Unless it `keeps_log`, it begins an empty one.
     pub fn rejoin(
         &self,
-        is_sound: bool,
+        keeps_log: bool,
         lost: Vec<MemberName>,
         minimum: &[Checkpoint],
     ) -> Result<(), RunError> {
-        let mut records = read_journal(&self.dir)?.unwrap_or_default();
-        if !is_sound {
+        let mut records = self.usable_journal()?;
+        if !keeps_log {
             // Clients may have been promised these entries.
             records.retain(|record| matches!(record, Record::Entries(_)));
             self.set_aside(&JOURNAL)?;
@@ -173,13 +173,9 @@ impl Salvage {
     /// Continues a solo log if it contains all these checkpoints, with an entry that records the restoration. Returns
     /// the number of recovered entries.
     pub fn continue_alone(&self, files: &NodeFiles, minimum: &[Checkpoint]) -> Result<u64, RunError> {
-        let records = read_journal(&self.dir)?;
-        if records.is_none() {
-            self.set_aside(&JOURNAL)?;
-        }
+        let records = self.usable_journal()?;
         let (store, state) = open_log(&self.dir)?;
         let ledger = StoredLedger::new(store)?;
-        let records = records.unwrap_or_default();
         let mut core = jurat_engine::recover(
             files.genesis.clone(),
             files.seed.clone(),
@@ -211,6 +207,15 @@ impl Salvage {
     /// Fails unless the stored log contains all these checkpoints.
     pub fn check_reached(&self, minimum: &[Checkpoint]) -> Result<(), RunError> {
         check_contains(&StoredLedger::new(open_log(&self.dir)?.0)?, minimum.iter().map(tree))
+    }
+
+    /// Returns the journal's records, or sets a damaged journal aside.
+    fn usable_journal(&self) -> Result<Vec<Record>, RunError> {
+        let records = read_journal(&self.dir)?;
+        if records.is_none() {
+            self.set_aside(&JOURNAL)?;
+        }
+        Ok(records.unwrap_or_default())
     }
 
     fn empty_log(&self) -> Result<(), RunError> {

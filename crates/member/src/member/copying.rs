@@ -146,6 +146,13 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(super) fn on_fetch_batches(&mut self, from: ReplicaId, first: Sequence, last: Sequence) {
+        if let Some(link) = self.link_to_hand_over()
+            && first <= link.sequence()
+        {
+            let through = last.min(link.sequence()).min(first.plus(self.limits.consensus.window - 1));
+            return self.serve_batches(&Serve { to: from, from: first, through });
+        }
+
         // A replica without a vote serves nothing. Its silence would cost another such node the time of a range.
         let now = self.now.elapsed;
         if self.replica.is_following() && self.allowance(from).may_be_declined(now) {
@@ -158,17 +165,21 @@ impl<L: Ledger> Core<L> {
         let ranges = std::mem::take(&mut ready.serve);
         self.apply_ready(ready);
         for range in ranges {
-            if !self.serve_links(&range) {
-                continue;
-            }
-            let mut batches = Vec::new();
-            // The other members have what this one can't read.
-            if self.read_batches(&range, &mut batches).is_err() {
-                self.counters.refused_fetches += 1;
-            }
-            // The proofs may contain votes of this member that are not durable yet.
-            self.effects.sealed.push(Sealed::Send(Recipient::One(range.to), Frame::Batches(batches)));
+            self.serve_batches(&range);
         }
+    }
+
+    fn serve_batches(&mut self, range: &Serve) {
+        if !self.serve_links(range) {
+            return;
+        }
+        let mut batches = Vec::new();
+        // The other members have what this one can't read.
+        if self.read_batches(range, &mut batches).is_err() {
+            self.counters.refused_fetches += 1;
+        }
+        // The proofs may contain votes of this member that are not durable yet.
+        self.effects.sealed.push(Sealed::Send(Recipient::One(range.to), Frame::Batches(batches)));
     }
 
     /// Reads the first batches of a range with their entries, within the member's allowance.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{PrivateCommitment, UnixMillis, internal::Redaction};
-use jurat_pbft::{Recipient, ReplicaId, Sequence};
+use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
@@ -86,6 +86,22 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn on_copied(&mut self, from: ReplicaId, report: Copied) {
         self.growth.reports.insert(from, report);
+    }
+
+    /// Returns the link that ends the solo log, if this node is its founder, has no vote, and has no later batch. It may
+    /// have lost its disk before any newcomer learned of that link, and can't rejoin until they have their seats.
+    pub(super) fn link_to_hand_over(&self) -> Option<&EpochLink> {
+        let step = self.history.growth()?;
+        let is_founder = *self.history.sole_operator(step.size)?.member.link.key() == self.rejoin.link;
+        let is_last = step.link.sequence() == self.replica.executed();
+        (is_founder && is_last && self.replica.is_following()).then_some(&step.link)
+    }
+
+    /// Repeats the link that ends the solo log, since a newcomer can verify it only after it has executed the invitation.
+    pub(super) fn hand_over_link(&mut self) {
+        if let Some(link) = self.link_to_hand_over().cloned() {
+            self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Consensus(Message::Epoch(link))));
+        }
     }
 }
 

@@ -109,7 +109,7 @@ impl Absence {
 #[derive(Debug)]
 pub(crate) struct Return {
     pub(super) seed: Seed,
-    link: VerifyingKey,
+    pub(super) link: VerifyingKey,
     /// The journal's record, with the voting key that it names.
     life: Option<(Incarnation, VerifyingKey)>,
     /// The state at the last look, while the member rejoins.
@@ -195,6 +195,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn pursue_rejoin(&mut self) {
         let Some(life) = self.rejoin.incarnation().filter(|_| self.is_rejoining()).cloned() else { return };
         self.rejoin.absence = self.try_to_ask(&life).err().unwrap_or(Absence::Asking);
+        self.hand_over_link();
         let notice = Muster::Notice { stands_in: self.is_rejoining_with_old_key() };
         self.effects.frames.push((Recipient::All, Frame::Bulletins(notice.wrap())));
     }

@@ -37,6 +37,8 @@ const FORK_RISK: &str = "entries that no survivor or copy has are lost, and thei
     checkpoint for them that nobody has shown would prove that the log forked";
 const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
     processes never run again, and every survivor is honest and has its own latest data";
+const LOST_WHILE_GROWING: &str = "the copy ends where the log grew, so the partners may lack that change: this node \
+    restores it for them. If a partner is a member already, you can name it with --council instead";
 
 /// Recover a stopped node whose data is lost, outdated or corrupt
 #[derive(Debug, Args)]
@@ -107,7 +109,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return resume_follower(restored, &arguments.dir, &config, output);
     }
 
-    let history = newest_history(arguments, &config, published.as_deref(), output)?;
+    let given = arguments.council.as_ref().map(read_history).transpose()?;
+    let names_council = given.as_ref().is_some_and(|given| given.council().size() > 1);
+    let history = newest_history(given, &config, published.as_deref(), output)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
 
@@ -118,15 +122,21 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut remains = Remains::open(&arguments.reach, &history)?;
     let tiles =
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
+    let node = SoloNode {
+        dir: &arguments.dir,
+        config: &config,
+        files: &files,
+        restored: restored.as_ref(),
+        is_synchronous,
+    };
+    let hands_over = lost.is_empty()
+        && !names_council
+        && node.was_lost_while_growing(&history, published.as_deref(), &remains)?;
+    if hands_over {
+        output.complain(LOST_WHILE_GROWING);
+    }
     let mut solo = None;
-    if history.council().size() == 1 {
-        let node = SoloNode {
-            dir: &arguments.dir,
-            config: &config,
-            files: &files,
-            restored: restored.as_ref(),
-            is_synchronous,
-        };
+    if history.council().size() == 1 || hands_over {
         solo = Some(Restoration::announce(
             &node,
             &history,
@@ -232,8 +242,10 @@ fn prepare(
     let is_sound = Salvage::is_sound(config, files)?;
     let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
 
-    let restored_size = if let Some(plan) = plan {
+    if let Some(plan) = plan {
         remains.restore(plan, &salvage, history)?;
+    }
+    let restored_size = if history.council().size() == 1 {
         Some(salvage.continue_alone(files, &remains.checkpoints)?)
     } else {
         if disaster {
@@ -242,7 +254,7 @@ fn prepare(
                 remains.add_own(&log.join("checkpoint"), history, output);
             }
         }
-        salvage.rejoin(is_sound, lost, &remains.checkpoints)?;
+        salvage.rejoin(is_sound || plan.is_some(), lost, &remains.checkpoints)?;
         None
     };
 
@@ -256,25 +268,35 @@ fn prepare(
     })
 }
 
-/// Returns the longer of the node's own history and the given one. The node needs it to know whom to link with.
+/// Returns the longest of the node's own history, the given one and its copy's. The node needs it to know whom to link with.
 fn newest_history(
-    arguments: &Arguments,
+    given: Option<CouncilHistory>,
     config: &Config,
     published: Option<&Published>,
     output: Output,
 ) -> Result<CouncilHistory, Failure> {
-    let kept = kept_history(config)?;
-    let mut given = arguments.council.as_ref().map(read_history).transpose()?;
-    // A solo log that has grown or changed its key since its backup must not continue alone.
-    if given.is_none()
-        && kept.council().size() == 1
+    let mut history = kept_history(config)?;
+    if let Some(given) = given {
+        history = keep_longer(history, given, config, output)?;
+    }
+    // A solo log that has grown or changed its key must not continue alone, and the given history may be too old to tell.
+    if history.council().size() == 1
         && let Some(later) = published.and_then(Published::history)
-        && later.epoch() > kept.epoch()
+        && later.epoch() > history.epoch()
     {
         output.complain("the published copy shows that the members have changed since: using its history");
-        given = Some(later);
+        history = keep_longer(history, later, config, output)?;
     }
-    let Some(given) = given else { return Ok(kept) };
+    Ok(history)
+}
+
+/// Returns the longer of two histories, and stores it as the node's. Fails if they contradict each other.
+fn keep_longer(
+    kept: CouncilHistory,
+    given: CouncilHistory,
+    config: &Config,
+    output: Output,
+) -> Result<CouncilHistory, Failure> {
     if given.genesis() != kept.genesis() {
         return Err(Failure::False(format!(
             "the given history is of network {}, and this node belongs to {}",

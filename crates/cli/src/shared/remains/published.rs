@@ -11,7 +11,7 @@ use jurat_log::{
     internal::{Cause, redacted_path},
     split_bundle,
 };
-use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
+use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 use jurat_server::{
     Config,
     internal::{BucketReader, Withheld, decided_history},
@@ -63,10 +63,23 @@ impl Published {
         let get = |path: &str, limit| self.get(path, limit).ok()?;
         let shown =
             get("api/v1/council", MAX_HISTORY_BYTES).and_then(|json| CouncilHistory::from_json(&json).ok());
-        let note = get("checkpoint", MAX_NOTE_BYTES).and_then(|note| Note::parse(&note).ok());
-        let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
+        let checkpoint = self.checkpoint();
         // The node may have died after it stored the last decision of an epoch.
         decided_history(checkpoint.as_ref(), get).into_iter().chain(shown).max_by_key(CouncilHistory::epoch)
+    }
+
+    /// Returns the checkpoint that the copy shows, unverified.
+    fn checkpoint(&self) -> Option<Checkpoint> {
+        let note = Note::parse(&self.get("checkpoint", MAX_NOTE_BYTES).ok()??).ok()?;
+        Checkpoint::parse(note.text()).ok()
+    }
+
+    /// Returns true if the copy has this change of the council, and shows no later entry.
+    pub(crate) fn ends_with(&self, step: &EpochStep) -> bool {
+        self.checkpoint().is_none_or(|shown| shown.size() <= step.size)
+            && self
+                .history()
+                .is_some_and(|history| history.steps().last().is_some_and(|last| last.root == step.root))
     }
 
     /// Says why this copy can't be used.

@@ -45,6 +45,29 @@ pub(super) struct SoloNode<'a> {
     pub(super) is_synchronous: bool,
 }
 
+impl SoloNode<'_> {
+    /// Returns true if this node invited a council, of which no entry is known. A synchronous copy gets the invitation
+    /// before the newcomers do, so it may be the only place that has it.
+    pub(super) fn was_lost_while_growing(
+        &self,
+        history: &CouncilHistory,
+        published: Option<&Published>,
+        remains: &Remains,
+    ) -> Result<bool, Failure> {
+        let (Some(growth), Some(copy)) = (history.growth(), published) else { return Ok(false) };
+        let is_founder =
+            history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == self.files.member.link);
+        let has_gone_on = history.steps().iter().any(|step| step.size > growth.size)
+            || remains.checkpoints.iter().any(|known| known.size() > growth.size);
+        if !self.is_synchronous || !is_founder || has_gone_on || !copy.ends_with(growth) {
+            return Ok(false);
+        }
+        let own =
+            Salvage::usable_log(self.config, history.genesis().network()).map_err(Failure::unreachable)?;
+        Ok(own.is_none_or(|own| own.size <= growth.size.value()))
+    }
+}
+
 /// A restoration whose losses the operator has been told.
 pub(super) struct Restoration {
     pub(super) plan: Plan,
@@ -122,9 +145,9 @@ impl Restoration {
         }
         let copy = if in_copy.is_some() { published.map(|copy| copy.name.as_str()) } else { None };
         plan.withheld.0.extend(in_copy.unwrap_or_default().0);
-        // A journal may have the missing entries, which only the restoration itself finds out.
+        // A journal may have the missing entries, which only a log that continues alone finds out.
         if let Some(missed) = plan.missed
-            && (remains.abandons_own_log || !Salvage::has_journal(config))
+            && (remains.abandons_own_log || history.council().size() > 1 || !Salvage::has_journal(config))
         {
             let size = counts::entries(plan.size());
             return Err(Failure::Unreachable(format!(
