@@ -245,10 +245,16 @@ pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let mut steps = vec![build_tests()];
     // Only the oldest program leaves its view when it times out alone.
-    for (commit, filter) in [(LAST_RELEASE.to_owned(), "upgrade::members"), (releases::first_commit()?, "")] {
+    for (commit, filter) in
+        [(LAST_RELEASE.to_owned(), "upgrade::members"), (releases::first_commit()?, "upgrade::")]
+    {
         let (build, program) = releases::build_for_tests(&commit);
         let suite = tests_of(&format!("upgrade {filter}"));
         steps.extend(build);
+        if commit == LAST_RELEASE {
+            let copies = tests_of("upgrade lifecycle::").env("JURAT_LAST_BUILD", program.clone());
+            steps.push(Step::new("copies for the last release", copies));
+        }
         steps.push(Step::new(format!("upgrade from {commit:.7}"), suite.env("JURAT_FIRST_BUILD", program)));
     }
     Ok(steps)

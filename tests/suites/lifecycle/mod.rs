@@ -10,6 +10,8 @@
     reason = "a test fails by panicking, and prints its steps"
 )]
 
+mod handovers;
+mod last_release;
 mod mail;
 mod operations;
 mod outages;

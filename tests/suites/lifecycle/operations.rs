@@ -6,6 +6,9 @@ use jurat_tests::{Node, until_true};
 
 use super::world::{COPY, Disk, World};
 
+/// The nodes with which the log grows.
+pub(super) const PARTNERS: [&str; 3] = ["x", "y", "z"];
+
 pub(super) struct Operation {
     pub(super) name: &'static str,
     /// Its frequency among the possible operations.
@@ -152,15 +155,21 @@ fn change_key(world: &mut World) {
     take_snapshot(world);
 }
 
-fn grow(world: &mut World) {
-    let _partners = [("x", 6), ("y", 8), ("z", 10)].map(|(name, offset)| {
+/// Prepares the directories of [`PARTNERS`], and returns their signed requests.
+pub(super) fn prepare_partners(world: &World) -> &'static str {
+    for (name, offset) in PARTNERS.into_iter().zip([6, 8, 10]) {
         world
             .run(&format!("council join {name} --name {name} {}", places(world.ports.base() + offset)))
             .success();
-        world.launch(name)
-    });
+    }
     let requests = "x/x.change y/y.change z/z.change";
     world.run(&format!("council sign {requests} HOME")).success();
+    requests
+}
+
+fn grow(world: &mut World) {
+    let requests = prepare_partners(world);
+    let _partners = PARTNERS.map(|name| world.launch(name));
     world.under_load(|world| {
         world.run(&format!("council submit {requests} --node NODE")).success();
     });
