@@ -118,7 +118,7 @@ pub(super) fn node_toml(
     let addresses: String =
         others.iter().map(|(name, address)| format!("\"{name}\" = \"{address}\"\n")).collect();
     format!(
-        "# Configuration of a Jurat node. All keys but the name can also be set by a flag of\n\
+        "# Configuration of a Jurat node. Many keys can also be set by a flag of\n\
          # 'jurat run' or by an environment variable; 'jurat run --help' lists them.\n\
          \n\
          # The node's name among the members in genesis.json.\n\

@@ -152,7 +152,7 @@ fn node_toml(name: &MemberName, log: &MirroredLog, http: SocketAddr, sections: &
     let interval = if log.sources().iter().any(|source| Line::to(source) == Line::Radio) { 120 } else { 2 };
 
     format!(
-        "# Configuration of a Jurat node that follows a log. All keys but the first two can also be set by\n\
+        "# Configuration of a Jurat node that follows a log. Many keys can also be set by\n\
          # a flag of 'jurat run' or by an environment variable; 'jurat run --help' lists them.\n\
          \n\
          # The node's name.\n\

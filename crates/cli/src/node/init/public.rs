@@ -234,8 +234,11 @@ fn copy_secret(from: &Path, dir: &Path) -> io::Result<()> {
 }
 
 fn describe(made: &Made, log: &PublicLog, terms: &str, key: &str) -> String {
-    let sealing =
-        if log.sealed { "sealed with your passphrase" } else { "not sealed, since you gave no passphrase" };
+    let sealing = if log.sealed {
+        "encrypted with your passphrase"
+    } else {
+        "not encrypted, since you gave no passphrase"
+    };
     let facts = [
         ("address", format!("{}, through nginx to {}", log.url, made.node.http)),
         ("writers", terms.into()),
