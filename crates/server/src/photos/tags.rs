@@ -12,7 +12,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use jurat_log::LOOKUP_RUN;
+use jurat_log::{LOOKUP_RUN, Redaction};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use tracing::warn;
@@ -24,7 +24,7 @@ const FILE_BYTES: u64 = 32 + 8 + 2 * LOOKUP_RUN;
 
 const OTHER: u16 = 0;
 const GOVERNANCE: u16 = 1;
-/// The tag of a refused or erased statement. All higher tags are hashes of keys.
+/// The tag of a refused statement. All higher tags are hashes of keys.
 const STATEMENT: u16 = 2;
 
 /// A group of entries.
@@ -41,13 +41,21 @@ pub(crate) enum Filter {
 impl Filter {
     /// Returns an entry's narrowest group. The numbers are the kinds in `docs/formats.md`.
     fn of(entry: &[u8]) -> Option<Self> {
+        // A placeholder stays in its entry's group, so that no list hides a gap.
+        if let Some(Redaction { tombstone, .. }) = Redaction::decode(entry) {
+            return Some(match (tombstone.is_attestation(), tombstone.signer == [0; 32]) {
+                (true, _) => Self::Key(KeyBytes(tombstone.signer)),
+                (false, false) => Self::Statements,
+                (false, true) => Self::Governance,
+            });
+        }
         match entry {
             [1, 1, name_length, rest @ ..] => {
                 // The key follows its name and its type.
                 let key = rest.get(usize::from(*name_length) + 1..)?.first_chunk()?;
                 Some(Self::Key(KeyBytes(*key)))
             }
-            [1, 0x81 | 0x86 | 0x87, ..] => Some(Self::Statements),
+            [1, 0x81, ..] => Some(Self::Statements),
             [1, 2 | 4 | 6 | 0x82, ..] => Some(Self::Governance),
             _ => None,
         }

@@ -104,6 +104,30 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
 }
 
 #[test]
+fn a_placeholder_passes_the_filters_of_its_entry() {
+    use jurat_crypto::{Digest, KeyName, SigningKey};
+    use jurat_log::{Attestation, Cause, Entry, LeafIndex, Redaction, Tombstone};
+
+    let key = SigningKey::from_seed(&[7; 32]);
+    let attestation = Attestation::sign(&key, KeyName::new("desk").unwrap(), "text/plain", b"text".to_vec());
+    let statement = Entry::Attestation(attestation.unwrap()).encode();
+    let refused = [&[1, 0x81], &statement[2..]].concat();
+    let filters =
+        [Filter::Key(KeyBytes(*key.verifying_key().as_bytes())), Filter::Statements, Filter::Governance];
+    let index = LeafIndex::new(1).unwrap();
+    for (entry, passed) in [
+        (statement, [true, true, false]),
+        (refused, [false, true, false]),
+        (vec![1, 0x82, 0], [false, false, true]),
+    ] {
+        let cause = Cause::Erased { decision: index, proposal: Digest::of(b"proposal") };
+        let placeholder = Redaction { tombstone: Tombstone::of(index, &entry).unwrap(), cause }.encode();
+        assert_eq!(filters.map(|filter| filter.includes(&entry)), passed);
+        assert_eq!(filters.map(|filter| filter.includes(&placeholder)), passed);
+    }
+}
+
+#[test]
 fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
     let data = tempfile::tempdir().unwrap();
     let log = log_of(SIZE, |index| match index {
