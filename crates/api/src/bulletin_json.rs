@@ -97,7 +97,7 @@ pub struct PriceJson {
     #[serde(flatten)]
     pub stamp: StampTermsJson,
     /// The trust of the node's federation in the sender, in basis points; absent if no sender was given, as with
-    /// `--as`. From 6 000 on, the difficulty is an eighth.
+    /// `--as`. From 6 000 on, the difficulty is an eighth, until the topic or node is 31/32 full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<u16>,
     /// Number of seconds for which nodes keep a bulletin.

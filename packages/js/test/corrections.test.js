@@ -145,18 +145,15 @@ describe("corrections", { skip }, () => {
     assert.deepEqual([await run("Monday"), await run("Tuesday")].map(kindsOf), [[], ["sizes-left-out"]]);
   });
 
-  test("a retraction covers a dropped size, and only names the files of other photos", async () => {
-    const first = await publish("m", "Monday", ["m wrong", "m next small", "m dropped"]);
-    await sign("m wrong", night, { photo: { ...photo, pdq: "3c".repeat(32) } });
-    await publish("m next", "Monday", ["m next small"]);
-    await sign("m dropped", night, { photo });
+  test("a retraction names a former size that it leaves trusted", async () => {
+    const first = await publish("m", "Monday", ["m wrong", "m unused"]);
+    await sign("m wrong", night);
     await publish("m", "Monday", ["m small"]);
     await withdraw(first.receipt, "wrong sizes", day, log.url, log.anchor);
     console.warn.mock.resetCalls();
     await retract("m", admin, { colleagues: true });
     const named = console.warn.mock.calls.map((call) => call.arguments[0].match(/sha256:(\w+), a former size/)?.[1]);
-    assert.deepEqual(named, [await digest("m wrong"), await digest("m next small")]);
-    await assert.rejects(ask("m dropped", []), { outcome: "withdrawn" });
+    assert.deepEqual(named, [await digest("m wrong")]);
     assert.equal((await ask("m wrong", [])).attestor, night.vkey);
   });
 

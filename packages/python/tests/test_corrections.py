@@ -155,19 +155,14 @@ class Corrections(unittest.TestCase):
         runs = [self.sign(b"n", DAY, caption=caption, photo=PHOTO, routine=True) for caption in ("Monday", "Tuesday")]
         self.assertEqual(list(map(kinds_of, runs)), [[], ["sizes-left-out"]])
 
-    def test_a_retraction_covers_a_dropped_size_and_only_names_the_files_of_other_photos(self):
-        first = self.publish(b"m", "Monday", b"m wrong", b"m next small", b"m dropped")
-        self.sign(b"m wrong", NIGHT, photo=jurat.Photo("3c" * 32, 1200, 800))
-        self.publish(b"m next", "Monday", b"m next small")
-        self.sign(b"m dropped", NIGHT, photo=PHOTO)
+    def test_a_retraction_names_a_former_size_that_it_leaves_trusted(self):
+        first = self.publish(b"m", "Monday", b"m wrong", b"m unused")
+        self.sign(b"m wrong", NIGHT)
         self.publish(b"m", "Monday", b"m small")
         jurat.withdraw(first.receipt, "wrong sizes", DAY, self.log.url, self.log.anchor)
         with self.assertWarnsRegex(UserWarning, f"sha256:{digests_of(b'm wrong')[0]}, a former size") as caught:
             self.retract(b"m", ADMIN, colleagues=True)
-        self.assertEqual(sum(each.category is UserWarning for each in caught.warnings), 2)
-        with self.assertRaises(jurat.NotTrusted) as refusal:
-            self.ask(b"m dropped")
-        self.assertEqual(refusal.exception.outcome, "withdrawn")
+        self.assertEqual(sum(each.category is UserWarning for each in caught.warnings), 1)
         self.assertEqual(self.ask(b"m wrong").attestor, NIGHT.vkey)
 
     def test_new_sizes_do_not_shed_a_finding(self):

@@ -74,31 +74,42 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
 }
 
 #[test]
-fn an_admin_finishes_a_retraction_with_the_sizes_that_were_dropped() {
+fn an_admin_finishes_a_retraction_and_spares_a_size_that_was_dropped() {
     let desk = Desk::newsroom();
     desk.draw("a", 1);
     desk.write("dropped.png", Drawing::new(1, 240, 160).png());
     desk.run("attest --photo a.png --rendition dropped.png --key day.key -o first.jurat").success();
     desk.run("attest --photo a.png --rendition a-s.png --key day.key").success();
-    desk.run("attest --photo a-s.png dropped.png --key night.key -o apart/").success();
+    desk.run("attest a-s.png dropped.png --key night.key -o apart/").success();
     desk.run("withdraw first.jurat --reason wrong --key day.key").success();
 
     let day = desk.attester_with("day.key");
-    let warnings = day.prepare_retraction(desk.at("a.png"), "staged").unwrap().warnings;
-    assert_eq!(warnings.iter().filter(|it| matches!(it, Warning::StillStands { .. })).count(), 2);
-    assert!(!warnings.iter().any(|it| matches!(it, Warning::LookAlike { .. })), "{warnings:?}");
     assert!(matches!(day.retract(desk.at("a.png"), "staged"), Err(Failure::False(_))));
     assert_eq!(desk.outcome("a-s.png --online"), "trusted");
-    desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
+    desk.refuses("withdraw a.png --colleagues --reason staged --key lab", 1, "a former size");
     assert_eq!(desk.outcome("a-s.png --online"), "withdrawn");
-    assert_eq!(desk.outcome("dropped.png --online"), "withdrawn");
+    assert_eq!(desk.outcome("dropped.png --online"), "trusted");
 
+    desk.attester_with("night.key").retract(desk.at("dropped.png"), "staged").unwrap();
     fs::remove_file(desk.at("a.png")).unwrap();
     desk.run("withdraw a.png --colleagues --reason staged --key lab").success();
     let routine = Claim::caption("new").routine();
     assert!(matches!(day.attest_file(desk.at("a-s.png"), &routine), Err(Failure::False(_))));
     let content = fs::read(desk.at("a-s.png")).unwrap();
     assert!(matches!(day.attest_bytes("a-s.png", &content, &routine), Err(Failure::False(_))));
+}
+
+#[test]
+fn a_size_that_stands_is_not_listed_as_a_look_alike_too() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.run("attest --photo a.png --rendition a-s.png --key day.key").success();
+    desk.run("attest --photo a-s.png --key night.key -o apart/").success();
+
+    let warnings =
+        desk.attester_with("day.key").prepare_retraction(desk.at("a.png"), "staged").unwrap().warnings;
+    assert_eq!(warnings.iter().filter(|it| matches!(it, Warning::StillStands { .. })).count(), 1);
+    assert!(!warnings.iter().any(|it| matches!(it, Warning::LookAlike { .. })), "{warnings:?}");
 }
 
 #[test]

@@ -1,8 +1,7 @@
 //! The choice of all statements by which a federation vouches for a file, with any key and in any size.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use jurat_photo::{Hash, RELATED_DISTANCE};
 use jurat_verify::internal::{PhotoStatement, statement::Nature};
 
 use super::{
@@ -62,8 +61,8 @@ impl Chooser<'_> {
 
     /// Adds the federation's plain statements that the key may withdraw, and names all others that stand.
     pub(super) fn all_by_digest(&self, digest: &Digest, mut choice: Choice) -> Result<Choice, Failure> {
-        let (sizes, spared) = self.sizes_of(digest);
-        for size in sizes.union(&spared) {
+        let (sizes, dropped) = self.sizes_of(digest);
+        for size in sizes.union(&dropped) {
             let authorship = self.log.authorship(size, self.own);
             choice.warnings.extend(authorship.gap.as_ref().map(|gap| Warning::MayHaveMore(gap.to_string())));
             if !sizes.contains(size) {
@@ -99,46 +98,23 @@ impl Chooser<'_> {
         }
     }
 
-    /// Returns the files that share an original with a file, and those of them that a retraction only names.
+    /// Returns the files that share an original with a file, and those that only a superseded statement links to it.
     fn sizes_of(&self, digest: &Digest) -> (BTreeSet<Digest>, BTreeSet<Digest>) {
         let mut sizes = BTreeSet::from([*digest]);
-        let mut spared = BTreeSet::new();
+        let mut dropped = BTreeSet::new();
         let originals: BTreeSet<_> =
             self.photos_about(digest).map(|(_, photo)| photo.original.digest).collect();
         for original in originals {
             let family: Vec<_> =
                 self.photos_about(&original).filter(|(_, photo)| photo.original.digest == original).collect();
             let mut linked = BTreeSet::new();
-            let mut dropped = BTreeMap::new();
             for (statement, photo) in &family {
-                if family.iter().any(|(later, _)| self.supersedes(later, statement)) {
-                    dropped.extend(photo.digests().into_iter().map(|size| (size, photo)));
-                } else {
-                    linked.extend(photo.digests());
-                }
+                let is_superseded = family.iter().any(|(later, _)| self.supersedes(later, statement));
+                if is_superseded { &mut dropped } else { &mut linked }.extend(photo.digests());
             }
-            // Retracting a file that a photo has dropped must not take the photo with it.
-            if !linked.contains(digest) {
-                spared.extend(linked.into_iter().chain(dropped.into_keys()));
-                continue;
-            }
-            for (size, photo) in dropped.into_iter().filter(|(size, _)| !linked.contains(size)) {
-                if self.may_be_another_photo(&size, photo) { &mut spared } else { &mut sizes }.insert(size);
-            }
-            sizes.extend(linked);
+            if linked.contains(digest) { &mut sizes } else { &mut dropped }.extend(linked);
         }
-        (sizes, spared)
-    }
-
-    /// Returns true if the federation may have logged a file among another original's sizes, or with an unrelated hash.
-    fn may_be_another_photo(&self, size: &Digest, photo: &PhotoStatement) -> bool {
-        let is_another = |other: &PhotoStatement| {
-            let distance = Hash::from_bytes(other.pdq).distance(&Hash::from_bytes(photo.pdq));
-            other.original.digest != photo.original.digest
-                && (other.files().any(|file| file.digest != *size) || distance > RELATED_DISTANCE)
-        };
-        let authorship = self.log.authorship(size, self.own);
-        authorship.gap.is_some() || self.photos_among(authorship.all).any(|(_, other)| is_another(&other))
+        (sizes, dropped)
     }
 
     /// Returns true if a signer has withdrawn one statement in favour of another. The first may have named a wrong file.
@@ -151,14 +127,10 @@ impl Chooser<'_> {
             && reason(later) != reason(earlier)
     }
 
-    /// Returns the federation's photo statements about a file.
+    /// Returns the federation's photo statements about a file. A thief's would link any file to it.
     fn photos_about(&self, digest: &Digest) -> impl Iterator<Item = (Found, PhotoStatement)> {
-        self.photos_among(self.log.authorship(digest, self.own).all)
-    }
-
-    /// Leaves out a thief's statements, which would link any file to a photo.
-    fn photos_among(&self, statements: Vec<Authored>) -> impl Iterator<Item = (Found, PhotoStatement)> {
-        let usable = statements.into_iter().filter(|it| it.is_plain && !self.log.is_suspect(&it.found));
+        let statements = self.log.authorship(digest, self.own).all.into_iter();
+        let usable = statements.filter(|it| it.is_plain && !self.log.is_suspect(&it.found));
         usable.filter_map(|it| photo_in(&it.found).map(|photo| (it.found, photo)))
     }
 }

@@ -84,7 +84,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
 
     # A run over an archive logs each size as a photo of its own.
     model = next((each for each in near if len(each.digests) > 1), near[0])
-    sources = [each for each in standing if picture_of(each) == picture_of(model)]
+    sources = [each for each in standing if _picture_of(each) == _picture_of(model)]
     offered = [subject for each in sources for subject in subjects_in(each.claim.attestation)]
     # Under the earlier names alone, the writer's own file would count as renamed.
     if is_renamed(subject, offered):
@@ -118,7 +118,7 @@ def digest_of(subject: Subject) -> str:
     return text_of(fields_of(subject["digest"]).get("sha256"))
 
 
-def picture_of(photo: Known) -> tuple[str, str]:
+def _picture_of(photo: Known) -> tuple[str, str]:
     """The original's digest and hash."""
     original = subjects_in(photo.claim.attestation)[0]
     return digest_of(original), text_of(fields_of(original["annotations"])["pdq"])

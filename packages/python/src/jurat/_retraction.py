@@ -1,18 +1,14 @@
 """The sizes that a retraction for a whole federation covers."""
 
-from ._correction import picture_of
 from ._desk import Desk, Past
 from ._known import Known
 from ._sizes import photos_among
-
-# Maximum number of bits in which the hashes of one picture's sizes differ.
-RELATED_DISTANCE = 60
 
 
 def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], set[str], str | None]:
     """The files that share an original with a file, its former sizes, and the reason if some may be missing.
 
-    A retraction withdraws the first, and only names the former sizes.
+    Only a superseded statement links a former size to the file.
     """
     sizes: set[str] = set()
     named: set[str] = set()
@@ -23,25 +19,10 @@ def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], set[str
         family = [each for each in _photos_in(of_original) if each.digests[0] == original]
         links = [each for each in family if not any(_supersedes(later, each) for later in family)]
         linked = {size for each in links for size in each.digests}
-        dropped = {size: each for each in family for size in each.digests if size not in linked}
-        named.update(linked, dropped)
-        # Retracting a file that a photo has dropped must not take the photo with it.
         if sha256 in linked:
-            sizes |= linked | {size for size, model in dropped.items() if not _may_be_another_photo(size, model, desk)}
+            sizes |= linked
+        named |= {size for each in family for size in each.digests}
     return sizes, named - sizes - {sha256}, gap
-
-
-def _may_be_another_photo(size: str, model: Known, desk: Desk) -> bool:
-    """Whether the federation may have logged a file among another original's sizes, or with an unrelated hash."""
-    original, pdq = picture_of(model)
-
-    def is_another(other: Known) -> bool:
-        other_original, other_pdq = picture_of(other)
-        distance = (int(pdq, 16) ^ int(other_pdq, 16)).bit_count()
-        return other_original != original and (set(other.digests) != {size} or distance > RELATED_DISTANCE)
-
-    past = desk.past_of(size)
-    return bool(past.gap) or any(map(is_another, _photos_in(past)))
 
 
 def _photos_in(past: Past) -> list[Known]:
