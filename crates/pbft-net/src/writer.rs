@@ -119,7 +119,7 @@ fn write_snapshots(
                 events.send(Event::Stored(snapshot));
             }
             SnapshotJob::Remove(snapshot) => {
-                directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?
+                directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
             }
         }
     }
