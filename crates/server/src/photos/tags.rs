@@ -12,7 +12,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use jurat_log::{LOOKUP_RUN, Redaction};
+use jurat_log::{LOOKUP_RUN, internal::Redaction};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use tracing::warn;

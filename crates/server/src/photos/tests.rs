@@ -2,8 +2,11 @@
 
 use std::fs;
 
-use jurat_crypto::{Digest, NetworkId, Vkey};
-use jurat_log::UnixMillis;
+use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey, Vkey};
+use jurat_log::{
+    Attestation, Entry, LeafIndex, UnixMillis,
+    internal::{Cause, Redaction, Tombstone},
+};
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
 use super::{tags::Filter, *};
@@ -105,9 +108,6 @@ fn the_lists_follow_from_the_log_whatever_their_files_say() {
 
 #[test]
 fn a_placeholder_passes_the_filters_of_its_entry() {
-    use jurat_crypto::{Digest, KeyName, SigningKey};
-    use jurat_log::{Attestation, Cause, Entry, LeafIndex, Redaction, Tombstone};
-
     let key = SigningKey::from_seed(&[7; 32]);
     let attestation = Attestation::sign(&key, KeyName::new("desk").unwrap(), "text/plain", b"text".to_vec());
     let statement = Entry::Attestation(attestation.unwrap()).encode();
