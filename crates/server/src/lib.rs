@@ -110,7 +110,9 @@ pub mod internal {
     };
     pub use crate::publisher::{BucketReader, BucketTrial};
     pub use crate::redactions::Withheld;
-    pub use crate::salvage::{LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint};
+    pub use crate::salvage::{
+        KeptData, LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint,
+    };
     pub use crate::startup::move_new_data;
     pub use crate::succession::{Succession, predecessor_of};
 }

@@ -44,6 +44,17 @@ pub struct LogEnd {
     time: u64,
 }
 
+/// The data with which a member rejoins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeptData {
+    /// The member begins an empty log.
+    Nothing,
+    /// The log was restored, and the journal may not fit it.
+    Log,
+    /// The node would start with both.
+    LogAndJournal,
+}
+
 /// A locked data directory that is being recovered.
 #[derive(Debug)]
 pub struct Salvage {
@@ -130,18 +141,20 @@ impl Salvage {
         logs.filter(|log| log.join("checkpoint").exists()).collect()
     }
 
-    /// Prepares a member of a council to rejoin at its next start. Unless it `keeps_log`, it begins an empty one.
+    /// Prepares a member of a council to rejoin at its next start. Data that isn't kept is set aside.
     pub fn rejoin(
         &self,
-        keeps_log: bool,
+        kept: KeptData,
         lost: Vec<MemberName>,
         minimum: &[Checkpoint],
     ) -> Result<(), RunError> {
         let mut records = self.usable_journal()?;
-        if !keeps_log {
+        if kept != KeptData::LogAndJournal {
             // Clients may have been promised these entries.
             records.retain(|record| matches!(record, Record::Entries(_)));
             self.set_aside(&JOURNAL)?;
+        }
+        if kept == KeptData::Nothing {
             self.empty_log()?;
         }
 

@@ -1,7 +1,9 @@
 //! Faults at the moment at which a solo log grows or changes its key.
 
-use std::fs;
+use std::{fs, sync::Arc};
 
+use jurat::core::CouncilHistory;
+use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Node, until_true};
 
 use super::{
@@ -27,20 +29,31 @@ fn strand_change(world: &mut World, requests: &str, newcomers: &[&str]) {
     world.kill();
 }
 
-/// Loses the founder while only its copy has the growth, and continues from one of its earlier directories.
-fn grow_from(earlier: &str) {
+/// Loses the founder while only its copy has the growth, and puts back one of its earlier directories.
+fn lose_founder(earlier: &str) -> World {
     let mut world = World::new();
     play(&mut world, &["withhold", "back up", "take a snapshot", "withdraw"]);
     let requests = prepare_partners(&world);
     strand_change(&mut world, requests, &PARTNERS);
     world.replace("HOME", earlier);
+    world
+}
 
+fn grow_from(earlier: &str) {
+    let mut world = lose_founder(earlier);
     // This partner's history still shows a solo log.
     let restored = world.run("council rejoin HOME --council x --accept-risk --json");
     assert!(restored.success().json()["restored_size"].is_null(), "{restored:?}");
     world.run("council rejoin HOME").success();
+    finish_growth(&mut world);
+}
 
+fn finish_growth(world: &mut World) {
     let _partners = PARTNERS.map(|name| world.launch(name));
+    start_founder(world);
+}
+
+fn start_founder(world: &mut World) {
     world.node = Some(world.launch("HOME"));
     // The founder may have voted in the council's first epoch, so it needs another.
     until_true("the founder to rejoin", || {
@@ -59,6 +72,80 @@ fn a_growth_that_only_the_copy_has_survives_a_lost_disk() {
 #[test]
 fn a_growth_that_only_the_copy_has_survives_a_rollback() {
     grow_from("snapshot");
+}
+
+#[test]
+fn a_growth_waits_for_an_unmounted_copy() {
+    let mut world = lose_founder("backup");
+    let _partners = PARTNERS.map(|name| world.launch(name));
+    world.set_disk(Disk::Unmounted);
+    // The first attempt stores the history, and the second one finds it.
+    for flags in ["--council unmounted/api/v1/council", ""] {
+        let refused = world.run(&format!("council rejoin HOME {flags}"));
+        assert!(
+            refused.code != Some(0) && refused.stderr.contains("URL of one with --council"),
+            "{refused:?}"
+        );
+    }
+    world.set_disk(Disk::Sound);
+    world.run(&format!("council rejoin HOME --council {COPY}/api/v1/council")).success();
+    start_founder(&mut world);
+}
+
+#[test]
+fn a_growth_survives_a_backup_with_asynchronous_settings() {
+    let mut world = lose_founder("backup");
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    assert!(settings.contains("synchronous = true"));
+    fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = true", "")).unwrap();
+    world.run("council rejoin HOME").success();
+    finish_growth(&mut world);
+}
+
+fn open_data(world: &World) -> DataDir {
+    let history =
+        CouncilHistory::from_json(&fs::read(world.path(COPY).join("api/v1/council")).unwrap()).unwrap();
+    let data = world.path("HOME/data");
+    let owner = DataDir::owner(&StdFs, &data).unwrap();
+    DataDir::open_for(Arc::new(StdFs), &data, history.genesis().network(), &owner).unwrap()
+}
+
+#[test]
+fn a_growth_survives_a_foreign_journal() {
+    let mut other = World::new();
+    other.attest();
+    other.kill();
+    let foreign = Journal::read(&open_data(&other)).unwrap();
+    let mut world = lose_founder("snapshot");
+    // Without the node's own records, the journal would be refused as outdated first.
+    {
+        let data = open_data(&world);
+        let records = [foreign.records(), Journal::read(&data).unwrap().records()].concat();
+        Journal::open(&data).unwrap().journal.rotate(records.iter().map(Vec::as_slice)).unwrap();
+    }
+    let refused = world.run("run HOME --check");
+    assert!(refused.stderr.contains("the journal is that of"), "{refused:?}");
+
+    world.run("council rejoin HOME").success();
+    finish_growth(&mut world);
+}
+
+#[test]
+fn a_growth_that_the_partners_have_needs_no_copy() {
+    let mut world = World::new();
+    let requests = prepare_partners(&world);
+    let _partners = PARTNERS.map(|name| world.launch(name));
+    world.run(&format!("council submit {requests} --node NODE")).success();
+    world.attest();
+    world.kill();
+    world.replace("HOME", "backup");
+    world.set_disk(Disk::Unmounted);
+
+    world
+        .run(&format!("council rejoin HOME --council http://127.0.0.1:{}", world.ports.base() + 6))
+        .success();
+    world.run("council rejoin HOME").success();
+    start_founder(&mut world);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use jurat_log::{Attestation, Checkpoint, Entry, MAX_NOTE_BYTES, MAX_RECEIPT_BYTE
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, Salvage, certified_checkpoint},
+    internal::{BatchFile, KeptData, Salvage, certified_checkpoint},
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 use jurat_verify::Source;
@@ -232,7 +232,7 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
             remains.restore(&plan, &salvage, &history)?;
             salvage.check_reached(&remains.checkpoints)?;
         } else {
-            salvage.rejoin(false, Vec::new(), &[])?;
+            salvage.rejoin(KeptData::Nothing, Vec::new(), &[])?;
             describe_rejoin(config.name.as_str(), false)
                 .lines()
                 .for_each(|line| output.complain(line.trim()));

@@ -1,4 +1,4 @@
-//! The question whether a member is running somewhere, before another copy of it takes its seat.
+//! Questions to the running nodes before a member rejoins: whether it still runs, and whether it has partners.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -28,6 +28,37 @@ pub(super) fn seen_by(
     history: &CouncilHistory,
     source: Option<&str>,
 ) -> Result<Option<String>, Failure> {
+    let network = history.genesis().network();
+    ask_all(config, history, source, |client| {
+        keeps_seeing(client, network.to_string(), config.name.to_string())
+    })
+}
+
+/// Returns true if another node reports that it is a member of the council.
+pub(super) fn has_partner(
+    config: &Config,
+    history: &CouncilHistory,
+    source: Option<&str>,
+) -> Result<bool, Failure> {
+    let partner = ask_all(config, history, source, |client| {
+        let network = history.genesis().network().to_string();
+        let own = config.name.to_string();
+        async move {
+            let status = status::fetch(&client).await.ok()?;
+            let is_member = status.network == Some(network) && status.role == "member";
+            (is_member && status.name != own).then_some(status.name)
+        }
+    })?;
+    Ok(partner.is_some())
+}
+
+/// Asks all nodes whose URLs are known, and returns the first answer.
+fn ask_all<F: Future<Output = Option<String>> + Send + 'static>(
+    config: &Config,
+    history: &CouncilHistory,
+    source: Option<&str>,
+    ask: impl Fn(Client) -> F,
+) -> Result<Option<String>, Failure> {
     let mut urls: BTreeSet<String> = source.map(Into::into).into_iter().collect();
     urls.insert(local_url(config));
     let seats = history.members_of(history.epoch());
@@ -41,8 +72,7 @@ pub(super) fn seen_by(
         // The source may be a path, which no client accepts.
         for client in urls.iter().filter_map(|url| Client::through(config.outgoing.proxy, url, TIMEOUT).ok())
         {
-            let network = history.genesis().network().to_string();
-            asked.spawn(keeps_seeing(client.alone(), network, config.name.to_string()));
+            asked.spawn(ask(client.alone()));
         }
         while let Some(answer) = asked.join_next().await {
             if let Ok(Some(witness)) = answer {

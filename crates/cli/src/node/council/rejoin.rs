@@ -12,7 +12,7 @@ use jurat_api::internal::counts;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
-    internal::{Restored, Salvage, layout},
+    internal::{KeptData, Restored, Salvage, layout},
 };
 use serde::Serialize;
 
@@ -38,7 +38,7 @@ const FORK_RISK: &str = "entries that no survivor or copy has are lost, and thei
 const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
     processes never run again, and every survivor is honest and has its own latest data";
 const LOST_WHILE_GROWING: &str = "the copy ends where the log grew, so the partners may lack that change: this node \
-    restores it for them. If a partner is a member already, you can name it with --council instead";
+    restores it for them. If a partner is a member already, you can name its URL with --council instead";
 
 /// Recover a stopped node whose data is lost, outdated or corrupt
 #[derive(Debug, Args)]
@@ -71,6 +71,13 @@ pub(crate) struct Arguments {
     evict: bool,
     #[command(flatten)]
     passphrase: PassphraseArguments,
+}
+
+impl Arguments {
+    /// Returns the text of `--council`, which may be a node's URL.
+    fn source(&self) -> Option<&str> {
+        self.council.as_ref()?.to_str()
+    }
 }
 
 /// The result, as `--json` prints it.
@@ -110,7 +117,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     let given = arguments.council.as_ref().map(read_history).transpose()?;
-    let names_council = given.as_ref().is_some_and(|given| given.council().size() > 1);
     let history = newest_history(given, &config, published.as_deref(), output)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
@@ -130,8 +136,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         is_synchronous,
     };
     let hands_over = lost.is_empty()
-        && !names_council
-        && node.was_lost_while_growing(&history, published.as_deref(), &remains)?;
+        && node.was_lost_while_growing(&history, published.as_deref(), &remains, arguments.source())?;
     if hands_over {
         output.complain(LOST_WHILE_GROWING);
     }
@@ -185,8 +190,7 @@ fn check_stopped(
     history: &CouncilHistory,
     output: Output,
 ) -> Result<(), Failure> {
-    let source = arguments.council.as_ref().and_then(|source| source.to_str());
-    let Some(url) = presence::seen_by(config, history, source)? else { return Ok(()) };
+    let Some(url) = presence::seen_by(config, history, arguments.source())? else { return Ok(()) };
     let running = format!("{} is running, as {url} reports", config.name);
     let advice = "To test a backup, run 'jurat doctor' on it";
     if history.council().size() == 1 {
@@ -254,7 +258,12 @@ fn prepare(
                 remains.add_own(&log.join("checkpoint"), history, output);
             }
         }
-        salvage.rejoin(is_sound || plan.is_some(), lost, &remains.checkpoints)?;
+        let kept = match (is_sound, plan) {
+            (true, _) => KeptData::LogAndJournal,
+            (false, Some(_)) => KeptData::Log,
+            (false, None) => KeptData::Nothing,
+        };
+        salvage.rejoin(kept, lost, &remains.checkpoints)?;
         None
     };
 

@@ -1,6 +1,7 @@
 //! The copy that a node's `[publish]` names, as a source for its restoration.
 
 use std::{
+    cmp::Ordering,
     collections::BTreeSet,
     sync::{Arc, Mutex, OnceLock, PoisonError},
 };
@@ -74,12 +75,13 @@ impl Published {
         Checkpoint::parse(note.text()).ok()
     }
 
-    /// Returns true if the copy has this change of the council, and shows no later entry.
-    pub(crate) fn ends_with(&self, step: &EpochStep) -> bool {
-        self.checkpoint().is_none_or(|shown| shown.size() <= step.size)
-            && self
-                .history()
-                .is_some_and(|history| history.steps().last().is_some_and(|last| last.root == step.root))
+    /// Compares the copy's end with a change of the council. A missing or unreadable copy ends before it.
+    pub(crate) fn compare_end(&self, step: &EpochStep) -> Ordering {
+        if self.checkpoint().is_some_and(|shown| shown.size() > step.size) {
+            return Ordering::Greater;
+        }
+        let last_change = self.history().and_then(|history| history.steps().last().map(|last| last.size));
+        last_change.cmp(&Some(step.size))
     }
 
     /// Says why this copy can't be used.

@@ -16,7 +16,10 @@ use jurat_verify::Source;
 
 use crate::{
     Failure, names,
-    node::backup::{losses, record_backup, withhold_also},
+    node::{
+        backup::{losses, record_backup, withhold_also},
+        council::presence,
+    },
     shared::{
         advice::quoted,
         confirmation::confirm,
@@ -33,6 +36,8 @@ const FORKED: &str = "lost: the entries that this node took after it fell behind
 const MAY_HAVE_GROWN: &str = "warning: if this log has grown into a council since, this command forks it: name a member with --council";
 const IF_UNREADABLE: &str = "nothing was changed. Try again, name another copy with --reach, or start a new copy: \
     docs/recovery.md, \"A solo log\"";
+const IF_GROWTH_IS_MISSING: &str = "the partners may need it to become members: mount its disk, or correct publish.to. If \
+    they are members already, name the URL of one with --council, or a later receipt with --reach";
 
 /// The node that is restored.
 pub(super) struct SoloNode<'a> {
@@ -47,24 +52,43 @@ pub(super) struct SoloNode<'a> {
 
 impl SoloNode<'_> {
     /// Returns true if this node invited a council, of which no entry is known. A synchronous copy gets the invitation
-    /// before the newcomers do, so it may be the only place that has it.
+    /// before the newcomers do, so it may be the only place that has it. A history doesn't show who else has it, so the
+    /// partners are asked, and so is `source`.
     pub(super) fn was_lost_while_growing(
         &self,
         history: &CouncilHistory,
         published: Option<&Published>,
         remains: &Remains,
+        source: Option<&str>,
     ) -> Result<bool, Failure> {
         let (Some(growth), Some(copy)) = (history.growth(), published) else { return Ok(false) };
         let is_founder =
             history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == self.files.member.link);
         let has_gone_on = history.steps().iter().any(|step| step.size > growth.size)
             || remains.checkpoints.iter().any(|known| known.size() > growth.size);
-        if !self.is_synchronous || !is_founder || has_gone_on || !copy.ends_with(growth) {
+        if !is_founder || has_gone_on {
+            return Ok(false);
+        }
+        let end = copy.compare_end(growth);
+        // The partners don't wait for an asynchronous copy.
+        if end.is_gt() || (end.is_lt() && !self.is_synchronous) {
             return Ok(false);
         }
         let own =
             Salvage::usable_log(self.config, history.genesis().network()).map_err(Failure::unreachable)?;
-        Ok(own.is_none_or(|own| own.size <= growth.size.value()))
+        if own.is_some_and(|own| own.size > growth.size.value())
+            || presence::has_partner(self.config, history, source)?
+        {
+            return Ok(false);
+        }
+        if end.is_lt() {
+            let reason = copy
+                .check()
+                .err()
+                .unwrap_or_else(|| Failure::Unreachable("it is missing or outdated".into()));
+            return Err(Failure::Unreachable(format!("{}; {IF_GROWTH_IS_MISSING}", copy.unusable(&reason))));
+        }
+        Ok(true)
     }
 }
 
