@@ -1,6 +1,6 @@
 //! The mail of a log's node and two guests, for tests that put that node through trouble.
 //!
-//! The invariant: each accepted tip, letter and post is read, or falls into a period that its reader is told about.
+//! The invariant: each accepted tip, letter and post is read, or its reader is told of a period that has it, or of its loss.
 
 use std::{
     collections::BTreeMap,
@@ -40,9 +40,19 @@ struct Item {
     view: View,
     /// The second in which its command began.
     time: u64,
+    /// The output of its command, with its id.
+    acknowledgement: String,
 }
 
 impl Item {
+    /// Returns true if a line reports this very item as unreadable. A guest that has not visited since a restore still
+    /// encrypts to a prekey that its host has lost.
+    fn is_named_as_lost(&self, line: &str) -> bool {
+        self.reader == Person::Host
+            && line.ends_with("(lost: the recipient's node has no key that opens it)")
+            && line.split_whitespace().next().is_some_and(|id| self.acknowledgement.contains(id))
+    }
+
     /// Returns true if a line of the reader's output names a period with this item.
     fn is_in_gap(&self, line: &str) -> bool {
         let Some((gap, _)) = line.split_once(" may be missing") else { return false };
@@ -174,7 +184,9 @@ impl Mailroom {
 
     /// Describes the items that break the invariant so far.
     pub(super) fn unaccounted(&self) -> Vec<String> {
-        let untold = self.unread().filter(|(item, shown)| !shown.lines().any(|line| item.is_in_gap(line)));
+        let tells =
+            |item: &Item, line| item.is_in_gap(line) || (self.may_have_gaps && item.is_named_as_lost(line));
+        let untold = self.unread().filter(|(item, shown)| !shown.lines().any(|line| tells(item, line)));
         untold.map(|(item, _)| format!("{item:?}")).collect()
     }
 
@@ -221,8 +233,14 @@ impl Mailroom {
         let text = format!("item-{}.", self.items.len());
         let ahead = self.calendar.map_or(0, |calendar| calendar.ahead);
         let time = u64::from(unix_seconds()).saturating_add_signed(ahead);
-        self.attempt(&format!("{line} --text {text}"))?;
-        self.items.extend(readers.iter().map(|&reader| Item { text: text.clone(), reader, view, time }));
+        let sent = self.attempt(&format!("{line} --text {text}"))?;
+        self.items.extend(readers.iter().map(|&reader| Item {
+            text: text.clone(),
+            reader,
+            view,
+            time,
+            acknowledgement: sent.stdout.clone(),
+        }));
         Ok(())
     }
 
