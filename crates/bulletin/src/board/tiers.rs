@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A quota divided by this is its reserve. The highest price begins twice as far from the end, so that bulletins
-/// which were in flight at that moment still find room.
+/// in flight at that moment are still accepted.
 const RESERVE_DIVISOR: usize = 32;
 
 /// The tier of the reserve. Each lower tier is a number of doublings for load.

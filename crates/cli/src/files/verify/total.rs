@@ -25,7 +25,7 @@ pub(super) struct Total {
     untrusted: BTreeMap<Summary, Vec<String>>,
 }
 
-/// What some files have in common.
+/// The properties that a group of files shares.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Summary {
     outcome: &'static str,
