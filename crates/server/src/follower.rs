@@ -318,6 +318,11 @@ impl Following {
         self.patience.is_waiting() || DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
     }
 
+    /// Returns true if the copy has stopped at a withheld entry.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.waits_for.borrow().is_some()
+    }
+
     /// Returns the present sources of the followed log. Reads the disk.
     pub(crate) fn sources(&self) -> Option<Vec<String>> {
         Some(self.mirrors.added(&self.origin).ok()??.sources().to_vec())

@@ -139,10 +139,21 @@ impl Guest {
         Duration::from_mins(1) + 2 * self.interval
     }
 
+    /// Returns an alarm while the copy of the log has stopped at a withheld entry. Gates can't skip it, since nothing
+    /// proves that it is not a member's removal.
+    pub(crate) fn stall(&self) -> Option<String> {
+        let alarm = "gates and ordered messages wait for a withheld log entry, and after a week posts may be lost: \
+                     ask the log's operator to erase the entry, or to serve it again";
+        (self.has_log && self.following.is_stalled()).then(|| alarm.into())
+    }
+
     /// Returns the reason not to create a gate or to post. A copy that is behind may lack a member's removal.
     pub(crate) fn check_log(&self) -> Result<(), String> {
         if !self.has_log {
             return Err("gates need the log: remove mail.without_log from node.toml".into());
+        }
+        if let Some(alarm) = self.stall() {
+            return Err(alarm);
         }
         if !self.following.contacts.was_log_current_within(self.freshness()) {
             return Err(

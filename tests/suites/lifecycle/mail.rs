@@ -5,12 +5,13 @@ use std::fs;
 use jurat_tests::until_true;
 
 use super::{
-    play,
+    check_mail, play,
     world::{COPY, Disk, World},
 };
 use crate::mail::room::{
     Mailroom,
     Person::{Ana, Host},
+    STALLED,
 };
 
 #[test]
@@ -63,4 +64,34 @@ fn a_rollback_of_an_idle_log_is_a_gap_but_a_crash_is_not() {
     assert_eq!(world.status()["log_size"], size, "the log needs no restore");
     room.follow(&world.path("HOME"), &world.expand("NODE"));
     assert_eq!(room.check(), 2);
+}
+
+#[test]
+fn a_guest_that_lacks_a_withheld_entry_says_so_and_continues_when_it_is_erased_or_served() {
+    let mut world = World::new();
+    let mut room = Mailroom::open(&world.path("HOME"), &world.expand("NODE"));
+    for is_erased in [true, false] {
+        room.switch_off(Ana);
+        let (file, index) = world.attest();
+        let withheld = world.run(&format!("log withhold HOME {index} --reason order"));
+        assert!(withheld.success().stderr.contains("guests that lack"), "{withheld:?}");
+        room.insist("gate rotate Host gate-1");
+        room.post(Host).unwrap();
+
+        room.switch_on(Ana);
+        room.until_prints("dm inbox Ana --keep", STALLED);
+        room.insist(&format!("dm send Host --to ana@fed:mail-guests --text plain-{index}"));
+        room.until_prints("dm inbox Ana", &format!("plain-{index}"));
+        assert!(!room.read(Ana), "a post waits");
+
+        if is_erased {
+            assert!(room.post(Ana).unwrap_err().contains(STALLED));
+            room.insist(&format!("proposal create --erase {index} --description order --key Host"));
+            until_true("the guest to continue without a restart", || room.read(Ana));
+        } else {
+            world.promises.withheld.insert(index, file);
+            check_mail(&mut world, &mut room);
+        }
+        assert_eq!(room.check(), 0);
+    }
 }

@@ -43,6 +43,15 @@ fn play(world: &mut World, names: &[&str]) {
     }
 }
 
+/// Checks the mail. If a guest asks for it, the operator first serves the withheld entries again.
+fn check_mail(world: &mut World, mail: &mut Mailroom) {
+    mail.check_releasing(|| {
+        for index in std::mem::take(&mut world.promises.withheld).keys() {
+            world.run(&format!("log withhold HOME {index} --undo")).success();
+        }
+    });
+}
+
 fn play_seed(seed: u64) {
     let mut rng = StdRng::seed_from_u64(seed);
     let mut world = World::new();
@@ -55,7 +64,7 @@ fn play_seed(seed: u64) {
         let weight = |operation: &Operation| operation.weight * u32::from((operation.is_possible)(&world));
         let operation = OPERATIONS.choose_weighted(&mut rng, weight).unwrap();
         if operation.name == "grow" {
-            mail.check();
+            check_mail(&mut world, &mut mail);
         }
         step(&mut world, operation);
         if world.has_ended {
@@ -66,7 +75,7 @@ fn play_seed(seed: u64) {
         }
     }
     play(&mut world, &["repair the copy", "write"]);
-    mail.check();
+    check_mail(&mut world, &mut mail);
 }
 
 #[test]

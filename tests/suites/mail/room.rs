@@ -16,6 +16,8 @@ use tempfile::TempDir;
 
 /// Pause between two attempts, which keeps the commands from starving the nodes.
 const PAUSE: Duration = Duration::from_millis(300);
+/// Part of the warning of a guest whose copy of the log has stopped.
+pub(crate) const STALLED: &str = "wait for a withheld log entry";
 const GUESTS: [Person; 2] = [Person::Ana, Person::Ben];
 const PEOPLE: [Person; 3] = [Person::Host, Person::Ana, Person::Ben];
 
@@ -157,6 +159,12 @@ impl Mailroom {
     /// Lets everybody come online and read until the invariant holds. Returns the number of items that stay unread.
     #[track_caller]
     pub(crate) fn check(&mut self) -> usize {
+        self.check_releasing(|| {})
+    }
+
+    /// Like [`check`](Self::check), and calls `release` whenever a guest says that it waits for a withheld entry.
+    #[track_caller]
+    pub(crate) fn check_releasing(&mut self, mut release: impl FnMut()) -> usize {
         for guest in GUESTS {
             self.switch_on(guest);
         }
@@ -166,6 +174,14 @@ impl Mailroom {
             let missing = self.unaccounted();
             if behind.is_empty() && missing.is_empty() {
                 return Ok(());
+            }
+            for person in &behind {
+                if self.run(&format!("dm inbox {person:?} --keep")).stderr.contains(STALLED) {
+                    release();
+                    // A running node asks for the entry only every five minutes.
+                    self.switch_off(*person);
+                    self.switch_on(*person);
+                }
             }
             Err(format!("{behind:?} are behind; {missing:?} are not in {:#?}", self.shown))
         });
@@ -191,7 +207,7 @@ impl Mailroom {
     }
 
     /// Reads a person's inbox and gates. Returns true if the node is up to date.
-    pub(super) fn read(&mut self, person: Person) -> bool {
+    pub(crate) fn read(&mut self, person: Person) -> bool {
         let mut is_current = true;
         for (view, command) in [(View::Inbox, "dm inbox"), (View::Gates, "gate read")] {
             let read = self.run(&format!("{command} {person:?}"));
@@ -221,7 +237,7 @@ impl Mailroom {
         self.send(&format!("dm send {from:?} --to {}", self.address(to)), &[to], View::Inbox)
     }
 
-    pub(super) fn post(&mut self, from: Person) -> Result<(), String> {
+    pub(crate) fn post(&mut self, from: Person) -> Result<(), String> {
         if !self.in_gate.contains(&from) {
             return Err(format!("{from:?} has lost the gate"));
         }

@@ -88,6 +88,7 @@ impl ExchangeThread {
                 u64::from(reached.abs_diff(seconds(now))) <= guest.freshness().as_secs()
             })
         });
+        let is_stalled = self.standing.guest().is_some_and(|guest| guest.stall().is_some());
         let files = self.bulletins.files.offers();
         let is_solo = self.standing.member().is_some() && self.standing.history().council().size() == 1;
         let mut losses: Vec<_> = mail.losses().iter().map(|(id, loss)| self.loss_json(id, loss)).collect();
@@ -96,7 +97,7 @@ impl ExchangeThread {
 
         Health {
             alarms: self.alarms(exchange),
-            up_to_date: is_recent && !self.is_cut_off(exchange),
+            up_to_date: is_recent && !is_stalled && !self.is_cut_off(exchange),
             last_reached: reached.map(|reached| rfc3339_seconds(reached.into())),
             unsent_messages: exchange.unsent_letters(),
             unsent_items: exchange.unsent_items(),
@@ -128,7 +129,7 @@ impl ExchangeThread {
 
     fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
         let mut alarms = match &self.standing {
-            Standing::Guest(guest) => guest.following.alarms(),
+            Standing::Guest(guest) => guest.following.alarms().into_iter().chain(guest.stall()).collect(),
             Standing::Member(member) => {
                 let services = self.bulletins.services.get().and_then(Weak::upgrade);
                 let mut alarms =

@@ -107,7 +107,7 @@ impl Copy {
             let taken = self.take_entries(&published, stop);
             self.end_flush()?;
             match taken? {
-                None if self.following.waits_for.borrow().is_some() => return Ok(()),
+                None if self.following.is_stalled() => return Ok(()),
                 None if self.certify(&published)? => {}
                 // Keep serving the last true checkpoint until there is a new one.
                 None => return Ok(()),
@@ -196,7 +196,7 @@ impl Copy {
         let withheld = items.filter_map(Redaction::decode).find(|redaction| redaction.decision().is_none());
         let alarm = withheld.as_ref().map(|withheld| {
             format!(
-                "the copy has stopped until a source serves the next entry ('jurat peer add'): {withheld}"
+                "the copy has stopped until a source serves the next entry ('jurat peer add'), or the council erases it: {withheld}"
             )
         });
         self.following.waits_for.send_replace(alarm);
