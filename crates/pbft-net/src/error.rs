@@ -78,7 +78,9 @@ pub enum Error {
     #[error("the state machine rejects the update as invalid")]
     Invalid,
     /// The update can't be decoded from its own encoding.
-    #[error("the update is nested too deeply, or its type needs a self-describing format: {0}")]
+    #[error(
+        "the update is nested too deeply or has too many elements, or its type needs a self-describing format: {0}"
+    )]
     Encoding(String),
     /// The node's queue stayed full until the timeout. The update was not submitted.
     #[error("the node's queue is full, and nothing was submitted: try again later")]

@@ -1,14 +1,17 @@
-//! Decodes the application's updates with a limit on their nesting.
+//! Decodes the application's updates with limits on their nesting and their collections.
 //!
-//! An update's type may be recursive. Without a limit, a faulty member could overflow the stacks of all others.
+//! An update's type may be recursive. Without a limit, a faulty member could overflow the stacks of all others. It may
+//! also have elements that take no bytes, of which a few bytes could announce any number.
 
-use std::fmt;
+use std::{cell::Cell, fmt};
 
 use jurat_codec::DecodeError;
 use serde::de::{
     Deserialize, DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess,
     VariantAccess, Visitor,
 };
+
+use crate::MAX_UPDATE_BYTES;
 
 /// Maximum number of values that contain each other. Validity depends on it, so all members need the same.
 const MAX_DEPTH: u8 = 128;
@@ -21,20 +24,57 @@ struct Outermost<T>(T);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Outermost<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(Limited(deserializer, MAX_DEPTH)).map(Self)
+        let budget = Budget { depth: MAX_DEPTH, elements: &Cell::new(MAX_UPDATE_BYTES) };
+        T::deserialize(Limited(deserializer, budget)).map(Self)
     }
 }
 
-/// Wraps any of serde's objects, and passes the remaining depth to those that it creates.
-struct Limited<T>(T, u8);
+/// The limits that remain for a value.
+#[derive(Clone, Copy)]
+struct Budget<'a> {
+    depth: u8,
+    /// Number of elements, which all collections of the update share.
+    elements: &'a Cell<usize>,
+}
+
+/// Wraps any of serde's objects, and passes the budget to those that it creates.
+struct Limited<'a, T>(T, Budget<'a>);
+
+/// Wraps the visitor of a sequence or map, whose length the sender chooses.
+struct Collection<'a, V>(V, Budget<'a>);
+
+impl<'a, V> Collection<'a, V> {
+    fn charge<E: Error>(self, length: Option<usize>) -> Result<Limited<'a, V>, E> {
+        let left = length.and_then(|length| self.1.elements.get().checked_sub(length));
+        let too_many = || E::custom(format!("it has more than {MAX_UPDATE_BYTES} elements"));
+        self.1.elements.set(left.ok_or_else(too_many)?);
+        Ok(Limited(self.0, self.1))
+    }
+}
+
+impl<'de, V: Visitor<'de>> Visitor<'de> for Collection<'_, V> {
+    type Value = V::Value;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.expecting(formatter)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, elements: A) -> Result<V::Value, A::Error> {
+        self.charge(elements.size_hint())?.visit_seq(elements)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<V::Value, A::Error> {
+        self.charge(entries.size_hint())?.visit_map(entries)
+    }
+}
 
 /// Defines methods that take one level from the remaining depth.
 macro_rules! descend {
-    ($($method:ident($($argument:ident: $type:ty),*))*) => {$(
+    ($wrapper:ident: $($method:ident($($argument:ident: $type:ty),*))*) => {$(
         fn $method<V: Visitor<'de>>(self, $($argument: $type,)* visitor: V) -> Result<V::Value, D::Error> {
             let too_deep = || Error::custom(format!("it is nested more than {MAX_DEPTH} levels deep"));
-            let depth = self.1.checked_sub(1).ok_or_else(too_deep)?;
-            self.0.$method($($argument,)* Limited(visitor, depth))
+            let depth = self.1.depth.checked_sub(1).ok_or_else(too_deep)?;
+            self.0.$method($($argument,)* $wrapper(visitor, Budget { depth, ..self.1 }))
         }
     )*};
 }
@@ -50,11 +90,14 @@ macro_rules! forward {
 
 type Names = &'static [&'static str];
 
-impl<'de, D: Deserializer<'de>> Deserializer<'de> for Limited<D> {
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for Limited<'_, D> {
     type Error = D::Error;
 
+    descend! { Collection: deserialize_seq() deserialize_map() }
+
     descend! {
-        deserialize_any() deserialize_ignored_any() deserialize_option() deserialize_seq() deserialize_map()
+        Limited:
+        deserialize_any() deserialize_ignored_any() deserialize_option()
         deserialize_tuple(length: usize)
         deserialize_newtype_struct(name: &'static str)
         deserialize_tuple_struct(name: &'static str, length: usize)
@@ -75,7 +118,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Limited<D> {
     }
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Limited<V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for Limited<'_, V> {
     type Value = V::Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -107,7 +150,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Limited<V> {
     }
 }
 
-impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Limited<S> {
+impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Limited<'_, S> {
     type Value = S::Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<S::Value, D::Error> {
@@ -115,7 +158,7 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Limited<S> {
     }
 }
 
-impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Limited<A> {
+impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Limited<'_, A> {
     type Error = A::Error;
 
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
@@ -127,7 +170,7 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Limited<A> {
     }
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Limited<A> {
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for Limited<'_, A> {
     type Error = A::Error;
 
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
@@ -139,9 +182,9 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Limited<A> {
     }
 }
 
-impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Limited<A> {
+impl<'a, 'de, A: EnumAccess<'de>> EnumAccess<'de> for Limited<'a, A> {
     type Error = A::Error;
-    type Variant = Limited<A::Variant>;
+    type Variant = Limited<'a, A::Variant>;
 
     fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Self::Variant), A::Error> {
         let (tag, content) = self.0.variant_seed(seed)?;
@@ -149,7 +192,7 @@ impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Limited<A> {
     }
 }
 
-impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Limited<A> {
+impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Limited<'_, A> {
     type Error = A::Error;
 
     fn unit_variant(self) -> Result<(), A::Error> {
@@ -176,7 +219,7 @@ mod tests {
     use jurat_codec::encode;
     use serde::{Deserialize, Serialize};
 
-    use super::{MAX_DEPTH, decode_update};
+    use super::{MAX_DEPTH, MAX_UPDATE_BYTES, decode_update};
 
     #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
     enum Tree {
@@ -211,6 +254,15 @@ mod tests {
             let error = decode_update::<Tree>(&encode(&nested(MAX_DEPTH))).unwrap_err();
             assert!(error.to_string().contains("more than 128 levels"), "{error}");
         }
+    }
+
+    #[test]
+    #[expect(clippy::zero_sized_map_values, reason = "such a map is the subject")]
+    fn elements_without_bytes_are_limited() {
+        let half = MAX_UPDATE_BYTES as u64 / 2;
+        assert!(decode_update::<Vec<Vec<()>>>(&encode(&vec![half])).is_ok());
+        assert!(decode_update::<Vec<Vec<()>>>(&encode(&vec![half; 3])).is_err());
+        assert!(decode_update::<BTreeMap<(), [u8; 0]>>(&encode(&(half * 3))).is_err());
     }
 
     #[test]
