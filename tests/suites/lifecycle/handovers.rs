@@ -98,6 +98,11 @@ fn a_growth_survives_a_backup_with_asynchronous_settings() {
     let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
     assert!(settings.contains("synchronous = true"));
     fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = true", "")).unwrap();
+    world.set_disk(Disk::Unmounted);
+    let refused = world.run("council rejoin HOME --council unmounted/api/v1/council");
+    assert!(refused.code != Some(0) && refused.stderr.contains("mount its disk"), "{refused:?}");
+
+    world.set_disk(Disk::Sound);
     world.run("council rejoin HOME").success();
     finish_growth(&mut world);
 }

@@ -70,8 +70,8 @@ impl SoloNode<'_> {
             return Ok(false);
         }
         let end = copy.compare_end(growth);
-        // The partners don't wait for an asynchronous copy.
-        if end.is_gt() || (end.is_lt() && !self.is_synchronous) {
+        // A backup's settings can't tell whether the copy was synchronous when the log grew.
+        if end.is_gt() {
             return Ok(false);
         }
         let own =
