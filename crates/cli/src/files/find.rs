@@ -92,7 +92,7 @@ pub(crate) struct Arguments {
     /// With --similar: fetch signed photos from this origin to compare them, or take them from this directory
     #[arg(long, value_name = "ORIGIN|DIR", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     files_from: Vec<OsString>,
-    /// With --similar: search this vkey or public key file [default: your settings, or else the council's federations]
+    /// With --similar: a signer's vkey or public key file [default: your settings, or else the council's federations]
     #[arg(long, value_name = "VKEY", requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     attestor: Vec<OsString>,
     /// With --similar: search the attestors of this federation

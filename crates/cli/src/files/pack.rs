@@ -25,8 +25,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\
-    the records of their keys, the council's history, the page and a summary to print. 'jurat verify\n\
-    --pack evidence.zip' checks it offline.\n\n\
+    the records of their keys, the council's history, the verify page and a printable summary.\n\
+    'jurat verify --pack evidence.zip' checks it offline.\n\n\
     The files' manifests are packed too, even private ones. A file that has changed, or that nobody\n\
     attested, is refused. The node learns the digest of every file, so pack private ones with a node\n\
     that you trust.")]

@@ -19,7 +19,7 @@ pub struct Health {
     pub alarms: Vec<String>,
     /// True if the node is in touch with the council, and has looked at all mail that waited for it.
     pub up_to_date: bool,
-    /// The last time at which that was so.
+    /// The last time at which the node reached the council, and had collected its mail.
     pub last_reached: Option<String>,
     /// Number of messages that no other member has yet.
     pub unsent_messages: usize,

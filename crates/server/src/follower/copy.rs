@@ -196,7 +196,7 @@ impl Copy {
         let withheld = items.filter_map(Redaction::decode).find(|redaction| redaction.decision().is_none());
         let alarm = withheld.as_ref().map(|withheld| {
             format!(
-                "the copy has stopped until a source serves the next entry ('jurat peer add'), or the council erases it: {withheld}"
+                "the copy has stopped until a source serves a missing entry ('jurat peer add'), or the council erases it: {withheld}"
             )
         });
         self.following.waits_for.send_replace(alarm);

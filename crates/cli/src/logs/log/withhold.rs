@@ -94,8 +94,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         config.follow.is_none() && kept_history(&config).is_ok_and(|history| history.council().size() == 1);
     if is_solo && !undo {
         output.complain(&format!(
-            "warning: followers and guests that lack entry {index} stop there, and those guests can't use their gates. \
-             If it is an attestation, 'jurat proposal create --erase {index}' erases it for good, and they continue"
+            "warning: followers and guests that lack entry {index} stop copying the log, and those guests can't use their gates. \
+             They continue if you erase the entry: docs/withholding.md, \"Erasing\""
         ));
         if let Some(problem) = LastBackup::of(&config).check(Some(*index), false)
             && problem.needs_person()

@@ -31,12 +31,12 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm inbox council/node-2\n\
     jurat dm inbox council/node-2 --follow --exec ./on-message\n\
-    A message counts as read once it was written out: on a full disk or a closed pipe, the rest stays\n\
+    A message counts as read once printed; after a full disk or a closed pipe, the others stay\n\
     unread. --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To\n\
     erase some, use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`. --exec gives a\n\
     message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
-    JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
-    follows. A file stays unread until it was saved. Lost messages and gaps are listed too.")]
+    JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and is\n\
+    skipped. A file stays unread until it is saved. Lost messages and gaps are listed too.")]
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,

@@ -36,9 +36,9 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat dm write --node http://127.0.0.1:8100 --to ADDRESS --text 'call me'\n\
-    Only that node can open it, and nothing in it names you; the node sees your IP unless --proxy\n\
-    hides it. Memorise the eight words that are shown: `jurat dm fetch` opens answers\n\
-    with them, and with --again your next message comes from the same person. They are stored nowhere.\n\
+    Only the recipient can open it, and nothing in it names you; the node sees your IP unless --proxy\n\
+    hides it. Memorise the eight words shown, since they aren't stored. `jurat dm fetch` needs them\n\
+    to decrypt replies, and --again to write as the same sender.\n\
     Without --text and --file the command reads standard input. The size limit is 100 MiB by\n\
     default. Each 640 KiB needs one message's proof of work, up front. To resume an upload, repeat the\n\
     command with --again."

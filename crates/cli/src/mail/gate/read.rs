@@ -34,7 +34,7 @@ use crate::{
     jurat gate read council/node-2 --follow --exec ./on-post\n\
     A post counts as read once printed. --all shows it again; your node keeps it for a week\n\
     (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post\n\
-    --reply-to`. A file stays unread until it was saved. --exec gives a post to a command on its\n\
+    --reply-to`. A file stays unread until it is saved. --exec gives a post to a command on its\n\
     standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
     and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]

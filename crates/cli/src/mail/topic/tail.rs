@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Show the bulletins of a topic, and follow new ones
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat topic tail weather --node http://127.0.0.1:8100\n\
-    Runs until interrupted, or until -n bulletins were shown.")]
+    Runs until interrupted, or until it has shown --count bulletins.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     at: TopicArguments,

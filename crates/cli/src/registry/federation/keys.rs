@@ -27,7 +27,7 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat federation add-keys ben.pub --threshold 2 --as fed:lab \\\n    \
     --key ana.key --key ben.key --node http://127.0.0.1:8100\n\
-    Without a key, only the threshold changes.")]
+    Without KEY arguments, only the threshold changes.")]
 pub(crate) struct AddArguments {
     /// A vkey, hex, a file with one of them, or a node's directory for its link key
     #[arg(value_name = "KEY", value_parser = public_key)]

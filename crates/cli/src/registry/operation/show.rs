@@ -23,7 +23,7 @@ use crate::{
 #[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
     Give --node or --log to see the federation's keys and thresholds.")]
 pub(crate) struct Arguments {
-    /// An operation file from --sign-only; or a request to enrol
+    /// An operation file from --sign-only, or an enrolment request
     file: PathBuf,
     #[command(flatten)]
     source: RegistrySource,

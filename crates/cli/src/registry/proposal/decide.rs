@@ -167,7 +167,7 @@ pub(crate) struct WithdrawArguments {
     about: About,
 }
 
-/// Witness a proposal that does not affect the federation; the team must also sign
+/// Witness a proposal that does not affect your federation; the team must also sign
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat proposal witness PROPOSAL --as fed:court --team board --key admin.key \\\n    \

@@ -85,7 +85,7 @@ pub(crate) struct Overrides {
     /// Days to keep read messages; 0 erases them at once
     #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
     mail_keep_read_days: Option<u32>,
-    /// Tell members when their messages were read
+    /// Send read receipts to members
     #[arg(long, env = "JURAT_MAIL_READ_RECEIPTS", value_name = "BOOL")]
     mail_read_receipts: Option<bool>,
     /// Loopback listen address for the owner API, which requires a token
