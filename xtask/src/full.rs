@@ -12,6 +12,7 @@ use crate::{
         DIST, build_program, chaos, install, install_packages, interop, package, package_dir, sim, step,
         stories, target_dir, tests_of, upgrade, with_binary,
     },
+    test_groups::Group,
     tools::{
         CARGO_FUZZ, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, WEBKIT, geckodriver,
         path_with_peers,
@@ -120,7 +121,8 @@ fn release() -> Result<Vec<Step>, String> {
     steps.extend(package(&[])?);
     steps.push(step("installation", &format!("packaging/try.sh {}", package_dir().display())));
 
-    let suites = CommandLine::new("cargo test --workspace --test suites -- --skip old_program")
+    let suites = CommandLine::new("cargo test --workspace --test suites --")
+        .args(&Group::Upgrade.skip_arguments())
         .env("PATH", path_with_peers())
         .env("JURAT_BIN", target_dir().join(DIST).join("jurat").display().to_string());
     steps.push(Step::new("suites on the release", suites));
@@ -143,6 +145,14 @@ mod tests {
             ["crates", "READMEs", "histories"]
         );
         assert!(full(&["history".into()]).unwrap_err().contains("histories"));
+    }
+
+    #[test]
+    fn the_suites_on_the_release_need_no_older_program() {
+        let line = release().unwrap().pop().unwrap().line.to_string();
+        for test in ["upgrade::members_of_the_old_program", "lifecycle::last_release::"] {
+            assert!(line.contains(&format!("--skip={test}")), "{line}");
+        }
     }
 
     #[test]

@@ -67,6 +67,12 @@ impl Group {
         row.map_or(Self::Quick, |(_, _, group)| *group)
     }
 
+    /// Returns the arguments with which a test program leaves out this group.
+    pub(crate) fn skip_arguments(self) -> Vec<String> {
+        let rows = ROWS.iter().filter(|(_, _, group)| *group == self);
+        rows.map(|(_, start, _)| format!("--skip={start}")).collect()
+    }
+
     /// Returns the task that runs this group, if a run of `other` should name these tests as skipped.
     pub(crate) fn left_out_by(self, other: Self) -> Option<&'static str> {
         match (self, other) {
