@@ -119,6 +119,17 @@ fn a_month_with_a_restore_a_key_change_and_a_holiday() {
     // Some of Ana's three items may still reach the new node.
     let lost = paper.room.check();
     assert!(lost <= 5 + 3);
+    // The guests remove the replaced node. Both need that change, which would expire during the holiday.
+    for guest in [Ana, Ben] {
+        for gate in ["gate-1", "gate-2"] {
+            until("the removal of the replaced node", || {
+                let shown = paper.room.insist(&format!("gate members {guest:?} {gate} --json")).json();
+                (shown["members"].as_array().unwrap().len() == 2)
+                    .then_some(())
+                    .ok_or_else(|| shown.to_string())
+            });
+        }
+    }
     paper.room.open_gate();
 
     // Of the holiday's mail, only the first post expires, for both guests.
