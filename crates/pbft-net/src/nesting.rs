@@ -1,7 +1,7 @@
 //! Decodes the application's updates with limits on their nesting and their collections.
 //!
-//! An update's type may be recursive. Without a limit, a faulty member could overflow the stacks of all others. It may
-//! also have elements that take no bytes, of which a few bytes could announce any number.
+//! An update's type may be recursive. Without a limit, a faulty member could overflow the stacks of all others. The
+//! type may also have elements that take no bytes, of which a few bytes could announce any number.
 
 use std::{cell::Cell, fmt};
 
