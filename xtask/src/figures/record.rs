@@ -78,7 +78,8 @@ fn rounded(number: f64, fine: f64) -> String {
     if number < fine {
         return format!("{number:.2}");
     }
-    if number < 9.95 {
+    // A count has no decimals.
+    if number < 9.95 && number.fract() > 0.0 {
         return format!("{number:.1}");
     }
     let unit = 10_f64.powf((number.log10().floor() - 2.0).max(0.0));
@@ -98,6 +99,7 @@ mod tests {
         let shown =
             [0.054, 6.14, 9.97, 17.4, 323.4, 999.7, 7_449.0, 1_172_000.0].map(|value| rounded(value, 1.0));
         assert_eq!(shown, ["0.05", "6.1", "10", "17", "323", "1 000", "7 450", "1 170 000"]);
+        assert_eq!([4.0, 4.01].map(|value| rounded(value, 1.0)), ["4", "4.0"]);
     }
 
     #[test]
