@@ -9,12 +9,12 @@ use crate::{
     releases::compare_items,
     steps::Step,
     tasks::{
-        DIST, build_program, chaos, install, install_packages, interop, package, package_dir, sim, step,
-        stories, target_dir, tests_of, upgrade, with_binary,
+        DIST, build_program, chaos, install, install_packages, interop, package, package_dir, peers, sim,
+        step, stories, target_dir, tests_of, upgrade, with_binary,
     },
     test_groups::Group,
     tools::{
-        CARGO_FUZZ, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, WEBKIT, geckodriver,
+        CARGO_FUZZ, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, TOR, WEBKIT, geckodriver,
         path_with_peers,
     },
 };
@@ -22,7 +22,7 @@ use crate::{
 /// Creates the steps of one part.
 type Part = fn() -> Result<Vec<Step>, String>;
 
-/// The parts in their order. The suites in `lifecycle` and `release` need the tools that `interop` installs.
+/// The parts in their order. Each installs what it needs.
 const PARTS: [(&str, Part); 17] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
@@ -76,7 +76,7 @@ fn lifecycle() -> Vec<Step> {
     let tests = |name: &str| with_binary(&format!("cargo test --workspace --test suites {name}"));
     let lives = tests("generated_lives").env("JURAT_LIFECYCLE_SEEDS", format!("{first}..{}", first + 100));
     let losses = tests("disks_lost_under_load").env("JURAT_DISK_LOSSES", "20").env("PATH", path_with_peers());
-    vec![build_program(), Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]
+    [peers(), vec![Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]].concat()
 }
 
 /// Returns the steps that compile each crate alone, and run its README's examples outside the workspace.
@@ -117,7 +117,8 @@ fn slow_interop() -> Result<Vec<Step>, String> {
 
 /// Packs and installs the release build, and runs the process suites on it.
 fn release() -> Result<Vec<Step>, String> {
-    let mut steps = install(&[DEBOOTSTRAP, IPROUTE, SYSTEMD]);
+    let mut steps = install(&[DEBOOTSTRAP, SYSTEMD, TOR]);
+    steps.extend(peers());
     steps.extend(package(&[])?);
     steps.push(step("installation", &format!("packaging/try.sh {}", package_dir().display())));
 
@@ -152,6 +153,16 @@ mod tests {
         let line = release().unwrap().pop().unwrap().line.to_string();
         for test in ["upgrade::members_of_the_old_program", "lifecycle::last_release::"] {
             assert!(line.contains(&format!("--skip={test}")), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_part_installs_its_own_libraries() {
+        for (part, installer) in
+            [("stories", "npm ci"), ("lifecycle", "pip install"), ("release", "pip install")]
+        {
+            let steps = full(&[part.into()]).unwrap();
+            assert!(steps.iter().any(|step| step.line.to_string().contains(installer)), "{part}");
         }
     }
 

@@ -269,7 +269,6 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
     let mut steps = install(&[CHROMIUM]);
     steps.extend(install_packages());
-    steps.push(step("npm packages", "npm ci --prefix packages --no-audit --no-fund"));
     // These need no ports and have no deadlines, so they use the time in which the browser waits.
     let alter = format!("{python} packages/receipts/alter.py {} {cases}", binary().display());
     let computing = [
@@ -301,6 +300,7 @@ pub(crate) fn install_packages() -> Vec<Step> {
         build_program(),
         step("python", "python3 -m venv target/interop"),
         step("Python package", &format!("{pip} -r packages/python/requirements-dev.txt packages/python")),
+        step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
     ]);
     steps
 }
