@@ -44,8 +44,8 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
 #[derive(Debug, Args)]
 #[command(after_help = "Example, after 'jurat use URL --key ana.key': jurat attest report.pdf\n\
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or\n\
-    log gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with a history or policy,\n\
-    and keeps the cosignatures that were added to it. After an interruption, run the command again. Only\n\
+    log gets report.pdf.KEYID.jurat. Attesting again updates a receipt only if you have a history or\n\
+    policy, and keeps any added cosignatures. After an interruption, run the command again. Only\n\
     a command that is killed, is interrupted twice or loses its terminal leaves temporary files,\n\
     .jurat-*, which can be deleted.\n\n\
     Example: jurat attest --manifest photos\n\
@@ -69,7 +69,8 @@ pub(crate) struct Arguments {
     /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
-    /// Let readers find the pictures from a copy, also with --finding; the public hash reveals their outlines
+    /// Log a perceptual hash, so that readers can find the picture from a copy. The hash is public and reveals the
+    /// picture's outlines. Works with --finding too
     #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
     photo: bool,
     /// Another size of the photo, which shares its statement; repeat it for up to 16

@@ -43,7 +43,8 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
     writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and\n\
-    sends no request on its own. Without --policy, readers supply their own.\n\n\
+    sends no request on its own. Without --policy or --council, it trusts your default log from\n\
+    'jurat use'; if you have none, readers supply their own policy.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\

@@ -48,8 +48,8 @@ const NODES_WORD: &str =
 #[command(after_help = "Example: jurat use https://log.example --key ana.key --attestor desk.pub\n\
     pins the council's history. Then 'jurat attest FILE' and 'jurat verify FILE' need no flags.\n\n\
     Example: jurat use https://log.other.example --network ID --attestor lab.pub\n\
-    pins a second log, which becomes the default for writing. Receipts of both verify, and each log has\n\
-    its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
+    pins a second log, which becomes the default for writing. You can verify receipts from both logs,\n\
+    and each has its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
     The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names.\n\
     --proxy is not remembered: set ALL_PROXY for that.")]
 pub(crate) struct Arguments {

@@ -77,8 +77,8 @@ pub(crate) struct Arguments {
     /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
     #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
     files: Vec<PathBuf>,
-    /// Check every file in the directories, except receipts, links and hidden files; a directory without
-    /// a manifest is always checked like this
+    /// Check every file in the directories, except receipts, links, hidden files and, without --strict, unattested
+    /// thumbnails and files in recycle bins; implied for a directory without a manifest
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
     /// Check the files inside a ZIP that 'jurat pack' wrote, or inside its unpacked folder
@@ -138,7 +138,8 @@ pub(crate) struct Arguments {
     /// Like --online, with this node; a log under registry rules 1 to 4 needs --registry
     #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
     node: Option<String>,
-    /// For scripts: succeed only if each file is trusted, has its signed name, and its statement is plain or of --type
+    /// For scripts: succeed only if each file is trusted, has the name it was signed under, and has a statement that
+    /// is plain (at most a caption) or matches --type
     #[arg(long, conflicts_with_all = ["leaf", "proof"])]
     strict: bool,
     /// Query your default nodes for corrections, withdrawals, findings and thefts; one of them

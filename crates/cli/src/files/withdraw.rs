@@ -28,10 +28,11 @@ use crate::{
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
     withdraws all your plain statements about the photo, whatever their captions. Findings and the\n\
-    manifests of folders stay; but if you have no plain statement, the photo's only receipt is\n\
-    withdrawn, whatever it says. A photo is withdrawn in all its sizes, with your earlier statements\n\
-    about each. Similar photos are only listed. If a colleague's statement keeps the file trusted, the\n\
-    command names it; an admin withdraws all of them with --colleagues.\n\n\
+    manifests of folders stay, with one exception: if you have no plain statement and the photo has just\n\
+    one receipt, that receipt's statement is withdrawn, whatever its kind.\n\
+    A photo is withdrawn in all its sizes, with your earlier statements about each. Similar photos are\n\
+    only listed. If a colleague's statement keeps the file trusted, the command names it; an admin can\n\
+    withdraw all such statements with --colleagues.\n\n\
     To correct a caption, just attest again. To withdraw one statement, name its\n\
     receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
     show that they were withdrawn."

@@ -51,7 +51,7 @@ pub(crate) struct DigestArguments {
 /// Find a nonce that, appended to a body, gives a digest of the target difficulty
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat hashcash work --preimage 'hello world' --difficulty 1000\n\
-    appends 8 bytes, big-endian, and prints the first nonce from --start on that succeeds.\n\
+    appends 8 bytes, big-endian, and prints the first valid nonce, counting up from --start.\n\
     With --algorithm equihash, it also prints the solution, which a check needs.")]
 pub(crate) struct WorkArguments {
     #[command(flatten)]

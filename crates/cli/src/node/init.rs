@@ -35,8 +35,8 @@ use crate::{
     creates a public log, and lists the remaining steps. A passphrase encrypts all new keys.\n\n\
     Example: jurat init mylog --name ana --origin log.example/ana\n\
     creates a log that anyone who reaches it can write to. Start it with 'jurat run mylog'.\n\n\
-    Several organisations found a council with 'jurat council prepare', 'found' and 'accept'. A solo log\n\
-    grows into one with 'jurat council join'.\n\n\
+    To found a council with other organisations, use 'jurat council prepare', 'found' and 'accept'.\n\
+    A solo log grows into a council with 'jurat council join'.\n\n\
     Example: jurat init reader --name lib --follow http://127.0.0.1:8100 --council http://127.0.0.1:8100\n\
     creates a follower: it mirrors the log, serves it to readers as a member does, cosigns what it\n\
     verified, and forwards submissions. Give the network's id with --network, or compare the one that\n\
@@ -62,7 +62,7 @@ pub(crate) struct Arguments {
     follow: Vec<String>,
     #[command(flatten)]
     rules: RuleArguments,
-    /// Let the follower take part in messages and gates, once a federation vouches for it
+    /// Let the follower take part in messages and gates, once a federation vouches for it. Requires --council
     #[arg(long, requires_all = ["follow", "council"], conflicts_with_all = not_for_guests())]
     guest: bool,
     /// Don't copy the log to the guest; this disables gates

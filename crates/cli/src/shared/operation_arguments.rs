@@ -28,7 +28,8 @@ pub(crate) struct By {
 /// Arguments for the end of a key's use.
 #[derive(Debug, Args)]
 pub(crate) struct GraceArguments {
-    /// End of the key's grace period, such as 2026-12-01T00:00:00Z [default: an hour from now; revoked keys: at once]
+    /// End of the key's grace period, such as 2026-12-01T00:00:00Z [default: an hour from now for a rotated
+    /// key; at once for a retired or revoked one]
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<OrderedTime>,
     /// Length of the grace period, instead of --until

@@ -155,7 +155,7 @@ fn meaning(arg: &Arg) -> String {
     };
 
     if arg.get_action().takes_values() {
-        let choices = arg.get_possible_values();
+        let choices = if arg.is_hide_possible_values_set() { Vec::new() } else { arg.get_possible_values() };
         add("one of", choices.iter().filter(|it| !it.is_hide_set()).map(|it| it.get_name().into()).collect());
         add("default", arg.get_default_values().iter().map(|value| value.display().to_string()).collect());
     }

@@ -14,7 +14,8 @@ use crate::{
 /// Show one entry, checked against the log's checkpoint
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log entry 5 --log http://127.0.0.1:8100 --policy council.policy\n\
-    Without --council or --policy, the checkpoint's signatures are not verified.")]
+    With --log, give --council or --policy to verify the checkpoint's signatures. Without --log, the\n\
+    command reads the node from 'jurat use', and verifies them against your pinned history.")]
 pub(crate) struct Arguments {
     /// The entry's index, from 0
     index: u64,

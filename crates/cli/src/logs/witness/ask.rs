@@ -39,9 +39,9 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
 #[command(after_help = "Example: jurat witness ask report.pdf.jurat --log http://127.0.0.1:8100 \\\n    \
     --witness http://witness.example --policy with-witnesses.policy\n\
     Adds the witnesses' cosignatures (type 0x04, or post-quantum 0x06) to the receipts. The council\n\
-    alone can't satisfy a policy that requires them. Members date only their latest checkpoint. If the\n\
-    policy needs their cosignatures of type 0x06 on an older one, a second receipt beside the first\n\
-    proves the entry under a dated checkpoint. Keep both.")]
+    alone can't satisfy a policy that requires them. Members timestamp only their latest checkpoint, so\n\
+    if the policy needs their 0x06 cosignatures on an older one, the command also writes a second\n\
+    receipt, under a timestamped checkpoint. Keep both.")]
 pub(crate) struct Arguments {
     /// The receipts, all of one log
     #[arg(required = true, value_name = "RECEIPT")]

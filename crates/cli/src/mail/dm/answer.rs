@@ -11,12 +11,12 @@ use crate::{
     shared::{output::Output, owner::other_answer},
 };
 
-/// Answer a message from a non-member
+/// Answer a message sent with `jurat dm write`
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
-    All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat\n\
-    dm fetch`; nobody learns whether that happened, except the member from which a file of more than 55\n\
-    KiB is fetched. Without --text and --file the command reads standard input.")]
+    All members keep the answer for a week, sealed. The recipient gets it from any of them with\n\
+    `jurat dm fetch`. Nobody learns whether it was fetched, unless it is a file over 55 KiB: the member\n\
+    that serves it sees the download. Without --text and --file the command reads standard input.")]
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,

@@ -28,12 +28,12 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 /// Fetch the answers to messages sent with `jurat dm write`
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
-    Any member of the network has the answers, for a week, also when the node that wrote them is down.\n\
+    after_help = "Example: jurat dm fetch --node http://127.0.0.1:8100 --from ADDRESS --proxy 127.0.0.1:9050\n\
+    Every member of the network keeps the answers for a week, even if the node that wrote them is down.\n\
     The command downloads all answers and decrypts yours locally, so no node learns which are yours.\n\
     Fetching deletes nothing. A file over 55 KiB needs --save, and the node sees that download. A\n\
-    guest also reports each message as delivered or lost. A report stays for a week, and returns only\n\
-    while the guest is online, so fetch weekly."
+    guest also reports each message as delivered or lost. A report expires after a week, and is\n\
+    republished only while the guest is online, so fetch weekly."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something

@@ -31,11 +31,11 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm inbox council/node-2\n\
     jurat dm inbox council/node-2 --follow --exec ./on-message\n\
-    A message counts as read once printed; after a full disk or a closed pipe, the others stay\n\
-    unread. --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To\n\
-    erase some, use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`. --exec gives a\n\
-    message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME,\n\
-    JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and is\n\
+    A message counts as read once printed; if printing fails, the rest stay unread. --all shows read\n\
+    messages again; your node keeps them for a week (mail.keep_read_days), or until `jurat dm erase`.\n\
+    Answer a member or guest with `jurat dm send --reply-to`, and anyone else with `jurat dm answer`.\n\
+    --exec gives a message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM,\n\
+    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and is\n\
     skipped. A file stays unread until it is saved. Lost messages and gaps are listed too.")]
 pub(crate) struct Arguments {
     /// Your running node's directory

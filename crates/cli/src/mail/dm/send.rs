@@ -21,7 +21,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
-    /// The name of the member
+    /// The recipient: the name of a member or guest
     #[arg(long, value_name = "NAME", required_unless_present = "reply_to")]
     to: Option<String>,
     #[command(flatten)]

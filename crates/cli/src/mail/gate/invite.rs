@@ -9,7 +9,7 @@ use crate::{Failure, shared::output::Output};
 /// Add council members or guests to a gate; they can read posts from then on
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate invite council/node-1 'snow on the pass' node-2 node-3\n\
-    An offline member joins if it returns within half a week. If two changes conflict, the council\n\
+    An offline member joins if it returns within a week. If two changes conflict, the council\n\
     orders one first, and the other is retried while this command waits.")]
 pub(crate) struct Arguments {
     #[command(flatten)]

@@ -58,7 +58,7 @@ pub(crate) struct Arguments {
     /// Save files in this directory, under their names; none is overwritten
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
-    /// Run a command for each post; changes are shown
+    /// Run a command for each post; changes to the gate are only printed
     #[arg(long, value_name = "COMMAND")]
     exec: Option<String>,
 }

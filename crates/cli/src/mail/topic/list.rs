@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// List the topics that have bulletins
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat topic list --node http://127.0.0.1:8100\n\
-    Topics are listed by id; bulletins don't contain the description.")]
+    Topics are listed by id, since bulletins don't contain their topic's description.")]
 pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]

@@ -31,9 +31,9 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
     Take each member file from the member itself, not from whoever made the genesis. Then compare the\n\
-    network's words with each of the others on the phone: equal words mean that all have the same\n\
-    members, keys and rules. If the node has run with a wrong genesis, stop it and accept the right one\n\
-    in the same way.")]
+    network id, printed as words, with every other founder by phone. If it matches, you all have the\n\
+    same members, keys and rules. If the node has run with a wrong genesis, stop it and accept the right\n\
+    one in the same way.")]
 pub(crate) struct Arguments {
     /// The genesis from 'jurat council found'
     genesis: PathBuf,

@@ -25,7 +25,7 @@ use crate::{
     invites three organisations to a solo log."
 )]
 pub(crate) struct Arguments {
-    /// The request from 'jurat council join' or 'leave'; a solo log signs three requests to join together
+    /// The request from 'jurat council join', 'leave' or 'replace'; a solo log signs three join requests at once
     change: PathBuf,
     /// The member's directory, with its key
     // The list begins with the further requests. If `change` were the list, no flag could stand before the directory.

@@ -32,8 +32,8 @@ const INHERITED_FROM: &str = "Its files are in ";
 /// The remains of the node that an organisation replaces.
 #[derive(Debug, Default, Args)]
 pub(super) struct PredecessorArguments {
-    /// If the member is your own: its directory or a backup. The new node gets its withheld list, witness records and
-    /// settings, and its key moves your federation unless you give --key
+    /// The old node's directory or backup, if you replace your own member. The new node inherits its withheld list,
+    /// witness records and settings. Without --key, the old node's key signs your federation's move
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     /// An admin key of your federation, such as the spare one, to move the federation to the new node; repeatable

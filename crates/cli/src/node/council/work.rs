@@ -23,11 +23,11 @@ pub(super) struct WorkArguments {
     /// Unit of difficulty: zero bits, or attempts; with equihash, solutions [default: zero_bits]
     #[arg(long, value_parser = ["zero_bits", "linear"])]
     rule: Option<String>,
-    /// Base difficulty of a bulletin [default: 7 zero bits, or 128]
+    /// Base difficulty of a bulletin [default: 7 zero bits, or 128 with --rule linear]
     #[arg(long, value_name = "EFFORT")]
     bulletin_effort: Option<u32>,
     /// Minimum difficulty of a message; nodes require several CPU seconds unless their owners set
-    /// mail.effort [default: 1 zero bit, or 2]
+    /// mail.effort [default: 1 zero bit, or 2 with --rule linear]
     #[arg(long, value_name = "EFFORT")]
     message_effort: Option<u32>,
 }

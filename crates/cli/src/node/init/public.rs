@@ -38,7 +38,7 @@ const MAX_KEYS_BYTES: u64 = 1 << 20;
 #[group(conflicts_with_all = ["follow", "guest", "without_log"], requires_all = ["public", "key", "spare", "copy"])]
 pub(super) struct PublicArguments {
     /// Set up a public log at this URL, with known writers only and an nginx configuration. Also sets the default
-    /// origin
+    /// origin. Requires --key, --spare and --copy
     #[arg(long, value_name = "URL", value_parser = Site::parse)]
     pub(super) public: Option<Site>,
     /// Enrol the key in this file as the first writer. Generates a key if the file is missing

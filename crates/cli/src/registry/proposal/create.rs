@@ -178,7 +178,7 @@ struct What {
     /// Set a parameter of the registry's policy, such as trust.success-step=250; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parameter, group = "what")]
     set_policy: Vec<(Parameter, u32)>,
-    /// Replace all admin keys of a federation that opted in at its registration; the new keys must also sign
+    /// Replace all admin keys of a federation that has opted in to recovery; the new keys must also sign
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "new_admins")]
     recover: Option<FederationId>,
     /// With --recover, a new admin key: a vkey, hex, or a file with either; repeatable

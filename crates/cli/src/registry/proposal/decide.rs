@@ -146,7 +146,7 @@ pub(crate) struct ApproveArguments {
     teams: Vec<TeamId>,
 }
 
-/// Vote against an action of the council, or end a deal that affects your federation
+/// Vote against an action of the council, or reject a deal that affects your federation
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat proposal reject PROPOSAL --as fed:press --key admin.key --node http://127.0.0.1:8100\n\

@@ -39,7 +39,7 @@ pub(crate) struct EstablishArguments {
     /// none, peer, parent, child, trusted or allied; required for a new relationship
     #[arg(long, value_parser = relationship)]
     relationship: Option<Relationship>,
-    /// Initial score, in basis points; at most 5000 [default: 5000]
+    /// Initial score, in basis points; the registry's policy caps it, normally at 5000 [default: 5000]
     #[arg(long, value_parser = score)]
     score: Option<Score>,
     /// Don't let the target witness your proposals

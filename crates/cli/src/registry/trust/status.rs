@@ -23,8 +23,8 @@ use crate::{
 #[command(after_help = "Example: jurat trust status fed:lab fed:court --node http://127.0.0.1:8100\n\n\
     Example: jurat trust status fed:lab fed:court --after 10 --on 2027-06-01 \\\n    \
     --node http://127.0.0.1:8100\n\
-    forecasts the score on that date, after ten more successful interactions at the highest rate that\n\
-    counts.")]
+    forecasts the score on that date, after ten more successful interactions, spaced just far enough\n\
+    apart for each to count.")]
 pub(crate) struct Arguments {
     /// The trusting federation
     #[arg(value_parser = federation_id)]

@@ -73,10 +73,11 @@ pub(crate) struct Overrides {
     /// Maximum size of all bulletins, in MiB
     #[arg(long, env = "JURAT_BULLETINS_TOTAL_MIB", value_name = "MIB")]
     bulletins_total_mib: Option<usize>,
-    /// Maximum number of unread messages from non-members; 0 accepts none
+    /// Maximum number of unread messages sent with 'jurat dm write'; 0 accepts none
     #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
     mail_from_anybody: Option<usize>,
-    /// Base proof-of-work difficulty for non-members' messages, in the network's unit [default: several CPU seconds]
+    /// Base proof-of-work difficulty for 'jurat dm write', in the network's unit [default: several CPU seconds;
+    /// 'jurat init' sets an eighth of that]
     #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
     mail_effort: Option<u32>,
     /// Maximum size of a file in a message, post or answer, in MiB
@@ -85,7 +86,7 @@ pub(crate) struct Overrides {
     /// Days to keep read messages; 0 erases them at once
     #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
     mail_keep_read_days: Option<u32>,
-    /// Send read receipts to members
+    /// Send read receipts to members and guests
     #[arg(long, env = "JURAT_MAIL_READ_RECEIPTS", value_name = "BOOL")]
     mail_read_receipts: Option<bool>,
     /// Loopback listen address for the owner API, which requires a token
