@@ -1,10 +1,17 @@
 //! Faults at the moment at which a solo log grows or changes its key.
 
-use std::{fs, sync::Arc};
+use std::{
+    fs,
+    io::{BufRead, BufReader, Write},
+    net::{SocketAddr, TcpListener},
+    sync::Arc,
+    thread,
+    time::Duration,
+};
 
 use jurat::core::CouncilHistory;
 use jurat_store::{DataDir, Journal, StdFs};
-use jurat_tests::{Node, until_true};
+use jurat_tests::{Http, Node, until_true};
 
 use super::{
     operations::{PARTNERS, hand_over, prepare_partners, prepare_successor},
@@ -95,9 +102,7 @@ fn a_growth_waits_for_an_unmounted_copy() {
 #[test]
 fn a_growth_survives_a_backup_with_asynchronous_settings() {
     let mut world = lose_founder("backup");
-    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
-    assert!(settings.contains("synchronous = true"));
-    fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = true", "")).unwrap();
+    make_asynchronous(&world);
     world.set_disk(Disk::Unmounted);
     let refused = world.run("council rejoin HOME --council unmounted/api/v1/council");
     assert!(refused.code != Some(0) && refused.stderr.contains("mount its disk"), "{refused:?}");
@@ -105,6 +110,60 @@ fn a_growth_survives_a_backup_with_asynchronous_settings() {
     world.set_disk(Disk::Sound);
     world.run("council rejoin HOME").success();
     finish_growth(&mut world);
+}
+
+fn make_asynchronous(world: &World) {
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    assert!(settings.contains("synchronous = true"));
+    fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = true", "")).unwrap();
+}
+
+#[test]
+fn a_restore_from_an_asynchronous_copy_warns_of_a_missed_growth() {
+    let mut world = World::new();
+    world.kill();
+    world.replace("HOME", "backup");
+    let warns = || world.run("council rejoin HOME").stderr.contains("if this log has grown");
+    assert!(!warns());
+    make_asynchronous(&world);
+    assert!(warns());
+}
+
+#[test]
+fn a_growth_survives_a_partner_that_falsely_claims_to_have_it() {
+    let mut world = lose_founder("backup");
+    let address = SocketAddr::from(([127, 0, 0, 1], world.ports.base() + 6));
+    let partner = world.launch("x");
+    let ask = || Http::new(address).get("/status").ok().filter(|answer| answer.status == 200);
+    until_true("the partner's status", || ask().is_some());
+    let mut status = ask().unwrap().json();
+    status["role"] = "member".into();
+    drop(partner);
+
+    thread::scope(|scope| {
+        let liar = TcpListener::bind(address).unwrap();
+        liar.set_nonblocking(true).unwrap();
+        let rejoin = scope.spawn(|| world.run("council rejoin HOME"));
+        while !rejoin.is_finished() {
+            if let Ok((mut client, _)) = liar.accept() {
+                BufReader::new(&client).lines().map_while(Result::ok).find(String::is_empty);
+                let _ = write!(client, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{status}");
+            }
+            thread::sleep(Duration::from_millis(10));
+        }
+        let rejoin = rejoin.join().unwrap();
+        assert!(rejoin.code == Some(0) && rejoin.stderr.contains("restores it for them"), "{rejoin:?}");
+    });
+    finish_growth(&mut world);
+}
+
+#[test]
+fn a_growth_survives_the_loss_of_the_founder_and_a_partner() {
+    let mut world = lose_founder("backup");
+    let rejoin = world.run("council rejoin HOME --lost paper,z --stand-ins paper --accept-risk");
+    assert!(rejoin.code == Some(0) && rejoin.stderr.contains("warning: lost members"), "{rejoin:?}");
+    let _survivors = ["x", "y"].map(|name| world.launch(name));
+    start_founder(&mut world);
 }
 
 fn open_data(world: &World) -> DataDir {

@@ -28,19 +28,24 @@ pub(super) fn seen_by(
     history: &CouncilHistory,
     source: Option<&str>,
 ) -> Result<Option<String>, Failure> {
+    let mut urls = seat_urls(history);
+    urls.extend(source.map(Into::into));
+    urls.insert(local_url(config));
+    if let Ok(policy) = files::read_policy(&layout::POLICY.path(config)) {
+        urls.extend(member_urls(&policy, history.genesis().origin()));
+    }
     let network = history.genesis().network();
-    ask_all(config, history, source, |client| {
-        keeps_seeing(client, network.to_string(), config.name.to_string())
-    })
+    ask_all(config, &urls, 1, |client| keeps_seeing(client, network.to_string(), config.name.to_string()))
 }
 
-/// Returns true if another node reports that it is a member of the council.
+/// Returns true if an honest partner is a member of the council. That takes more reports than there may be faulty
+/// members, or the report of `source`, which the operator trusts.
 pub(super) fn has_partner(
     config: &Config,
     history: &CouncilHistory,
     source: Option<&str>,
 ) -> Result<bool, Failure> {
-    let partner = ask_all(config, history, source, |client| {
+    let as_member = |client| {
         let network = history.genesis().network().to_string();
         let own = config.name.to_string();
         async move {
@@ -48,25 +53,26 @@ pub(super) fn has_partner(
             let is_member = status.network == Some(network) && status.role == "member";
             (is_member && status.name != own).then_some(status.name)
         }
-    })?;
-    Ok(partner.is_some())
+    };
+    let trusted = BTreeSet::from_iter(source.map(Into::into));
+    let enough = history.council().max_faulty() + 1;
+    Ok(ask_all(config, &trusted, 1, as_member)?.is_some()
+        || ask_all(config, &seat_urls(history), enough, as_member)?.is_some())
 }
 
-/// Asks all nodes whose URLs are known, and returns the first answer.
+/// Returns the URLs of the current members, at most one for each.
+fn seat_urls(history: &CouncilHistory) -> BTreeSet<String> {
+    let seats = history.members_of(history.epoch());
+    seats.filter_map(|seat| seat.http.as_ref().map(ToString::to_string)).collect()
+}
+
+/// Asks the nodes at once, and returns the answer that completes the `needed` number.
 fn ask_all<F: Future<Output = Option<String>> + Send + 'static>(
     config: &Config,
-    history: &CouncilHistory,
-    source: Option<&str>,
+    urls: &BTreeSet<String>,
+    needed: usize,
     ask: impl Fn(Client) -> F,
 ) -> Result<Option<String>, Failure> {
-    let mut urls: BTreeSet<String> = source.map(Into::into).into_iter().collect();
-    urls.insert(local_url(config));
-    let seats = history.members_of(history.epoch());
-    urls.extend(seats.filter_map(|seat| seat.http.as_ref().map(ToString::to_string)));
-    if let Ok(policy) = files::read_policy(&layout::POLICY.path(config)) {
-        urls.extend(member_urls(&policy, history.genesis().origin()));
-    }
-
     Ok(crate::runtime()?.block_on(async {
         let mut asked = JoinSet::new();
         // The source may be a path, which no client accepts.
@@ -74,9 +80,11 @@ fn ask_all<F: Future<Output = Option<String>> + Send + 'static>(
         {
             asked.spawn(ask(client.alone()));
         }
+        let mut answers = Vec::new();
         while let Some(answer) = asked.join_next().await {
-            if let Ok(Some(witness)) = answer {
-                return Some(witness);
+            answers.extend(answer.ok().flatten());
+            if answers.len() == needed {
+                return answers.pop();
             }
         }
         None

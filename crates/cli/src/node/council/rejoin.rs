@@ -136,8 +136,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         restored: restored.as_ref(),
         is_synchronous,
     };
-    let hands_over = lost.is_empty()
-        && node.was_lost_while_growing(&history, published.as_deref(), &remains, arguments.source())?;
+    let hands_over =
+        node.was_lost_while_growing(&history, published.as_deref(), &remains, arguments.source())?;
     if hands_over {
         output.complain(LOST_WHILE_GROWING);
     }
@@ -164,7 +164,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 "{risk}. Name the latest receipts, checkpoints and mirrors with --reach, and consent with --accept-risk"
             )));
         }
-        if solo.is_none() {
+        if history.council().size() > 1 {
             output.complain(&format!("warning: {risk}"));
         }
     }

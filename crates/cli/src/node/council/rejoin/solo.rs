@@ -188,6 +188,10 @@ impl Restoration {
         }
         output.complain(&found);
         output.complain_of(describe_lost(node, copy.is_some()));
+        // Only a synchronous copy is sure to show a growth.
+        if history.council().size() == 1 && !(copy.is_some() && node.is_synchronous) {
+            output.complain(MAY_HAVE_GROWN);
+        }
         let is_lossy = !losses.is_empty();
         output.complain_of(losses);
         Ok(Self { backed_up: backed_up.min(plan.size()), plan, withheld, is_lossy })
@@ -282,7 +286,7 @@ fn describe_lost(node: &SoloNode<'_>, has_copy: bool) -> Vec<String> {
     }
     lines.insert(0, summary);
     if !has_copy {
-        lines.extend([losses::of_withholdings(node.dir), MAY_HAVE_GROWN.into()]);
+        lines.push(losses::of_withholdings(node.dir));
     }
     lines
 }
