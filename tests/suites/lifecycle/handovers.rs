@@ -162,8 +162,25 @@ fn a_growth_survives_the_loss_of_the_founder_and_a_partner() {
     let mut world = lose_founder("backup");
     let rejoin = world.run("council rejoin HOME --lost paper,z --stand-ins paper --accept-risk");
     assert!(rejoin.code == Some(0) && rejoin.stderr.contains("warning: lost members"), "{rejoin:?}");
+    assert!(!rejoin.stderr.contains("no acknowledged entry"), "{rejoin:?}");
     let _survivors = ["x", "y"].map(|name| world.launch(name));
     start_founder(&mut world);
+}
+
+#[test]
+fn a_growth_with_a_gap_asks_for_a_partner_or_a_receipt() {
+    let mut world = World::new();
+    play(&mut world, &["withhold"]);
+    let requests = prepare_partners(&world);
+    strand_change(&mut world, requests, &PARTNERS);
+    world.replace("HOME", "backup");
+    let refused = world.run("council rejoin HOME");
+    assert!(refused.code == Some(3) && refused.stderr.contains("URL of a partner"), "{refused:?}");
+    assert!(!refused.stderr.contains("new origin"), "{refused:?}");
+
+    let file = world.promises.withheld.values().next().unwrap();
+    world.run(&format!("council rejoin HOME --reach {file}.jurat")).success();
+    finish_growth(&mut world);
 }
 
 fn open_data(world: &World) -> DataDir {

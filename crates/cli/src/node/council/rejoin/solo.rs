@@ -38,6 +38,8 @@ const IF_UNREADABLE: &str = "nothing was changed. Try again, name another copy w
     docs/recovery.md, \"A solo log\"";
 const IF_GROWTH_IS_MISSING: &str = "the partners may need it to become members: mount its disk, or correct publish.to. If \
     they are members already, name the URL of one with --council, or a later receipt with --reach";
+const GROWTH_IS_INCOMPLETE: &str = "the copy lacks entries of the solo period: name the URL of a partner that is a \
+    member with --council, or a copy or receipts of those entries with --reach";
 
 /// The node that is restored.
 pub(super) struct SoloNode<'a> {
@@ -170,8 +172,12 @@ impl Restoration {
         let copy = if in_copy.is_some() { published.map(|copy| copy.name.as_str()) } else { None };
         plan.withheld.0.extend(in_copy.unwrap_or_default().0);
         // A journal may have the missing entries, which only a log that continues alone finds out.
+        let is_alone = history.council().size() == 1;
+        if plan.missed.is_some() && !is_alone {
+            return Err(Failure::Unreachable(GROWTH_IS_INCOMPLETE.into()));
+        }
         if let Some(missed) = plan.missed
-            && (remains.abandons_own_log || history.council().size() > 1 || !Salvage::has_journal(config))
+            && (remains.abandons_own_log || !Salvage::has_journal(config))
         {
             let size = counts::entries(plan.size());
             return Err(Failure::Unreachable(format!(
@@ -187,9 +193,9 @@ impl Restoration {
             found += "; the copy lacks files, so start a new one: docs/recovery.md, \"A new copy\"";
         }
         output.complain(&found);
-        output.complain_of(describe_lost(node, copy.is_some()));
+        output.complain_of(describe_lost(node, copy.is_some(), is_alone));
         // Only a synchronous copy is sure to show a growth.
-        if history.council().size() == 1 && !(copy.is_some() && node.is_synchronous) {
+        if is_alone && !(copy.is_some() && node.is_synchronous) {
             output.complain(MAY_HAVE_GROWN);
         }
         let is_lossy = !losses.is_empty();
@@ -264,8 +270,10 @@ fn describe_found(
 }
 
 /// Returns one line about the losses of every restoration, and further ones only for what needs the operator.
-fn describe_lost(node: &SoloNode<'_>, has_copy: bool) -> Vec<String> {
+fn describe_lost(node: &SoloNode<'_>, has_copy: bool, is_alone: bool) -> Vec<String> {
     let mut summary = String::from(match (has_copy, node.is_synchronous) {
+        // A council waits for no copy, so its entries depend on the other members.
+        _ if !is_alone => "lost: any withholding that had not reached the copy",
         (true, true) => {
             "lost: no acknowledged entry, if the copy stayed synchronous; any withholding that had not reached it"
         }
