@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "5be78aa";
+pub(crate) const LAST_RELEASE: &str = "9474618";
 const PROTOCOL: &str = "crates/member/src/protocol.rs";
 
 /// Returns the steps that unpack a commit, and its folder.

@@ -15,3 +15,4 @@ mod offer;
 mod pbft_restart;
 mod public_log;
 mod recorded_council;
+mod synchronous_log;

@@ -18,7 +18,8 @@ macro_rules! of_all_releases {
             include_str!(concat!("../../compat/9a29121/", $file)),
             include_str!(concat!("../../compat/eb3a74d/", $file)),
             include_str!(concat!("../../compat/2453f7d/", $file)),
-            include_str!(concat!("../../compat/5be78aa/", $file))
+            include_str!(concat!("../../compat/5be78aa/", $file)),
+            include_str!(concat!("../../compat/9474618/", $file))
         )
     };
 }
@@ -205,6 +206,7 @@ fn configurations_are_read() {
         include_str!("../../compat/9a29121/guest.toml"),
         include_str!("../../compat/eb3a74d/member.toml"),
         include_str!("../../compat/2453f7d/member.toml"),
+        include_str!("../../compat/9474618/member.toml"),
     ] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
