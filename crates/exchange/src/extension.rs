@@ -1,16 +1,44 @@
 //! Frames that were added since version 4 of the protocol between members.
 //!
 //! The public enums of frames are exhaustive, so they can't grow. An extension travels as
-//! [`BulletinMessage::Postings`] with a count that no answer can have. `docs/formats.md` lists the kinds.
+//! [`BulletinMessage::Postings`] with a count that no answer can have. `docs/formats.md` describes each kind.
 
 use jurat_codec::{self as codec, EntryBytes};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::BulletinMessage;
 
+/// All kinds of extensions, with their numbers on the wire. The compiler refuses a repeated number.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub enum ExtensionKind {
+    /// The roll call, which tells a member whether it has lost its journal.
+    RollCall = 0,
+    /// A notice of a rejoin, or the roster after a disaster.
+    Muster = 1,
+    /// A change of the council that a rejoin has overtaken.
+    Renewal = 2,
+    /// A request to pause or resume new entries.
+    Pause = 3,
+    /// An echo, which measures the round trip.
+    Echo = 8,
+    /// A newcomer's progress in copying a solo log.
+    Copied = 9,
+    /// Reserved, because release 3 sends it. Members ignore it.
+    Appeal = 16,
+    /// Placeholders of erased entries, with their proofs.
+    ProvenErasures = 64,
+    /// A request for certified checkpoints, or its response.
+    Checkpoints = 65,
+    /// Waiting entries that one member forwards for another.
+    Relayed = 72,
+    /// A guest's visit, or its reply.
+    GuestFrame = 144,
+}
+
 /// A kind of frame, since version 4 of the protocol.
 pub trait Extension: Serialize + DeserializeOwned {
-    /// Number of the kind. It determines the [`Route`].
+    /// Number of the type's [`ExtensionKind`]. It determines the [`Route`].
     const KIND: u8;
 
     /// Returns the message that carries this frame.

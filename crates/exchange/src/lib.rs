@@ -47,5 +47,5 @@ pub mod internal {
         secrets::{SEALED_SECRET_BYTES, SecretSeal},
     };
 
-    pub use crate::extension::{Extension, Route};
+    pub use crate::extension::{Extension, ExtensionKind, Route};
 }

@@ -69,7 +69,7 @@ pub use jurat_exchange::{
 pub mod internal {
     pub use crate::admission::{Denial, Door, Screened, Search};
     pub use jurat_council::internal::{MAX_REJOINS, Recorder, Rejoin, standing_in};
-    pub use jurat_exchange::internal::{Extension, Route};
+    pub use jurat_exchange::internal::{Extension, ExtensionKind, Route};
 
     pub use crate::member::entries_in;
     pub use crate::{

@@ -20,10 +20,10 @@ pub(crate) mod pausing;
 mod rations;
 mod refresh;
 pub(crate) mod rejoin;
-mod relay;
+pub(crate) mod relay;
 pub(crate) mod renewal;
 pub(crate) mod roll_call;
-mod tombstones;
+pub(crate) mod tombstones;
 mod waiting_changes;
 
 use std::{

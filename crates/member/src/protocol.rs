@@ -16,7 +16,7 @@
 //! # Adding a frame
 //!
 //! 1. [`Frame`] and the enums inside it are public and exhaustive, so they never change. Give the frame a type of
-//!    its own, which implements `internal::Extension` with an unused kind, and list it in `docs/formats.md`.
+//!    its own, which implements `internal::Extension` with a new `ExtensionKind`, and list it in `docs/formats.md`.
 //! 2. If a release has [`ProtocolVersion::NEWEST`] already, raise that by one, and name the kind in
 //!    [`Frame::since`].
 //! 3. Nothing else is needed for a frame that merely helps: it is never sent to members that don't know it. If an
@@ -340,6 +340,27 @@ mod tests {
         let later = [Number::<1>(7).wrap(), Number::<2>(7).wrap(), Number::<65>(7).wrap()];
         assert_eq!(later.map(|message| Frame::Bulletins(message).since().number()), [5; 3]);
         assert_eq!(Frame::Bulletins(Pause::Begin.wrap()).since().number(), 6);
+    }
+
+    #[test]
+    fn each_extension_has_the_number_that_releases_send() {
+        use crate::{
+            internal::{Echo, Extension, RollCall},
+            member::{relay::Relayed, tombstones::ProvenErasures},
+        };
+
+        let kinds = [
+            RollCall::KIND,
+            Muster::KIND,
+            Renewal::KIND,
+            Pause::KIND,
+            Echo::KIND,
+            Copied::KIND,
+            ProvenErasures::KIND,
+            Checkpoints::KIND,
+            Relayed::KIND,
+        ];
+        assert_eq!(kinds, [0, 1, 2, 3, 8, 9, 64, 65, 72]);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use jurat_exchange::internal::Extension;
+use jurat_exchange::internal::{Extension, ExtensionKind};
 use serde::{Deserialize, Serialize};
 
 /// Minimum time between two echoes, in milliseconds.
@@ -25,7 +25,7 @@ pub struct Echo {
 }
 
 impl Extension for Echo {
-    const KIND: u8 = 8;
+    const KIND: u8 = ExtensionKind::Echo as u8;
 }
 
 /// The measurements at one end of a link. The other end can falsify them, so they only inform the operator.

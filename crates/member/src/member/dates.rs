@@ -15,7 +15,10 @@ use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, refresh::is_old};
-use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
+use crate::{
+    EntryBytes, Frame, Ledger, ProtocolVersion,
+    internal::{Extension, ExtensionKind},
+};
 
 /// Maximum number of checkpoints in an answer.
 const ANSWER_NOTES: usize = 32;
@@ -57,7 +60,7 @@ pub enum Checkpoints {
 }
 
 impl Extension for Checkpoints {
-    const KIND: u8 = 65;
+    const KIND: u8 = ExtensionKind::Checkpoints as u8;
 }
 
 /// The progress of copying.

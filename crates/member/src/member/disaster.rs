@@ -16,7 +16,7 @@ use super::{Core, Standing, rejoin::Absence};
 use crate::{
     Frame, Ledger, MemberName, ProtocolVersion, Sealed,
     incarnation::{Incarnation, OldKey},
-    internal::Extension,
+    internal::{Extension, ExtensionKind},
     record::Labelled,
 };
 
@@ -38,7 +38,7 @@ pub enum Muster {
 }
 
 impl Extension for Muster {
-    const KIND: u8 = 1;
+    const KIND: u8 = ExtensionKind::Muster as u8;
 }
 
 impl Labelled for Roster {

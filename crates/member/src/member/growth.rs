@@ -13,7 +13,10 @@ use serde::{Deserialize, Serialize};
 use super::{Core, Standing};
 use crate::{
     CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, EpochStep, Event, Frame, Halt, Ledger,
-    LedgerError, Record, Sealed, StepError, internal::Extension, record::Labelled, validation::find_forgery,
+    LedgerError, Record, Sealed, StepError,
+    internal::{Extension, ExtensionKind},
+    record::Labelled,
+    validation::find_forgery,
 };
 
 /// Label whose digest is the tag of a new council's commitment to the state that it took over.
@@ -31,7 +34,7 @@ pub struct Copied {
 }
 
 impl Extension for Copied {
-    const KIND: u8 = 9;
+    const KIND: u8 = ExtensionKind::Copied as u8;
 }
 
 /// The journal's record of the voting keys that the replica's own records of a growth lack.

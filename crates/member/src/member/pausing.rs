@@ -13,7 +13,10 @@ use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, copying::FAR};
-use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
+use crate::{
+    EntryBytes, Frame, Ledger, ProtocolVersion,
+    internal::{Extension, ExtensionKind},
+};
 
 /// Number of sequences by which a voting member is behind at least when it asks for a pause. The pause ends at [`FAR`], and
 /// the lag then grows for a while, because new entries take most of the line.
@@ -33,7 +36,7 @@ pub enum Pause {
 }
 
 impl Extension for Pause {
-    const KIND: u8 = 3;
+    const KIND: u8 = ExtensionKind::Pause as u8;
 }
 
 /// The pauses that this node and the others have asked for.

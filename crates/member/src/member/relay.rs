@@ -13,7 +13,10 @@ use jurat_pbft::{Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, entries::in_frames};
-use crate::{EntryBytes, Frame, Ledger, ProtocolVersion, internal::Extension};
+use crate::{
+    EntryBytes, Frame, Ledger, ProtocolVersion,
+    internal::{Extension, ExtensionKind},
+};
 
 /// Approximate size of the entries in one regular repeat, in bytes.
 const REPEATED_BYTES: usize = 64 << 10;
@@ -25,10 +28,10 @@ const SEARCH_INTERVAL: u64 = 100;
 
 /// Entries that the sender has received from other members.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Relayed(pub(super) Vec<EntryBytes>);
+pub(crate) struct Relayed(pub(super) Vec<EntryBytes>);
 
 impl Extension for Relayed {
-    const KIND: u8 = 72;
+    const KIND: u8 = ExtensionKind::Relayed as u8;
 }
 
 /// Returns the waiting entries that a frame carries, whether they are relayed or not.

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Core, Learner, Standing};
 use crate::{
-    CheckedEntry, CouncilChange, EntryBytes, Event, Frame, Ledger, Record, Sealed, internal::Extension,
+    CheckedEntry, CouncilChange, EntryBytes, Event, Frame, Ledger, Record, Sealed,
+    internal::{Extension, ExtensionKind},
     record::Labelled,
 };
 
@@ -24,7 +25,7 @@ const REPEAT: u64 = 1_000;
 pub struct Renewal(pub EntryBytes);
 
 impl Extension for Renewal {
-    const KIND: u8 = 2;
+    const KIND: u8 = ExtensionKind::Renewal as u8;
 }
 
 impl Labelled for Renewal {

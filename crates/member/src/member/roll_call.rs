@@ -11,7 +11,10 @@ use jurat_pbft::{Epoch, Message, Phase, Recipient, ReplicaId, Sequence, Signed, 
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{Frame, Ledger, ProtocolVersion, internal::Extension};
+use crate::{
+    Frame, Ledger, ProtocolVersion,
+    internal::{Extension, ExtensionKind},
+};
 
 /// Number of stored decisions that are searched for a Commit of the asking member.
 const SEARCHED: u64 = 32;
@@ -33,7 +36,7 @@ pub enum RollCall {
 }
 
 impl Extension for RollCall {
-    const KIND: u8 = 0;
+    const KIND: u8 = ExtensionKind::RollCall as u8;
 }
 
 /// The state of the roll call.

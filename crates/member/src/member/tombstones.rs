@@ -7,7 +7,10 @@
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
-use jurat_exchange::{BulletinMessage, internal::Extension};
+use jurat_exchange::{
+    BulletinMessage,
+    internal::{Extension, ExtensionKind},
+};
 use jurat_log::{Checkpoint, InclusionProof, Note, internal::Redaction};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 use serde::{Deserialize, Serialize};
@@ -17,7 +20,7 @@ use crate::{CouncilHistory, EntryBytes, Frame, Ledger, Sealed};
 
 /// Stand-ins of erased entries, with the proof of their decisions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct ProvenErasures {
+pub(crate) struct ProvenErasures {
     /// The encoded steps of the council's history.
     history: EntryBytes,
     /// A certified checkpoint, as a signed note.
@@ -27,7 +30,7 @@ struct ProvenErasures {
 }
 
 impl Extension for ProvenErasures {
-    const KIND: u8 = 64;
+    const KIND: u8 = ExtensionKind::ProvenErasures as u8;
 }
 
 impl ProvenErasures {

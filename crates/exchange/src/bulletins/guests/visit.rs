@@ -14,7 +14,10 @@ use super::{
     backlog::Backlog,
     feed::{Feed, MAX_NAMES, Parcel, Peer},
 };
-use crate::{BulletinMessage, MAX_GATES, internal::Extension};
+use crate::{
+    BulletinMessage, MAX_GATES,
+    internal::{Extension, ExtensionKind},
+};
 
 /// Maximum number of parcels in a visit or a reply.
 const MAX_PARCELS: usize = 64;
@@ -64,7 +67,7 @@ pub(in crate::bulletins) enum GuestFrame {
 }
 
 impl Extension for GuestFrame {
-    const KIND: u8 = 144;
+    const KIND: u8 = ExtensionKind::GuestFrame as u8;
 }
 
 /// The reason for turning a guest away.
