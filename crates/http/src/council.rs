@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
 use jurat_member::{EntryBytes, internal::Denial};
 
-use crate::{Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, delay::Delay, refusals};
+use crate::{Answer, Bodies, HttpStats, Problem, Wait, delay::Delay, refusals, submission::NodeDestination};
 
 /// The destination of a member's submissions.
 #[derive(Debug)]
@@ -28,7 +28,11 @@ impl OwnCouncil {
             && let Some(decision) = receipt.erased_by()
         {
             let detail = format!("this entry was logged, and then erased by decision {decision}");
-            return self.refuse(Problem::new(StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS, "erased", detail));
+            return self.stats.refuse(Problem::new(
+                StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS,
+                "erased",
+                detail,
+            ));
         }
         match outcome {
             Outcome::Certified(leaf, receipt) if receipt.is_refused() => Answer::Refused {
@@ -50,14 +54,9 @@ impl OwnCouncil {
                 let error = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail);
                 Answer::Refused { error: error.retry_after(2) }
             }
-            Outcome::Invalid(refusal) => self.refuse(refusals::of_entry(&refusal)),
-            Outcome::Futile(refusal) => self.refuse(refusals::of_order(&refusal)),
+            Outcome::Invalid(refusal) => self.stats.refuse(refusals::of_entry(&refusal)),
+            Outcome::Futile(refusal) => self.stats.refuse(refusals::of_order(&refusal)),
         }
-    }
-
-    fn refuse(&self, error: Problem) -> Answer {
-        self.stats.refused.fetch_add(1, Relaxed);
-        Answer::Refused { error }
     }
 
     fn problem(&self, error: &SubmitError) -> Problem {
@@ -85,56 +84,46 @@ impl OwnCouncil {
     }
 }
 
-impl Destination for OwnCouncil {
-    fn bodies(&self) -> &Bodies {
+impl NodeDestination for OwnCouncil {
+    fn body_memory(&self) -> &Bodies {
         &self.bodies
     }
 
-    fn submit(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        self.submit_stamped(parsed, wait, None)
-    }
-
-    fn submit_stamped(
+    async fn answers(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
         stamp: Option<u64>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        Box::pin(async move {
-            // The lines are taken apart, so that their list is freed before the wait for receipts.
-            let (count, mut entries, mut malformed) =
-                (parsed.len(), Vec::with_capacity(parsed.len()), Vec::new());
-            for (place, line) in parsed.into_iter().enumerate() {
-                match line {
-                    Ok(entry) => entries.push(entry),
-                    Err(problem) => malformed.push((place, problem)),
-                }
+    ) -> Result<Vec<Answer>, Problem> {
+        // The lines are taken apart, so that their list is freed before the wait for receipts.
+        let (count, mut entries, mut malformed) =
+            (parsed.len(), Vec::with_capacity(parsed.len()), Vec::new());
+        for (place, line) in parsed.into_iter().enumerate() {
+            match line {
+                Ok(entry) => entries.push(entry),
+                Err(problem) => malformed.push((place, problem)),
             }
-            let outcomes = self
-                .member
-                .submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until)
-                .await;
-            let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
-            // A stamp covers the whole request.
-            if let Some(Err(unpaid)) =
-                outcomes.as_slice().iter().find(|outcome| matches!(outcome, Err(Denial::Unpaid(_))))
-            {
-                return Err(refusals::of_denial(unpaid));
-            }
+        }
+        let outcomes = self
+            .member
+            .submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until)
+            .await;
+        let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
+        // A stamp covers the whole request.
+        if let Some(Err(unpaid)) =
+            outcomes.as_slice().iter().find(|outcome| matches!(outcome, Err(Denial::Unpaid(_))))
+        {
+            return Err(refusals::of_denial(unpaid));
+        }
 
-            let (mut malformed, mut answers) = (malformed.into_iter().peekable(), Vec::with_capacity(count));
-            answers.extend((0..count).filter_map(|place| match malformed.next_if(|(at, _)| *at == place) {
-                Some((_, problem)) => Some(self.refuse(problem)),
-                None => Some(match outcomes.next()? {
-                    Ok(outcome) => self.answer(outcome, wait),
-                    Err(denial) => self.refuse(refusals::of_denial(&denial)),
-                }),
-            }));
-            Ok(answers)
-        })
+        let (mut malformed, mut answers) = (malformed.into_iter().peekable(), Vec::with_capacity(count));
+        answers.extend((0..count).filter_map(|place| match malformed.next_if(|(at, _)| *at == place) {
+            Some((_, problem)) => Some(self.stats.refuse(problem)),
+            None => Some(match outcomes.next()? {
+                Ok(outcome) => self.answer(outcome, wait),
+                Err(denial) => self.stats.refuse(refusals::of_denial(&denial)),
+            }),
+        }));
+        Ok(answers)
     }
 }

@@ -37,6 +37,7 @@ pub mod internal {
     pub use crate::refusals::{of_denial, of_dropped};
     pub use crate::server::{RequestHook, serve_with};
     pub use crate::startup::Routes;
+    pub use crate::submission::NodeDestination;
 }
 
 /// A future on the heap, which a trait object can return.

@@ -1,6 +1,9 @@
 //! The parts that all submissions share: their options, their destination and their counters.
 
-use std::sync::{Arc, atomic::AtomicU64};
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 use axum::{
     body::Bytes,
@@ -39,6 +42,44 @@ pub trait Destination: Send + Sync {
     }
 }
 
+/// The [`Destination`] of a member or a follower, which both accept stamps.
+#[doc(hidden)]
+pub trait NodeDestination: Send + Sync + 'static {
+    /// Returns the memory for the bodies of requests.
+    fn body_memory(&self) -> &Bodies;
+
+    /// Returns an answer for each entry. An outer error is about the node or the council, not an entry.
+    fn answers(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> impl Future<Output = Result<Vec<Answer>, Problem>> + Send + 'static;
+}
+
+impl<T: NodeDestination> Destination for T {
+    fn bodies(&self) -> &Bodies {
+        self.body_memory()
+    }
+
+    fn submit(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        self.submit_stamped(parsed, wait, None)
+    }
+
+    fn submit_stamped(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(self.answers(parsed, wait, stamp))
+    }
+}
+
 /// Counters of the HTTP interface.
 #[derive(Debug, Default)]
 pub struct HttpStats {
@@ -50,6 +91,15 @@ pub struct HttpStats {
     pub timed_out: AtomicU64,
     /// Number of connections that displaced another, or found all others busy.
     pub connections_refused: AtomicU64,
+}
+
+impl HttpStats {
+    /// Counts a refused entry, and returns its answer.
+    #[doc(hidden)]
+    pub fn refuse(&self, error: Problem) -> Answer {
+        self.refused.fetch_add(1, Relaxed);
+        Answer::Refused { error }
+    }
 }
 
 /// Options of a submission.

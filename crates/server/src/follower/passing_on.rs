@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use jurat_api::internal::counts;
 use jurat_crypto::Digest;
 use jurat_engine::{ReceiptAnswer, verified};
-use jurat_http::{Answer, Bodies, BoxFuture, Destination, Problem, Wait, bad_signature, certified_by};
+use jurat_http::{Answer, Bodies, Problem, Wait, bad_signature, certified_by, internal::NodeDestination};
 use jurat_log::{Checkpoint, Entry, Note, leaf_hash, refused_form};
 use jurat_member::EntryBytes;
 use tracing::error;
@@ -38,32 +38,12 @@ struct Sorted {
     operations: Vec<(Vec<u8>, Sent)>,
 }
 
-impl Destination for Following {
-    fn bodies(&self) -> &Bodies {
+impl NodeDestination for Following {
+    fn body_memory(&self) -> &Bodies {
         &self.bodies
     }
 
-    fn submit(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        self.submit_stamped(parsed, wait, None)
-    }
-
-    fn submit_stamped(
-        self: Arc<Self>,
-        parsed: Vec<Result<EntryBytes, Problem>>,
-        wait: Option<Wait>,
-        stamp: Option<u64>,
-    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        Box::pin(self.pass_on(parsed, wait, stamp))
-    }
-}
-
-impl Following {
-    /// Returns an answer for each entry. An outer error is about the council, not an entry.
-    async fn pass_on(
+    async fn answers(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
@@ -109,7 +89,9 @@ impl Following {
         }
         Ok(answers.into_iter().flatten().collect())
     }
+}
 
+impl Following {
     /// Separates the entries that can be answered here from those to pass on. A stamp holds only for all together.
     fn sort_out(
         &self,
@@ -125,13 +107,13 @@ impl Following {
             let bytes = match entry {
                 Ok(bytes) => bytes,
                 Err(error) => {
-                    answers[place] = Some(self.refuse(error));
+                    answers[place] = Some(self.http_stats.refuse(error));
                     continue;
                 }
             };
             let leaf = leaf_hash(&bytes.0);
             if let Some(error) = self.log.refuse_erased(&leaf) {
-                answers[place] = Some(self.refuse(error));
+                answers[place] = Some(self.http_stats.refuse(error));
                 continue;
             }
             if !is_stamped && let Some(known) = certified_by(&self.receipts, &leaf, || None)? {
@@ -147,7 +129,7 @@ impl Following {
             match decoded {
                 Ok(Entry::Attestation(attestation)) => {
                     match checks_signatures.then(|| bad_signature(&attestation)).flatten() {
-                        Some(error) => answers[place] = Some(self.refuse(error)),
+                        Some(error) => answers[place] = Some(self.http_stats.refuse(error)),
                         None => attestations.push((attestation.to_envelope(), sent)),
                     }
                 }
@@ -157,16 +139,11 @@ impl Following {
                 _ => {
                     let detail = "only the council makes such entries";
                     let problem = Problem::new(StatusCode::BAD_REQUEST, "not a submission", detail);
-                    answers[place] = Some(self.refuse(problem));
+                    answers[place] = Some(self.http_stats.refuse(problem));
                 }
             }
         }
         Ok(Sorted { answers, attestations, operations })
-    }
-
-    fn refuse(&self, error: Problem) -> Answer {
-        self.http_stats.refused.fetch_add(1, Ordering::Relaxed);
-        Answer::Refused { error }
     }
 
     /// Checks the council's answer about an entry, and replaces it if it can't be verified.
