@@ -82,7 +82,7 @@ pub(crate) struct Following {
 }
 
 /// Runs a follower or a guest until `stop` changes. Calls `ready` once it listens.
-pub async fn run_follower_with(
+pub(crate) async fn run_follower_with(
     config: Config,
     later: LaterSettings,
     record: Option<LastRun>,

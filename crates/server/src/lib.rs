@@ -71,10 +71,7 @@ pub use witness::{follower_witness, witness_named};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::bulletins::{
-        files::{
-            FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, limit_files,
-            write_chunks,
-        },
+        files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
         health::{Health, LossJson, SentReport},
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
@@ -100,7 +97,6 @@ pub mod internal {
     pub use crate::directory::last_stop::last_stop;
     pub use crate::directory::new_copy::NewCopy;
     pub use crate::directory::restored::Restored;
-    pub use crate::follower::run_follower_with;
     pub use crate::invitations::CallOff;
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;
@@ -113,6 +109,6 @@ pub mod internal {
     pub use crate::salvage::{
         KeptData, LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint,
     };
-    pub use crate::startup::move_new_data;
+    pub use crate::startup::{Role, Startup};
     pub use crate::succession::{Succession, predecessor_of};
 }

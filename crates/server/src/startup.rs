@@ -1,14 +1,24 @@
 //! Starting a node from its directory.
 
-use std::{error::Error, fs, path::Path, sync::Arc};
+use std::{
+    error::Error,
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
+use jurat_crypto::Seed;
 use jurat_store::{DataDir, StdFs};
 use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
-    Config, ConfigError, Listening, NodeFiles, RunError, bulletins::files::limit_files,
-    config::read_settings, directory::last_run::LastRun, follower::run_follower_with, member::run_with,
+    Config, ConfigError, Listening, NodeFiles, RunError,
+    bulletins::files::limit_files,
+    config::{later::LaterSettings, read_settings},
+    directory::last_run::LastRun,
+    follower::run_follower_with,
+    member::run_with,
     on_disk::is_unused,
 };
 
@@ -26,31 +36,78 @@ pub async fn run_dir(
 ) -> Result<(), RunError> {
     let dir = dir.as_ref();
     let (config, later) = read_settings(dir)?;
-    let record =
-        LastRun::new(dir, &config, &config).map_err(|error| ConfigError::Read { path: dir.into(), error })?;
-    later.check_data(dir, &config)?;
-    if let Some(mib) = later.file_mib {
-        limit_files(mib);
-    }
-    config.warn_of_mistakes();
+    let startup = Startup::new(dir, &config, config.clone(), later)?;
+    let role = startup.unlock(passphrase)?;
+    startup.run(role, stop, ready).await
+}
 
-    if config.follow.is_some() {
-        let seed = config.read_seed(passphrase)?;
-        return Box::pin(run_follower_with(config, later, Some(record), seed, stop, ready)).await;
+/// The start of a node, in steps, so that `jurat run` can ask for a passphrase or stop after the checks.
+#[derive(Debug)]
+pub struct Startup {
+    dir: PathBuf,
+    config: Config,
+    later: LaterSettings,
+    record: LastRun,
+}
+
+/// The kind of a node, with its decrypted key.
+pub enum Role {
+    /// A member of a council, or a solo log.
+    Member(Box<NodeFiles>),
+    /// A follower or a guest.
+    Follower(Seed),
+}
+
+impl Startup {
+    /// Checks that the node may start on its data. `written` is `node.toml`, and `config` has the overrides too.
+    pub fn new(dir: &Path, written: &Config, config: Config, later: LaterSettings) -> Result<Self, RunError> {
+        let record = LastRun::new(dir, written, &config)
+            .map_err(|error| ConfigError::Read { path: dir.into(), error })?;
+        later.check_data(dir, &config)?;
+        if let Some(mib) = later.file_mib {
+            limit_files(mib);
+        }
+        Ok(Self { dir: dir.into(), config, later, record })
     }
-    let files = config.read_files(passphrase)?;
-    // The node's directory may be read-only, which is no reason to stop.
-    if later.needs_data
-        && let Err(error) = move_new_data(dir, &config, &files)
-    {
-        warn!(%error, "a start without this log's data would not be noticed");
+
+    /// Reads the node's key, and a member's genesis and history. Logs the settings that are probably mistakes.
+    pub fn unlock(&self, passphrase: Option<&[u8]>) -> Result<Role, RunError> {
+        let role = match self.config.follow {
+            Some(_) => Role::Follower(self.config.read_seed(passphrase)?),
+            None => Role::Member(Box::new(self.config.read_files(passphrase)?)),
+        };
+        self.config.warn_of_mistakes();
+        Ok(role)
     }
-    Box::pin(run_with(config, later, Some(record), files, stop, ready)).await
+
+    /// Runs the node until `stop` changes. Calls `ready` once it listens.
+    pub async fn run(
+        self,
+        role: Role,
+        stop: watch::Receiver<bool>,
+        ready: impl FnOnce(Listening),
+    ) -> Result<(), RunError> {
+        let Self { dir, config, later, record } = self;
+        match role {
+            Role::Follower(seed) => {
+                Box::pin(run_follower_with(config, later, Some(record), seed, stop, ready)).await
+            }
+            Role::Member(files) => {
+                // The node's directory may be read-only, which is no reason to stop.
+                if later.needs_data
+                    && let Err(error) = move_new_data(&dir, &config, &files)
+                {
+                    warn!(%error, "a start without this log's data would not be noticed");
+                }
+                Box::pin(run_with(config, later, Some(record), *files, stop, ready)).await
+            }
+        }
+    }
 }
 
 /// Moves a new solo log's empty data to the place that its first start names. Left in `dir`, it would make every start
 /// without the volume look like the first.
-pub fn move_new_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), Box<dyn Error>> {
+fn move_new_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), Box<dyn Error>> {
     let created = dir.join("data");
     let mark = created.join("format");
     if mark.exists() && is_unused(&created) {

@@ -8,7 +8,7 @@ use std::{
 use clap::Args;
 use jurat_server::{
     Config, LogConfig, LogFormat, Loss, NodeFiles,
-    internal::{LastRun, Withheld},
+    internal::{Role, Startup, Withheld},
 };
 use tokio::{
     runtime::{Builder, Runtime},
@@ -61,61 +61,53 @@ pub(super) fn check_system() -> Result<(), Failure> {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     check_system()?;
     let written = NodeDir::as_written(&arguments.dir)?;
-    let NodeDir { config, later, .. } = written.clone().with(&arguments.overrides)?;
-    let record = LastRun::new(&arguments.dir, &written.config, &config).map_err(Failure::unreachable)?;
+    let NodeDir { config, mut later, .. } = written.clone().with(&arguments.overrides)?;
     warn_of_unread_list(&written.config, &config);
+    later.file_mib = arguments.overrides.mail_file_mib.or(later.file_mib);
     if arguments.overrides.outgoing_private_only {
         jurat_client::internal::keep_private();
-    }
-    later.check_data(&arguments.dir, &config).map_err(Failure::unreachable)?;
-    if let Some(mib) = arguments.overrides.mail_file_mib.or(later.file_mib) {
-        jurat_server::internal::limit_files(mib);
     }
     if arguments.overrides.vector_arithmetic == Some(false) {
         jurat_crypto::internal::turn_off_vector_arithmetic();
     }
+
+    let startup =
+        Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::unreachable)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
-    if config.follow.is_some() {
-        let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
-        start_logging(&config.log)?;
-        config.warn_of_mistakes();
-        if arguments.check {
-            let log = jurat_server::check_follower_with_key(&config, &seed).map_err(Failure::unreachable)?;
-            Output::new(false).print(&format!("ok: configuration, key; follows {log}"));
-            return Ok(());
-        }
-        let with_stdin = arguments.stop_with_stdin;
-        return until_stopped(&crate::runtime()?, with_stdin, |stopped| {
-            jurat_server::internal::run_follower_with(config, later, Some(record), seed, stopped, |_| {})
-        });
-    }
-    let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
     start_logging(&config.log)?;
-    config.warn_of_mistakes();
+    let role = startup.unlock(passphrase.as_deref().map(Vec::as_slice)).map_err(Failure::unreachable)?;
     if arguments.check {
-        let data = check(&config, &files)?;
-        if data.is_none() {
-            Output::new(false).complain(crate::shared::node_data::IF_IT_HAS_RUN);
-        }
-        let data = data.map_or("no data yet".into(), |data| format!("data in {}", names::shown(&data)));
-        Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
+        Output::new(false).print(&format!("ok: configuration, key{}", check_role(&config, &role)?));
         return Ok(());
     }
-    // The node's directory may be read-only, which is no reason to stop.
-    if later.needs_data
-        && let Err(error) = jurat_server::internal::move_new_data(&arguments.dir, &config, &files)
-    {
-        Output::new(false)
-            .complain(&format!("a start without this log's data would not be noticed: {error}"));
-    }
-    until_stopped(&member_runtime()?, arguments.stop_with_stdin, |stopped| {
-        jurat_server::internal::run_with(config.clone(), later, Some(record), files, stopped, |_| {})
-    })
-    .map_err(|failure| match denied_access(&config) {
+
+    let runtime = match role {
+        Role::Member(_) => member_runtime()?,
+        Role::Follower(_) => crate::runtime()?,
+    };
+    let outcome =
+        until_stopped(&runtime, arguments.stop_with_stdin, |stopped| startup.run(role, stopped, |_| {}));
+    outcome.map_err(|failure| match denied_access(&config) {
         Some(denied) => failure.map(|message| format!("{message}; {denied}")),
         None => failure,
     })
+}
+
+/// Checks the files that only a member or only a follower has. Returns the end of the line that reports success.
+fn check_role(config: &Config, role: &Role) -> Result<String, Failure> {
+    match role {
+        Role::Follower(seed) => {
+            let log = jurat_server::check_follower_with_key(config, seed).map_err(Failure::unreachable)?;
+            Ok(format!("; follows {log}"))
+        }
+        Role::Member(files) => match check(config, files)? {
+            Some(data) => Ok(format!(", genesis; data in {}", names::shown(&data))),
+            None => {
+                Output::new(false).complain(crate::shared::node_data::IF_IT_HAS_RUN);
+                Ok(", genesis; no data yet".into())
+            }
+        },
+    }
 }
 
 /// Warns of entries that were withheld before a flag or a variable moved the list.

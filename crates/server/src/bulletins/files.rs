@@ -80,7 +80,7 @@ pub struct Files {
 }
 
 /// Sets the maximum size of a file, in MiB, for the nodes that this process starts.
-pub fn limit_files(mib: std::num::NonZeroU32) {
+pub(crate) fn limit_files(mib: std::num::NonZeroU32) {
     MAX_FILE.store(u64::from(mib.get()) << 20, Relaxed);
 }
 
