@@ -11,7 +11,8 @@ use std::{
 };
 
 use jurat_tests::{
-    Council, Finished, Node, Place, Ports, Process, Relay, command, finish, path, skip, until_true,
+    Council, Finished, Guide, Node, Place, Ports, Process, Relay, command, finish, jurat, path, skip,
+    until_true,
 };
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -164,6 +165,19 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
         verdict.clone_from(&user.run(&typed(line, "target/debug/jurat ")).success().stdout);
     }
     assert!(verdict.contains("outcome      trusted") && verdict.contains("log.paper.example"), "{verdict}");
+}
+
+#[test]
+fn the_quick_start_of_the_help_works_as_typed_on_a_fresh_machine() {
+    let help = jurat(["-h"]).success().stdout.clone();
+    let (_, rest) = help.split_once("Quick start:\n").unwrap();
+    let (lines, _) = rest.split_once("\n\n").unwrap();
+    let (before, after) = lines.split_once("second terminal\n").unwrap();
+    let (before, _) = before.rsplit_once('#').unwrap();
+
+    let page = format!("# Quick start\n```sh\n{}\n```\n```sh\n{after}\n```\n", before.trim_end());
+    let printed = Guide::new(&page.replace("\n  ", "\n")).follow("Quick start");
+    assert!(printed.contains("outcome      trusted"), "{printed}");
 }
 
 #[test]
