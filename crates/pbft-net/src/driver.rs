@@ -7,6 +7,7 @@ mod consensus;
 mod fetches;
 mod peers;
 mod recovery;
+mod succession;
 mod timeouts;
 mod transfer;
 
@@ -73,6 +74,8 @@ pub(crate) struct Driver {
     replica: Replica,
     /// The councils whose epochs have begun here.
     chain: EpochChain,
+    /// Those councils, and the later ones that a member or [`Cluster::learn`](crate::Cluster::learn) has proven.
+    known: EpochChain,
     state: State,
     pool: Pool,
     history: History,

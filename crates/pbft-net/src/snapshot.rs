@@ -85,19 +85,26 @@ pub struct Offer {
 
 impl Offer {
     /// Verifies the offer, and returns `known` extended to the council that continues from the snapshot.
+    ///
+    /// The keys of a council whose epoch has ended may be compromised. So only the last council can certify a snapshot,
+    /// and an earlier one vouches for nothing but the state in its known link.
     pub fn verify(&self, known: &EpochChain) -> Option<EpochChain> {
-        let checkpoint = &self.certificate.checkpoint;
         let mut chain = known.clone();
         for bytes in self.links.iter().skip(known.councils().count() - 1) {
-            let link = EpochLink::decode(&bytes.0).ok()?;
-            if link.sequence() > self.head.sequence {
-                break;
-            }
-            chain.push(link).ok()?;
+            chain.push(EpochLink::decode(&bytes.0).ok()?).ok()?;
+        }
+        let checkpoint = &self.certificate.checkpoint;
+        let base = chain.last().base();
+        let is_in_epoch = (base..=checkpoint.sequence).contains(&self.head.sequence);
+        let fits_chain = match chain.links_from(checkpoint.sequence).next() {
+            Some(link) => link.certificate.checkpoint == *checkpoint,
+            // Without the link, the receiver would continue in an epoch that has ended.
+            None => checkpoint.next.is_none(),
+        };
+        if !is_in_epoch || !fits_chain || checkpoint.state != self.head.digest() {
+            return None;
         }
         self.certificate.verify(chain.council_at(checkpoint.sequence)).ok()?;
-        // Without the link, the receiver would continue in an epoch that has ended.
-        let lacks_link = checkpoint.next.is_some() && chain.last().base() < checkpoint.sequence;
-        (checkpoint.state == self.head.digest() && !lacks_link).then_some(chain)
+        Some(chain)
     }
 }

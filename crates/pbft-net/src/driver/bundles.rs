@@ -9,17 +9,13 @@ use crate::{
     disk::Entry,
 };
 
-/// Time for which a member's bundles are dropped after an invalid one, in milliseconds. Validation may be expensive.
-const PENALTY: u64 = 1_000;
-
 impl Driver {
     pub(super) fn on_bundle(&mut self, from: ReplicaId, bundle: Bundle) -> Result<(), StopReason> {
         let BundleId { origin, digest, .. } = bundle.id;
         let may_wait = self.may_wait(&bundle.id);
         let is_needed = (may_wait || self.replica.is_wanted(&digest)) && self.pool.get(&digest).is_none();
-        let is_penalised = self.peers.penalised_until.get(&from).is_some_and(|until| self.elapsed() < *until);
         let key = match self.state.roster.key(origin) {
-            Some(key) if is_needed && !is_penalised => key,
+            Some(key) if is_needed && !self.is_penalised(from) => key,
             _ => {
                 self.counters.add(Counter::DroppedBundles);
                 return Ok(());
@@ -29,8 +25,7 @@ impl Driver {
         let is_acceptable = bundle.is_signed_by(key, self.replica.council().network())
             && (self.replica.is_wanted_by_quorum(&digest) || self.state.is_valid(&bundle));
         if !is_acceptable {
-            self.counters.add(Counter::InvalidFrames);
-            self.peers.penalised_until.insert(from, self.elapsed() + PENALTY);
+            self.penalise(from);
             return Ok(());
         }
         if may_wait {

@@ -34,6 +34,7 @@ impl Driver {
             }
             extend_chain(&mut self.chain, &links)
                 .map_err(|error| StopReason::Consensus(Halt::Journal(error)))?;
+            self.learn_own_chain();
             for record in records {
                 self.observe(&record);
                 self.writer.append(Entry::Consensus(Box::new(record)));
@@ -113,7 +114,14 @@ impl Driver {
     }
 
     pub(super) fn on_message(&mut self, from: ReplicaId, message: Message) -> Result<(), StopReason> {
-        if let Message::Checkpoint(checkpoint) = &message {
+        if !self.admits(from, &message) {
+            self.counters.add(Counter::IgnoredMessages);
+            return Ok(());
+        }
+        // In an epoch that is over, a replaced key could contradict this member beside the f faulty ones.
+        if let Message::Checkpoint(checkpoint) = &message
+            && !self.is_epoch_over()
+        {
             self.divergence.record(from, &checkpoint.statement);
         }
         self.step(Input::Message(from, message))
@@ -126,7 +134,7 @@ impl Driver {
         proof: CommitProof,
         bundles: Vec<Bundle>,
     ) -> Result<(), StopReason> {
-        self.step(Input::Message(from, Message::Decided(batch, proof)))?;
+        self.on_message(from, Message::Decided(batch, proof))?;
         for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {
             if self.replica.is_wanted_for_decision(&bundle.id.digest) {
                 self.on_bundle(from, bundle)?;

@@ -14,6 +14,10 @@ use crate::{
     network::Addresses,
 };
 
+/// Time for which a member's bundles and links are dropped after an invalid one, in milliseconds. Checking them may be
+/// expensive.
+const PENALTY: u64 = 1_000;
+
 pub(super) struct Peer {
     pub(super) link: Link,
     /// The id under which the replica knows the peer. Until there is one, its votes are ignored.
@@ -30,8 +34,8 @@ pub(super) struct Peers {
     ignored: BTreeMap<LinkId, Link>,
     /// Members that know this node's key with another directory.
     accusers: BTreeSet<ReplicaId>,
-    /// The time until which each member's bundles are dropped.
-    pub(super) penalised_until: BTreeMap<ReplicaId, u64>,
+    /// The time until which each member's bundles and links are dropped.
+    penalised_until: BTreeMap<ReplicaId, u64>,
     contacts: watch::Sender<Addresses>,
 }
 
@@ -116,6 +120,16 @@ impl Driver {
             Some(id) => self.step(Input::Disconnected(id)),
             None => Ok(()),
         }
+    }
+
+    pub(super) fn is_penalised(&self, member: ReplicaId) -> bool {
+        self.peers.penalised_until.get(&member).is_some_and(|until| self.elapsed() < *until)
+    }
+
+    /// Counts an invalid frame against its sender.
+    pub(super) fn penalise(&mut self, member: ReplicaId) {
+        self.counters.add(Counter::InvalidFrames);
+        self.peers.penalised_until.insert(member, self.elapsed() + PENALTY);
     }
 
     /// Stops the node once f + 1 members refuse it, of which at least one is honest.

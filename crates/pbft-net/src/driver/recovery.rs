@@ -47,6 +47,7 @@ impl Driver {
             started_at: Instant::now(),
             replica: recover_replica(&settings, &chain, Executed::default(), Vec::new()),
             chain,
+            known: settings.cluster.known.clone(),
             state: State::new(machine, &settings.cluster.founders),
             pool: Pool::default(),
             history: History::default(),

@@ -116,7 +116,8 @@ impl Driver {
             // Turns go by key, so reconnecting gains a peer none.
             let next = links.min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
             let Some(link) = next else { return };
-            link.send(&Frame::FetchOffer(self.useful_after()).encode());
+            let after = if self.is_council_forgeable() { None } else { self.useful_after() };
+            link.send(&Frame::FetchOffer(after).encode());
             self.transfer.polled = Some(link.id);
             self.transfer.last_polled = Some(link.key);
             self.transfer.polled_at = now;
@@ -139,7 +140,12 @@ impl Driver {
         if !self.may_download() || Some(offer.head.sequence) <= self.useful_after() {
             return;
         }
-        let Some(chain) = offer.verify(&self.chain) else { return self.counters.add(Counter::InvalidFrames) };
+        // The peer may be behind, and so not know that its snapshot is from an earlier epoch.
+        if offer.head.sequence < self.known.last().base() {
+            return;
+        }
+        let Some(chain) = offer.verify(&self.known) else { return self.counters.add(Counter::InvalidFrames) };
+        self.known = chain.clone();
         if chain.last().id_of(&self.settings.key.verifying_key()).is_none() {
             return;
         }
@@ -196,7 +202,8 @@ impl Driver {
         let needs_no_snapshot = after.is_some_and(|after| {
             after >= self.snapshots.stored_sequence() || self.history.get(after.next()).is_some()
         });
-        let stored = if needs_no_snapshot { None } else { self.snapshots.stored.as_ref() };
+        let is_outdated = self.snapshots.stored_sequence() < self.chain.last().base();
+        let stored = if needs_no_snapshot || is_outdated { None } else { self.snapshots.stored.as_ref() };
         let Some(stored @ Snapshot { head, certificate: Some(certificate), .. }) = stored else {
             return peer.link.send(&Frame::Offer(None).encode());
         };

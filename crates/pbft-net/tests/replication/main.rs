@@ -8,5 +8,6 @@ mod harness;
 mod liars;
 mod mistakes;
 mod network;
+mod offers;
 mod replacement;
 mod snapshots;
