@@ -87,6 +87,13 @@ pub struct BundleId {
     pub(crate) digest: RequestDigest,
 }
 
+impl BundleId {
+    /// Returns true for a bundle without operations, which cancels any other with its origin and counter.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.digest == Summary { origin: self.origin, counter: self.counter, operations: Vec::new() }.digest()
+    }
+}
+
 /// A bundle, whose signature and operations may be invalid. Clones share its bytes.
 #[derive(Clone, Debug)]
 pub struct Bundle {

@@ -2,6 +2,7 @@
 
 mod bundles;
 mod calls;
+mod cancellation;
 mod compaction;
 mod consensus;
 mod fetches;
@@ -46,7 +47,7 @@ pub(crate) enum Event {
     Connected(Box<Link>, OwnedSemaphorePermit),
     Disconnected(LinkId),
     Frame(LinkId, Frame, OwnedSemaphorePermit),
-    Call(Call),
+    Call(Call, OwnedSemaphorePermit),
     Read(Read),
     Status(oneshot::Sender<Status>, OwnedSemaphorePermit),
     /// A snapshot's file is durable.
@@ -131,7 +132,7 @@ impl Driver {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
             Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
-            Event::Call(call) => self.calls.queue.push_back(call),
+            Event::Call(call, permit) => self.calls.queue.push_back((call, permit)),
             Event::Read(read) => self.calls.reads.push(read),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
@@ -142,7 +143,7 @@ impl Driver {
     }
 
     fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
-        let Some(peer) = self.peers.linked.get_mut(&link) else { return Ok(()) };
+        let Some(peer) = self.peers.linked.get(&link) else { return Ok(()) };
         let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
             // A replaced key may be compromised. It learns of its replacement, and nothing that came later.
@@ -154,11 +155,11 @@ impl Driver {
             (Frame::FetchChunk(sequence, offset), _) => self.on_fetch_chunk(link, sequence, offset),
             (Frame::Chunk(sequence, offset, bytes), _) => self.on_chunk(link, sequence, offset, &bytes.0),
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
-            (Frame::Fetched, _) => peer.fetches.open.clear(),
+            (Frame::Fetched, _) => self.on_fetched(link)?,
             (_, None) => {}
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
-            (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced),
+            (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced)?,
             (Frame::Decided(batch, proof, bundles), Some(from)) => {
                 self.on_decided(from, batch, proof, bundles)?;
             }
@@ -172,9 +173,10 @@ impl Driver {
         if let Some(sequence) = self.divergence.check(self.replica.id(), self.replica.council(), now) {
             return Err(StopReason::NotDeterministic(sequence.0));
         }
-        self.calls.drop_cancelled();
+        self.calls.drop_abandoned();
         self.pool.sweep(self.replica.named_requests());
-        self.announce_overdue();
+        self.announce_overdue()?;
+        self.probe_overdue();
         self.maintain_transfer();
         self.introduce_peers()
     }

@@ -100,6 +100,9 @@ pub enum Error {
     /// The node has stopped. The other members may still apply an update that was waiting.
     #[error("the node has stopped, and the outcome of a waiting update is unknown: {0}")]
     Stopped(StopReason),
+    /// Too many other members reject the update, as during an upgrade that changes `validate`. It was not applied.
+    #[error("other members reject the update, and it was not applied: they may run another version")]
+    Refused,
 }
 
 impl Error {

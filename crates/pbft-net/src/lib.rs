@@ -19,6 +19,7 @@ mod network;
 mod node;
 mod pool;
 mod proof;
+mod request;
 mod roster;
 mod snapshot;
 mod state;

@@ -54,7 +54,8 @@ pub(crate) type AnyOutput = Box<dyn Any + Send>;
 
 /// A state machine without its types, so that the rest of the crate is compiled only once.
 pub(crate) trait Machine: Send {
-    fn is_valid(&self, update: &[u8]) -> bool;
+    /// Returns the number of elements in an update, or `None` if it is invalid.
+    fn validate(&self, update: &[u8]) -> Option<usize>;
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError>;
     fn snapshot(&self) -> Vec<u8>;
     fn restore(&mut self, bytes: &[u8]) -> Result<(), BoxError>;
@@ -63,8 +64,9 @@ pub(crate) trait Machine: Send {
 
 /// The state is `None` until a snapshot is restored.
 impl<S: StateMachine> Machine for Option<S> {
-    fn is_valid(&self, update: &[u8]) -> bool {
-        nesting::decode_update(update).is_ok_and(|update| S::validate(&update))
+    fn validate(&self, update: &[u8]) -> Option<usize> {
+        let (update, elements) = nesting::decode_and_count(update).ok()?;
+        S::validate(&update).then_some(elements)
     }
 
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {

@@ -11,21 +11,27 @@ use serde::de::{
     VariantAccess, Visitor,
 };
 
-use crate::MAX_UPDATE_BYTES;
-
 /// Maximum number of values that contain each other. Validity depends on it, so all members need the same.
 const MAX_DEPTH: u8 = 128;
+/// Maximum number of elements in all collections of an update, and of a bundle.
+pub(crate) const MAX_ELEMENTS: usize = 1 << 20;
 
 pub(crate) fn decode_update<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    jurat_codec::decode(bytes).map(|Outermost(update)| update)
+    decode_and_count(bytes).map(|(update, _)| update)
 }
 
-struct Outermost<T>(T);
+/// Returns an update with the number of elements in its collections.
+pub(crate) fn decode_and_count<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), DecodeError> {
+    jurat_codec::decode(bytes).map(|Outermost(update, elements)| (update, elements))
+}
+
+struct Outermost<T>(T, usize);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Outermost<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let budget = Budget { depth: MAX_DEPTH, elements: &Cell::new(MAX_UPDATE_BYTES) };
-        T::deserialize(Limited(deserializer, budget)).map(Self)
+        let elements = &Cell::new(MAX_ELEMENTS);
+        let update = T::deserialize(Limited(deserializer, Budget { depth: MAX_DEPTH, elements }))?;
+        Ok(Self(update, MAX_ELEMENTS - elements.get()))
     }
 }
 
@@ -46,7 +52,7 @@ struct Collection<'a, V>(V, Budget<'a>);
 impl<'a, V> Collection<'a, V> {
     fn charge<E: Error>(self, length: Option<usize>) -> Result<Limited<'a, V>, E> {
         let left = length.and_then(|length| self.1.elements.get().checked_sub(length));
-        let too_many = || E::custom(format!("it has more than {MAX_UPDATE_BYTES} elements"));
+        let too_many = || E::custom(format!("it has more than {MAX_ELEMENTS} elements"));
         self.1.elements.set(left.ok_or_else(too_many)?);
         Ok(Limited(self.0, self.1))
     }
@@ -219,7 +225,7 @@ mod tests {
     use jurat_codec::encode;
     use serde::{Deserialize, Serialize};
 
-    use super::{MAX_DEPTH, MAX_UPDATE_BYTES, decode_update};
+    use super::{MAX_DEPTH, MAX_ELEMENTS, decode_update};
 
     #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
     enum Tree {
@@ -259,7 +265,7 @@ mod tests {
     #[test]
     #[expect(clippy::zero_sized_map_values, reason = "such a map is the subject")]
     fn elements_without_bytes_are_limited() {
-        let half = MAX_UPDATE_BYTES as u64 / 2;
+        let half = MAX_ELEMENTS as u64 / 2;
         assert!(decode_update::<Vec<Vec<()>>>(&encode(&vec![half])).is_ok());
         assert!(decode_update::<Vec<Vec<()>>>(&encode(&vec![half; 3])).is_err());
         assert!(decode_update::<BTreeMap<(), [u8; 0]>>(&encode(&(half * 3))).is_err());

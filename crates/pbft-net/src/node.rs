@@ -8,12 +8,10 @@ use tokio::{
 };
 
 use crate::{
-    Error, MAX_UPDATE_BYTES, Member, Proof, ReplaceError, Replacement, StateMachine, Status, StopReason,
-    VerifyingKey,
-    bundle::Operation,
+    Error, Member, Proof, ReplaceError, Replacement, StateMachine, Status, StopReason, VerifyingKey,
     driver::{Call, Event, Events, Read},
     machine::AnyOutput,
-    nesting,
+    request::Request,
 };
 
 /// Capacity for updates that wait for a bundle, in bytes.
@@ -55,23 +53,10 @@ impl<S: StateMachine> Node<S> {
     ///
     /// Panics if the update fails to serialize, as with `#[serde(flatten)]`.
     pub async fn commit(&self, update: S::Update) -> Result<Committed<S::Output>, Error> {
-        let operation = Self::encode(&update)?;
+        let request = Request::update::<S>(&update)?;
         drop(update);
-        let Committed { output, sequence, proof } = self.handle.commit(operation).await?;
+        let Committed { output, sequence, proof } = self.handle.commit(request).await?;
         Ok(Committed { output: downcast(output)?, sequence, proof })
-    }
-
-    fn encode(update: &S::Update) -> Result<Vec<u8>, Error> {
-        let bytes = jurat_codec::encode(update);
-        if bytes.len() > MAX_UPDATE_BYTES {
-            return Err(Error::TooLarge(bytes.len()));
-        }
-        // Other members validate the decoded update, and would drop its whole bundle.
-        let decoded = nesting::decode_update(&bytes).map_err(|error| Error::Encoding(error.to_string()))?;
-        if !S::validate(&decoded) {
-            return Err(Error::Invalid);
-        }
-        Ok(Operation::Update(&bytes).encode())
     }
 
     /// Reads this node's state without contacting others. It includes every commit that this node has returned, but may
@@ -91,7 +76,7 @@ impl<S: StateMachine> Node<S> {
     /// Requests that `new` replace the member with the key `old`. That happens once a quorum of members has requested
     /// the same keys and address. Each member has one open request, which its next one overwrites. Retrying is safe.
     pub async fn replace(&self, old: VerifyingKey, new: Member) -> Result<Replacement, Error> {
-        let committed = self.handle.commit(Operation::Replace(Box::new((old, new))).encode()).await?;
+        let committed = self.handle.commit(Request::replacement(old, new)).await?;
         Ok(downcast::<Result<Replacement, ReplaceError>>(committed.output)??)
     }
 
@@ -153,9 +138,9 @@ impl Handle {
         Self { events, stopped, timeout, updates, reads, statuses }
     }
 
-    async fn commit(&self, operation: Vec<u8>) -> Result<Committed<AnyOutput>, Error> {
-        let charge = u32::try_from(operation.len().max(MIN_CHARGE)).unwrap_or(u32::MAX);
-        let event = |reply, permit| Event::Call(Call { operation, reply, _permit: permit });
+    async fn commit(&self, request: Request) -> Result<Committed<AnyOutput>, Error> {
+        let charge = u32::try_from(request.operation.len().max(MIN_CHARGE)).unwrap_or(u32::MAX);
+        let event = |reply, permit| Event::Call(Call::new(request, reply), permit);
         self.request(&self.updates, charge, event).await?
     }
 

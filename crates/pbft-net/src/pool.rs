@@ -1,6 +1,6 @@
 //! The bundles that wait to be ordered, or that an unexecuted batch names. All of them are in the journal.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 
 use jurat_pbft::{ReplicaId, RequestDigest};
 
@@ -18,8 +18,10 @@ struct Waiting {
 
 #[derive(Default)]
 pub(crate) struct Pool {
-    bundles: HashMap<RequestDigest, Bundle>,
+    bundles: BTreeMap<RequestDigest, Bundle>,
     waiting: BTreeMap<ReplicaId, Vec<Waiting>>,
+    /// Each member's latest bundles that the state machine has rejected, oldest first.
+    refused: BTreeMap<ReplicaId, VecDeque<RequestDigest>>,
 }
 
 impl Pool {
@@ -40,9 +42,34 @@ impl Pool {
         self.waiting.get(&origin).into_iter().flatten().map(|waiting| &waiting.bundle)
     }
 
-    pub(crate) fn has_capacity_for(&self, origin: ReplicaId, members: usize) -> bool {
-        self.waiting_of(origin).count() < QUOTA_BUNDLES
-            && self.waiting_of(origin).map(Bundle::size).sum::<usize>() < QUOTA_BYTES / members
+    /// Returns true if a bundle is not cancelled, and is within its origin's quota or takes another's place.
+    pub(crate) fn admits(&self, id: &BundleId, members: usize) -> bool {
+        let lane = || self.waiting_of(id.origin);
+        let has_capacity =
+            lane().count() < QUOTA_BUNDLES && lane().map(Bundle::size).sum::<usize>() < QUOTA_BYTES / members;
+        match self.rival_of(id) {
+            Some(rival) => !rival.is_empty() && (has_capacity || id.is_empty()),
+            None => has_capacity,
+        }
+    }
+
+    /// Returns another waiting bundle with the same origin and counter.
+    pub(crate) fn rival_of(&self, id: &BundleId) -> Option<&BundleId> {
+        let mut lane = self.waiting_of(id.origin).map(|other| &other.id);
+        lane.find(|other| other.counter == id.counter && other.digest != id.digest)
+    }
+
+    /// Remembers that a bundle is invalid, so that it is not fetched again at each announcement.
+    pub(crate) fn refuse(&mut self, id: &BundleId) {
+        let refused = self.refused.entry(id.origin).or_default();
+        if refused.len() == QUOTA_BUNDLES {
+            refused.pop_front();
+        }
+        refused.push_back(id.digest);
+    }
+
+    pub(crate) fn is_refused(&self, digest: &RequestDigest) -> bool {
+        self.refused.values().any(|refused| refused.contains(digest))
     }
 
     /// Marks a held bundle as waiting. It is overdue from `announce_at` on.

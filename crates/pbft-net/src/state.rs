@@ -11,6 +11,7 @@ use crate::{
     bundle::{Bundle, Operation},
     layout::push_count,
     machine::{AnyOutput, Machine},
+    nesting::MAX_ELEMENTS,
     roster::Roster,
     snapshot::{Head, Snapshot},
 };
@@ -66,10 +67,11 @@ impl State {
     }
 
     pub(crate) fn is_valid(&self, bundle: &Bundle) -> bool {
-        bundle.operations().all(|operation| match operation {
-            Some(Operation::Update(update)) => self.machine.is_valid(update),
-            other => other.is_some(),
-        })
+        let left = bundle.operations().try_fold(MAX_ELEMENTS, |left, operation| match operation? {
+            Operation::Update(update) => left.checked_sub(self.machine.validate(update)?),
+            Operation::Replace(_) => Some(left),
+        });
+        left.is_some()
     }
 
     /// Applies the bundles of the next batch, and keeps the outputs of those that are awaited.

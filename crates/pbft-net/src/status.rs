@@ -55,7 +55,7 @@ pub enum Counter {
     InvalidFrames,
     /// The replica ignored a message. Late votes are the usual reason.
     IgnoredMessages,
-    /// A bundle was dropped because it was known already, exceeded its member's quota, or followed an invalid one.
+    /// A bundle was dropped because it was known already, exceeded its member's quota, or followed many invalid ones.
     DroppedBundles,
     /// Bundles were requested because they had not arrived from their origin.
     BundleFetches,
@@ -65,6 +65,10 @@ pub enum Counter {
     AbandonedDownloads,
     /// A downloaded snapshot replaced the state.
     InstalledSnapshots,
+    /// Another member's bundle had an update that this node's state machine rejects.
+    RefusedBundles,
+    /// This node cancelled a bundle that too few members accept, or that was left from an earlier start.
+    CancelledBundles,
 }
 
 /// Counters that the driver and the links share.

@@ -11,29 +11,64 @@ use std::{
 use jurat_pbft::{Decision, Recipient, Sequence};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::Driver;
+use super::{
+    Driver,
+    cancellation::{Probes, Retry},
+    millis,
+};
 use crate::{
     Committed, Error, Proof, Role, StopReason,
     bundle::{Bundle, MAX_OPERATIONS},
     frame::Frame,
     machine::AnyOutput,
+    nesting::MAX_ELEMENTS,
     proof::BundleProof,
+    request::Request,
     roster::{Roster, WINDOW},
 };
 
 /// Maximum size of the operations in a bundle of several, in bytes.
 const BUNDLE_BYTES: usize = 256 << 10;
 /// Maximum number of this member's bundles that wait to be ordered.
-const MAX_IN_FLIGHT: usize = 4;
+pub(super) const MAX_IN_FLIGHT: usize = 16;
+/// Maximum number of those bundles that are neither retries nor cancelled.
+const MAX_PIPELINED: usize = 4;
+/// Number of waiting retries at which new calls stay in the queue.
+const MAX_RETRIES: usize = 64;
 
 type Reply = oneshot::Sender<Result<Committed<AnyOutput>, Error>>;
 type Query = Box<dyn FnOnce(&dyn Any) -> AnyOutput + Send>;
 
 /// An operation to commit.
 pub(crate) struct Call {
-    pub(crate) operation: Vec<u8>,
-    pub(crate) reply: Reply,
-    pub(crate) _permit: OwnedSemaphorePermit,
+    pub(super) operation: Vec<u8>,
+    pub(super) caller: Caller,
+}
+
+impl Call {
+    pub(crate) fn new(request: Request, reply: Reply) -> Self {
+        Self {
+            operation: request.operation,
+            caller: Caller { reply, elements: request.elements, refusals: 0 },
+        }
+    }
+}
+
+/// The part of a call that is not in its bundle.
+pub(super) struct Caller {
+    pub(super) reply: Reply,
+    elements: usize,
+    /// Number of times that other members have refused a bundle with this call alone.
+    pub(super) refusals: u8,
+}
+
+/// A bundle of this member that waits to be ordered.
+pub(super) struct Flight {
+    pub(super) bundle: Bundle,
+    pub(super) callers: Vec<Caller>,
+    /// True if the bundle is expected to be applied soon, so that new calls gather behind it.
+    pub(super) is_pipelined: bool,
+    pub(super) probes: Probes,
 }
 
 /// A read of the local state.
@@ -44,44 +79,87 @@ pub(crate) struct Read {
 }
 
 pub(super) struct Calls {
-    pub(super) queue: VecDeque<Call>,
+    pub(super) queue: VecDeque<(Call, OwnedSemaphorePermit)>,
     pub(super) reads: Vec<Read>,
-    /// This member's waiting bundles by counter, each with its callers.
-    in_flight: BTreeMap<u128, (Bundle, Vec<Reply>)>,
+    /// This member's waiting bundles by counter.
+    pub(super) in_flight: BTreeMap<u128, Flight>,
+    /// The calls of cancelled bundles, oldest first.
+    pub(super) retries: VecDeque<Retry>,
+    /// The lowest counter of this start.
+    pub(super) first_counter: u128,
     next_counter: u128,
 }
 
 impl Calls {
     /// Each start has its own range of counters, so a bundle can be sent before it is durable.
     pub(super) fn new(starts: u64) -> Self {
-        let next_counter = u128::from(starts) << 64;
-        Self { queue: VecDeque::new(), reads: Vec::new(), in_flight: BTreeMap::new(), next_counter }
+        let first_counter = u128::from(starts) << 64;
+        Self {
+            queue: VecDeque::new(),
+            reads: Vec::new(),
+            in_flight: BTreeMap::new(),
+            retries: VecDeque::new(),
+            first_counter,
+            next_counter: first_counter,
+        }
     }
 
+    /// Returns true if applying a bundle ends a flight: it is the flight's own, or its cancellation.
     pub(super) fn awaits(&self, bundle: &Bundle) -> bool {
-        self.in_flight.get(&bundle.id.counter).is_some_and(|(own, _)| own.id.digest == bundle.id.digest)
+        self.in_flight.get(&bundle.id.counter).is_some_and(|flight| {
+            flight.bundle.id.digest == bundle.id.digest
+                || flight.probes.cancellation == Some(bundle.id.digest)
+        })
     }
 
-    pub(super) fn drop_cancelled(&mut self) {
-        self.queue.retain(|call| !call.reply.is_closed());
+    /// Returns true if this member wants a bundle to be ordered: that of a flight, or else its cancellation.
+    pub(super) fn waits_for(&self, bundle: &Bundle) -> bool {
+        let flight = self.in_flight.get(&bundle.id.counter);
+        flight.is_some_and(|flight| {
+            flight.probes.cancellation.unwrap_or(flight.bundle.id.digest) == bundle.id.digest
+        })
+    }
+
+    pub(super) fn drop_abandoned(&mut self) {
+        self.queue.retain(|(call, _)| !call.caller.reply.is_closed());
+        self.retries.retain(|retry| retry.calls.iter().any(|call| !call.caller.reply.is_closed()));
         self.reads.retain(|read| !read.reply.is_closed());
     }
 
-    /// Returns the number of queued calls that should form a bundle now.
-    fn next_bundle_len(&self) -> usize {
+    fn has_capacity(&self) -> bool {
+        // A counter beyond the window would make the oldest bundle count as used.
+        let is_in_window =
+            self.in_flight.keys().next().is_none_or(|oldest| self.next_counter - oldest < WINDOW);
+        self.in_flight.len() < MAX_IN_FLIGHT && is_in_window
+    }
+
+    fn take_retry(&mut self, now: u64) -> Option<Vec<Call>> {
+        if !self.has_capacity() {
+            return None;
+        }
+        let index = self.retries.iter().position(|retry| retry.is_due(now))?;
+        Some(self.retries.remove(index)?.calls)
+    }
+
+    /// Takes the queued calls that should form a bundle now.
+    fn take_queued(&mut self) -> Option<Vec<Call>> {
         let mut bytes = 0;
-        let fitting = self.queue.iter().take(MAX_OPERATIONS).take_while(|call| {
+        let mut elements = 0;
+        let fitting = self.queue.iter().take(MAX_OPERATIONS).take_while(|(call, _)| {
             let is_first = bytes == 0;
             bytes += call.operation.len();
-            is_first || bytes <= BUNDLE_BYTES
+            elements += call.caller.elements;
+            is_first || (bytes <= BUNDLE_BYTES && elements <= MAX_ELEMENTS)
         });
         let count = fitting.count();
-        let Some((oldest, _)) = self.in_flight.first_key_value() else { return count };
-        // Signatures and syncs cost the same for any bundle, so calls gather while another bundle is in flight.
         let is_full = count < self.queue.len();
-        // A counter beyond the window would make the oldest bundle count as used.
-        let has_capacity = self.in_flight.len() < MAX_IN_FLIGHT && self.next_counter - oldest < WINDOW;
-        if is_full && has_capacity { count } else { 0 }
+        // Signatures and syncs cost the same for any bundle, so calls gather while another bundle is in flight.
+        let pipelined = self.in_flight.values().filter(|flight| flight.is_pipelined).count();
+        let is_due = count > 0 && (pipelined == 0 || (is_full && pipelined < MAX_PIPELINED));
+        if !is_due || !self.has_capacity() || self.retries.len() >= MAX_RETRIES {
+            return None;
+        }
+        Some(self.queue.drain(..count).map(|(call, _permit)| call).collect())
     }
 }
 
@@ -93,16 +171,24 @@ impl Driver {
         }
         if self.role() == Role::Replaced || !self.state.roster.is_member(self.replica.id()) {
             self.fail_in_flight(&Error::Replaced, |_, _| true);
-            for call in self.calls.queue.drain(..) {
-                let _ = call.reply.send(Err(Error::Replaced));
+            let queued = self.calls.queue.drain(..).map(|(call, _permit)| call);
+            for call in queued.chain(self.calls.retries.drain(..).flat_map(|retry| retry.calls)) {
+                let _ = call.caller.reply.send(Err(Error::Replaced));
             }
             return Ok(());
         }
         self.fail_in_flight(&Error::Skipped, |roster, bundle| !roster.is_fresh(&bundle.id));
-        while let count @ 1.. = self.calls.next_bundle_len() {
-            self.send_bundle(count)?;
+        let now = self.elapsed();
+        loop {
+            // New calls come first, so that the search for a refused update does not delay them.
+            if let Some(calls) = self.calls.take_queued() {
+                self.send_calls(calls, true)?;
+            } else if let Some(calls) = self.calls.take_retry(now) {
+                self.send_calls(calls, false)?;
+            } else {
+                return Ok(());
+            }
         }
-        Ok(())
     }
 
     fn serve_reads(&mut self) {
@@ -118,30 +204,44 @@ impl Driver {
     }
 
     fn fail_in_flight(&mut self, error: &Error, is_lost: impl Fn(&Roster, &Bundle) -> bool) {
-        let lost = self.calls.in_flight.extract_if(.., |_, (bundle, _)| is_lost(&self.state.roster, bundle));
-        for reply in lost.flat_map(|(_, (_, replies))| replies) {
-            let _ = reply.send(Err(error.clone()));
+        let lost =
+            self.calls.in_flight.extract_if(.., |_, flight| is_lost(&self.state.roster, &flight.bundle));
+        for caller in lost.flat_map(|(_, flight)| flight.callers) {
+            let _ = caller.reply.send(Err(error.clone()));
         }
     }
 
-    fn send_bundle(&mut self, count: usize) -> Result<(), StopReason> {
-        let calls = self.calls.queue.drain(..count);
-        let (operations, replies): (Vec<_>, Vec<_>) = calls.map(|call| (call.operation, call.reply)).unzip();
+    fn send_calls(&mut self, calls: Vec<Call>, is_pipelined: bool) -> Result<(), StopReason> {
+        let (operations, callers): (Vec<_>, Vec<_>) =
+            calls.into_iter().map(|call| (call.operation, call.caller)).unzip();
         let counter = self.calls.next_counter;
         self.calls.next_counter += 1;
-        let council = self.replica.council();
-        let bundle =
-            Bundle::sign(&self.settings.key, council.network(), self.replica.id(), counter, &operations);
+        let bundle = self.sign_bundle(counter, &operations);
+        let probes = Probes::new(self.elapsed(), millis(self.settings.view_timeout));
+        self.calls
+            .in_flight
+            .insert(counter, Flight { bundle: bundle.clone(), callers, is_pipelined, probes });
+        self.send_bundle(bundle)
+    }
+
+    pub(super) fn sign_bundle(&self, counter: u128, operations: &[Vec<u8>]) -> Bundle {
+        let network = self.replica.council().network();
+        Bundle::sign(&self.settings.key, network, self.replica.id(), counter, operations)
+    }
+
+    pub(super) fn send_bundle(&mut self, bundle: Bundle) -> Result<(), StopReason> {
         // Only members that hold a waiting bundle notice a dead primary, so all of them get it.
         let frame = Frame::Bundle(bundle.clone()).encode();
-        self.peers.links(Recipient::All, council).for_each(|link| link.send(&frame));
-        self.calls.in_flight.insert(counter, (bundle.clone(), replies));
+        self.peers.links(Recipient::All, self.replica.council()).for_each(|link| link.send(&frame));
         self.submit(bundle)
     }
 
     /// Responds to the callers of an applied bundle, once its batch is durable here.
     pub(super) fn respond(&mut self, decision: &Decision, bundle: Bundle, outputs: Vec<AnyOutput>) {
-        let Some((_, replies)) = self.calls.in_flight.remove(&bundle.id.counter) else { return };
+        let Some(flight) = self.calls.in_flight.remove(&bundle.id.counter) else { return };
+        if flight.bundle.id.digest != bundle.id.digest {
+            return self.on_cancelled(flight);
+        }
         let sequence = decision.sequence.0;
         let shared = Arc::new(BundleProof {
             links: self.chain.links_from(Sequence(0)).cloned().collect(),
@@ -150,10 +250,10 @@ impl Driver {
             summary: bundle.summary(),
         });
         self.writer.when_durable(move || {
-            let calls = replies.into_iter().zip(outputs);
-            for ((reply, output), (index, operation)) in calls.zip(bundle.parts().enumerate()) {
+            let calls = flight.callers.into_iter().zip(outputs);
+            for ((caller, output), (index, operation)) in calls.zip(bundle.parts().enumerate()) {
                 let proof = Proof { bundle: shared.clone(), index, operation: operation.to_vec() };
-                let _ = reply.send(Ok(Committed { output, sequence, proof }));
+                let _ = caller.reply.send(Ok(Committed { output, sequence, proof }));
             }
         });
     }

@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, mem};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 
 use super::{Driver, millis};
-use crate::{Counter, bundle::BundleId, frame::Frame, link::LinkId};
+use crate::{Counter, StopReason, bundle::BundleId, frame::Frame, link::LinkId};
 
 /// Maximum number of bundles in a request or an announcement. Further ones are named again later.
 const MAX_LISTED: usize = 256;
@@ -32,13 +32,12 @@ impl Driver {
 
     pub(super) fn send_fetches(&mut self) {
         let idle = self.peers.linked.values_mut().filter(|peer| peer.fetches.open.is_empty());
-        let plans: Vec<_> = idle.map(|peer| (peer.link.id, mem::take(&mut peer.fetches.planned))).collect();
-        for (link, mut digests) in plans {
-            // One of any f + 1 members is honest, and responds.
+        let plans: Vec<_> =
+            idle.map(|peer| (peer.link.id, peer.id, mem::take(&mut peer.fetches.planned))).collect();
+        for (link, member, mut digests) in plans {
             digests.retain(|digest| {
-                let asked = self.peers.links(Recipient::All, self.replica.council());
-                let asked = asked.filter(|link| self.peers.linked[&link.id].fetches.open.contains(digest));
-                self.bundle(digest).is_none() && asked.count() <= self.replica.council().max_faulty()
+                let is_probe = member.is_some_and(|member| self.calls.needs_probe(member, digest));
+                is_probe || self.needs_fetch(digest)
             });
             if !digests.is_empty()
                 && let Some(peer) = self.peers.linked.get_mut(&link)
@@ -50,9 +49,31 @@ impl Driver {
         }
     }
 
-    pub(super) fn on_fetch_bundles(&self, from: LinkId, digests: &[RequestDigest]) {
+    fn needs_fetch(&self, digest: &RequestDigest) -> bool {
+        let links = self.peers.links(Recipient::All, self.replica.council());
+        let asked = links.filter(|link| self.peers.linked[&link.id].fetches.open.contains(digest));
+        // One of any f + 1 members is honest, and responds.
+        self.bundle(digest).is_none()
+            && !self.refuses(digest)
+            && asked.count() <= self.replica.council().max_faulty()
+    }
+
+    pub(super) fn on_fetched(&mut self, from: LinkId) -> Result<(), StopReason> {
+        let Some(peer) = self.peers.linked.get_mut(&from) else { return Ok(()) };
+        let requested = mem::take(&mut peer.fetches.open);
+        match peer.id {
+            Some(member) => self.on_probed(member, &requested),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn on_fetch_bundles(&mut self, from: LinkId, digests: &[RequestDigest]) {
         let Some(peer) = self.peers.linked.get(&from) else { return };
-        for bundle in digests.iter().take(MAX_LISTED).filter_map(|digest| self.bundle(digest)) {
+        let digests = &digests[..digests.len().min(MAX_LISTED)];
+        if let Some(member) = peer.id {
+            self.calls.note_requests(member, digests);
+        }
+        for bundle in digests.iter().filter_map(|digest| self.bundle(digest)) {
             if peer.link.is_congested() {
                 self.counters.add(Counter::ThrottledResponses);
                 break;
@@ -64,20 +85,23 @@ impl Driver {
 
     /// Announces long-waiting bundles to all members, since their origin may have reached only some. The primary needs a
     /// bundle to order it, and the others need it to replace a primary that does not.
-    pub(super) fn announce_overdue(&mut self) {
-        for part in
-            self.pool.take_overdue(self.elapsed(), millis(self.settings.view_timeout) / 2).chunks(MAX_LISTED)
-        {
+    pub(super) fn announce_overdue(&mut self) -> Result<(), StopReason> {
+        let overdue = self.pool.take_overdue(self.elapsed(), millis(self.settings.view_timeout) / 2);
+        for part in overdue.chunks(MAX_LISTED) {
             let frame = Frame::Waiting(part.to_vec()).encode();
             self.peers.links(Recipient::All, self.replica.council()).for_each(|link| link.send(&frame));
         }
+        overdue.iter().try_for_each(|id| self.cancel_if_orphaned(id))
     }
 
-    pub(super) fn on_waiting(&mut self, from: ReplicaId, announced: &[BundleId]) {
+    pub(super) fn on_waiting(&mut self, from: ReplicaId, announced: &[BundleId]) -> Result<(), StopReason> {
         for id in announced.iter().take(MAX_LISTED) {
+            self.calls.note_holder(from, id);
+            self.cancel_if_orphaned(id)?;
             if self.may_wait(id) {
                 self.plan_fetch(from, id.digest);
             }
         }
+        Ok(())
     }
 }

@@ -14,9 +14,10 @@ use crate::{
     network::Addresses,
 };
 
-/// Time for which a member's bundles and links are dropped after an invalid one, in milliseconds. Checking them may be
-/// expensive.
-const PENALTY: u64 = 1_000;
+/// Time in which a member's penalty for one invalid bundle or link runs out, in milliseconds.
+const PENALTY: u64 = 100;
+/// Total penalty above which a member's bundles and links are dropped, in milliseconds. Checking them may be expensive.
+pub(super) const MAX_PENALTY: u64 = 16 * PENALTY;
 
 pub(super) struct Peer {
     pub(super) link: Link,
@@ -34,7 +35,7 @@ pub(super) struct Peers {
     ignored: BTreeMap<LinkId, Link>,
     /// Members that know this node's key with another directory.
     accusers: BTreeSet<ReplicaId>,
-    /// The time until which each member's bundles and links are dropped.
+    /// The time at which each member's penalties will have run out.
     penalised_until: BTreeMap<ReplicaId, u64>,
     contacts: watch::Sender<Addresses>,
 }
@@ -103,6 +104,7 @@ impl Driver {
             let Some(id) = self.state.roster.id_of(&peer.link.key) else { continue };
             peer.id = Some(id);
             introduced.push(id);
+            self.calls.forget_stances_of(id);
             if !self.state.roster.is_member(id) {
                 continue;
             }
@@ -123,13 +125,15 @@ impl Driver {
     }
 
     pub(super) fn is_penalised(&self, member: ReplicaId) -> bool {
-        self.peers.penalised_until.get(&member).is_some_and(|until| self.elapsed() < *until)
+        self.peers.penalised_until.get(&member).is_some_and(|until| self.elapsed() + MAX_PENALTY < *until)
     }
 
     /// Counts an invalid frame against its sender.
     pub(super) fn penalise(&mut self, member: ReplicaId) {
         self.counters.add(Counter::InvalidFrames);
-        self.peers.penalised_until.insert(member, self.elapsed() + PENALTY);
+        let now = self.elapsed();
+        let until = self.peers.penalised_until.entry(member).or_default();
+        *until = now.max(*until) + PENALTY;
     }
 
     /// Stops the node once f + 1 members refuse it, of which at least one is honest.

@@ -154,7 +154,7 @@ impl Driver {
         let mut bundles: Vec<_> = self.pool.bundles().cloned().collect();
         bundles.sort_by_key(|bundle| bundle.id.counter);
         for bundle in bundles {
-            let is_awaited = self.calls.awaits(&bundle) && self.state.roster.is_fresh(&bundle.id);
+            let is_awaited = self.calls.waits_for(&bundle) && self.state.roster.is_fresh(&bundle.id);
             if is_awaited || self.may_wait(&bundle.id) {
                 self.submit(bundle)?;
             }

@@ -99,7 +99,6 @@ async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
         if from != LIAR || !matches!(frame, Frame::FetchOffer(_)) {
             return Some(vec![frame]);
         }
-        // A bundle that follows an invalid one is dropped unchecked, so the two invalid ones take turns.
         turns[to] += 1;
         let invalid = match turns[to] % 4 {
             // If this were applied, it would use up all counters of member 1.
@@ -123,8 +122,8 @@ async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
 #[tokio::test]
 async fn a_flood_of_invalid_bundles_is_dropped_unchecked_for_a_while() {
     let harness = Harness::start_with_steady_primary().await;
-    let invalid = bundle(harness.cluster.first_council(), 0, 1, &Update::Forbidden);
-    let mut floods = vec![vec![invalid; 100]; 4];
+    let invalid = |counter| bundle(harness.cluster.first_council(), 0, counter, &Update::Forbidden);
+    let mut floods = vec![(0..100).map(invalid).collect::<Vec<_>>(); 4];
     harness.network.filter(move |from, to, frame| {
         let mut frames = if from == LIAR { std::mem::take(&mut floods[to]) } else { Vec::new() };
         frames.push(frame);

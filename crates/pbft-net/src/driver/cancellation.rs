@@ -1,0 +1,212 @@
+//! Cancels a bundle that too few members accept, and finds the update that they refuse.
+//!
+//! No frame says that a bundle was refused. But links keep their order, so a member that was sent a bundle, and then
+//! responds to a request for it without it, has dropped it. This is a *probe*.
+//!
+//! The origin cancels a bundle by signing an empty one with the same counter. Members apply only the first of the two that
+//! is ordered, so once the empty one is applied, the calls can be sent again in smaller bundles.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, OnceLock},
+};
+
+use jurat_pbft::{Council, ReplicaId, RequestDigest};
+
+use super::{
+    Driver,
+    calls::{Call, Calls, Flight, MAX_IN_FLIGHT},
+    millis,
+    peers::MAX_PENALTY,
+};
+use crate::{Counter, Error, StopReason, bundle::BundleId};
+
+/// Number of parts into which a cancelled bundle is divided. Two rounds isolate any update.
+const PARTS: usize = 16;
+/// Number of refusals after which a call fails. Members that are behind may drop a valid bundle, but not again right
+/// after they have ordered its cancellation.
+const MAX_REFUSALS: u8 = 2;
+
+/// A member's attitude to one of this member's bundles.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stance {
+    Holds,
+    /// The member lacks the bundle, and does not ask for it.
+    Refuses,
+    /// The member lacks the bundle, and has asked for it since. It may have dropped it unchecked.
+    Requests,
+}
+
+/// The fate of a bundle at the other members.
+pub(super) struct Probes {
+    stances: BTreeMap<ReplicaId, Stance>,
+    next_at: u64,
+    /// Digest of the empty bundle, once that was sent.
+    pub(super) cancellation: Option<RequestDigest>,
+}
+
+impl Probes {
+    /// Members that hold a bundle announce it after a third of the timeout, and then need no probe.
+    pub(super) const fn new(now: u64, view_timeout: u64) -> Self {
+        Self { stances: BTreeMap::new(), next_at: now + 2 * view_timeout / 3, cancellation: None }
+    }
+
+    fn is_open(&self, member: ReplicaId) -> bool {
+        self.cancellation.is_none() && self.stances.get(&member) != Some(&Stance::Holds)
+    }
+
+    /// Returns true if the refusals leave no quorum. That takes more than f members, so liars can delay a valid update,
+    /// but not make it fail.
+    fn is_refused_by(&self, council: &Council) -> bool {
+        let refusers = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Refuses));
+        refusers.count() > council.size() - council.quorum()
+    }
+}
+
+/// Calls that form a bundle again.
+pub(super) struct Retry {
+    pub(super) calls: Vec<Call>,
+    due_at: u64,
+    /// Set once the cancellation is durable. Before that, a crash could still let the cancelled bundle win.
+    durable: Arc<OnceLock<()>>,
+}
+
+impl Retry {
+    pub(super) fn is_due(&self, now: u64) -> bool {
+        self.due_at <= now && self.durable.get().is_some()
+    }
+}
+
+impl Calls {
+    pub(super) fn needs_probe(&self, member: ReplicaId, digest: &RequestDigest) -> bool {
+        self.in_flight
+            .values()
+            .any(|flight| flight.bundle.id.digest == *digest && flight.probes.is_open(member))
+    }
+
+    pub(super) fn note_holder(&mut self, member: ReplicaId, id: &BundleId) {
+        if let Some(flight) = self.in_flight.get_mut(&id.counter)
+            && flight.bundle.id.digest == id.digest
+        {
+            flight.probes.stances.insert(member, Stance::Holds);
+        }
+    }
+
+    pub(super) fn note_requests(&mut self, member: ReplicaId, digests: &[RequestDigest]) {
+        for flight in self.in_flight.values_mut().filter(|flight| digests.contains(&flight.bundle.id.digest))
+        {
+            if let Some(stance @ Stance::Refuses) = flight.probes.stances.get_mut(&member) {
+                *stance = Stance::Requests;
+            }
+        }
+    }
+
+    /// Forgets the stances of a member with a new link. It may have restarted with another version.
+    pub(super) fn forget_stances_of(&mut self, member: ReplicaId) {
+        for flight in self.in_flight.values_mut() {
+            flight.probes.stances.remove(&member);
+        }
+    }
+}
+
+impl Driver {
+    pub(super) fn probe_overdue(&mut self) {
+        let now = self.elapsed();
+        let mut probes = Vec::new();
+        for flight in self.calls.in_flight.values_mut().filter(|flight| flight.probes.next_at <= now) {
+            flight.probes.next_at = now + millis(self.settings.view_timeout) / 2;
+            let members = self.replica.council().members().filter(|member| flight.probes.is_open(*member));
+            probes.extend(members.map(|member| (member, flight.bundle.id.digest)));
+        }
+        for (member, digest) in probes {
+            self.plan_fetch(member, digest);
+        }
+    }
+
+    /// Handles the end of a member's response to a request for these bundles.
+    pub(super) fn on_probed(
+        &mut self,
+        member: ReplicaId,
+        requested: &BTreeSet<RequestDigest>,
+    ) -> Result<(), StopReason> {
+        let mut dropped = Vec::new();
+        for (counter, flight) in &mut self.calls.in_flight {
+            if requested.contains(&flight.bundle.id.digest) && flight.probes.is_open(member) {
+                flight.probes.stances.insert(member, Stance::Refuses);
+                dropped.push(*counter);
+            }
+        }
+        for counter in dropped {
+            if self.calls.in_flight.get(&counter).is_some_and(|flight| self.is_hopeless(flight)) {
+                self.cancel(counter)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns true if the connected members that may accept a bundle are no quorum. A liar may claim to accept it, so
+    /// one that a member has dropped is also given up with its last caller.
+    fn is_hopeless(&self, flight: &Flight) -> bool {
+        let council = self.replica.council();
+        let may_accept = |member: &ReplicaId| {
+            let stance = flight.probes.stances.get(member);
+            self.replica.is_connected(*member) && stance.is_none_or(|stance| *stance == Stance::Holds)
+        };
+        let lacks_quorum = council.members().filter(may_accept).count() + 1 < council.quorum();
+        let is_abandoned = flight.callers.iter().all(|caller| caller.reply.is_closed());
+        self.replica.has_quorum() && (lacks_quorum || is_abandoned)
+    }
+
+    /// Cancels an overdue bundle from an earlier start. No caller waits for it, and others may refuse it for ever.
+    pub(super) fn cancel_if_orphaned(&mut self, id: &BundleId) -> Result<(), StopReason> {
+        let is_orphan = id.origin == self.replica.id() && id.counter < self.calls.first_counter;
+        // A liar can announce any number of bundles that never existed.
+        if is_orphan
+            && self.may_wait(id)
+            && !id.is_empty()
+            && self.pool.waiting_of(id.origin).filter(|bundle| bundle.id.is_empty()).count() < MAX_IN_FLIGHT
+        {
+            self.cancel(id.counter)?;
+        }
+        Ok(())
+    }
+
+    fn cancel(&mut self, counter: u128) -> Result<(), StopReason> {
+        self.counters.add(Counter::CancelledBundles);
+        let empty = self.sign_bundle(counter, &[]);
+        if let Some(flight) = self.calls.in_flight.get_mut(&counter) {
+            tracing::warn!(calls = flight.callers.len(), "too few members accept a bundle: cancelling it");
+            flight.probes.cancellation = Some(empty.id.digest);
+            flight.is_pipelined = false;
+        }
+        self.send_bundle(empty)
+    }
+
+    /// Retries or fails the calls of a bundle whose cancellation was applied.
+    pub(super) fn on_cancelled(&mut self, flight: Flight) {
+        let is_refused = flight.probes.is_refused_by(self.replica.council());
+        let operations = flight.bundle.parts().map(<[u8]>::to_vec);
+        let mut calls: Vec<_> =
+            operations.zip(flight.callers).map(|(operation, caller)| Call { operation, caller }).collect();
+
+        let mut due_at = self.elapsed();
+        if let [call] = &mut calls[..] {
+            call.caller.refusals += u8::from(is_refused);
+            if !is_refused {
+                // The pause varies, so that a valid update does not always share the penalty for an invalid one.
+                due_at += MAX_PENALTY * (256 + u64::from(flight.bundle.id.digest.0.as_bytes()[0])) / 256;
+            }
+        }
+        if let Some(call) = calls.pop_if(|call| call.caller.refusals == MAX_REFUSALS) {
+            return self.writer.when_durable(move || drop(call.caller.reply.send(Err(Error::Refused))));
+        }
+
+        let durable = Arc::new(OnceLock::new());
+        let part_len = calls.len().div_ceil(PARTS);
+        while !calls.is_empty() {
+            let calls = calls.drain(..part_len.min(calls.len())).collect();
+            self.calls.retries.push_back(Retry { calls, due_at, durable: durable.clone() });
+        }
+        self.writer.when_durable(move || *durable.get_or_init(|| ()));
+    }
+}
