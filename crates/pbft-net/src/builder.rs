@@ -34,6 +34,18 @@ pub(crate) enum Mode {
     Join,
 }
 
+/// A step that [`Builder::open`] takes only on request. The README says [when to use which](crate#recovering-from-a-bad-release).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Recovery {
+    /// Ignores the stored snapshot, and downloads a certified one. The member keeps its votes, and the others keep
+    /// running. A cluster of one has nobody to download from, and opens as usual.
+    Download,
+    /// Signs the replayed states, even where the member has signed others that no quorum certified. **All members must
+    /// stop first**, because a running one would take the second signature for equivocation.
+    SignAgain,
+}
+
 /// The settings of a node. Members may have different ones.
 #[derive(Clone, Debug)]
 #[must_use]
@@ -44,6 +56,7 @@ pub struct Builder {
     pub(crate) peers: Addresses,
     pub(crate) view_timeout: Duration,
     pub(crate) journal_bytes: u64,
+    pub(crate) recovery: Option<Recovery>,
     listen: Option<String>,
     timeout: Duration,
 }
@@ -58,6 +71,7 @@ impl Builder {
             peers: Addresses::new(),
             view_timeout: Duration::from_secs(1),
             journal_bytes: 16 << 20,
+            recovery: None,
             listen: None,
             timeout: Duration::from_secs(30),
         }
@@ -102,6 +116,12 @@ impl Builder {
         self
     }
 
+    /// Makes [`open`](Self::open) take a step to recover from a bad release. Set it for one start only.
+    pub const fn recover(mut self, recovery: Recovery) -> Self {
+        self.recovery = Some(recovery);
+        self
+    }
+
     /// Starts a founder for the first time. All founders must give the same initial state.
     ///
     /// Never call this for a key that has run before, not even as a fallback for [`open`](Self::open). A member that has
@@ -110,7 +130,8 @@ impl Builder {
         Box::pin(self.start(Mode::Create, Box::new(Some(initial)))).await.map(Node::new)
     }
 
-    /// Restarts a member from its directory.
+    /// Restarts a member from its directory. If only its snapshot is damaged, this succeeds, and commits and reads wait
+    /// until the member has downloaded one.
     pub async fn open<S: StateMachine>(self) -> Result<Node<S>, StartError> {
         Box::pin(self.start(Mode::Open, Box::new(None::<S>))).await.map(Node::new)
     }

@@ -90,6 +90,8 @@ impl Directory {
     }
 
     pub(crate) fn write_snapshot(&self, snapshot: &Snapshot) -> Result<(), DiskError> {
+        // A damaged or discarded snapshot may have the same name.
+        self.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
         let file = self.vfs.create(&self.snapshot_path(snapshot.head.sequence))?;
         for (index, part) in snapshot.bytes.chunks(SYNC_BYTES).enumerate() {
             file.write_at((index * SYNC_BYTES) as u64, part)?;

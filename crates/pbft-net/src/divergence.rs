@@ -28,19 +28,25 @@ impl Divergence {
         }
     }
 
-    /// Returns a sequence at which so many members contradict this one that its state can't reach a quorum. That takes
+    /// Returns true if the member is about to stop.
+    pub(crate) const fn is_found(&self) -> bool {
+        self.found.is_some()
+    }
+
+    /// Returns the sequence of the disputed checkpoint, once it is time to stop.
+    pub(crate) fn due(&self, now: u64) -> Option<Sequence> {
+        self.found.filter(|(_, deadline)| *deadline <= now).map(|(sequence, _)| sequence)
+    }
+
+    /// Looks for a sequence at which so many members contradict this one that its state can't reach a quorum. That takes
     /// more than f members, so liars can't cause it.
-    pub(crate) fn check(&mut self, own: ReplicaId, council: &Council, now: u64) -> Option<Sequence> {
-        if let Some((sequence, deadline)) = self.found {
-            return (deadline <= now).then_some(sequence);
-        }
-        for (sequence, state) in self.states.get(&own)? {
+    pub(crate) fn check(&mut self, own: ReplicaId, council: &Council, now: u64) {
+        for (sequence, state) in self.states.get(&own).into_iter().flatten() {
             let claims = council.members().filter_map(|member| self.states.get(&member)?.get(sequence));
             if claims.filter(|claim| *claim != state).count() > council.size() - council.quorum() {
-                self.found = Some((*sequence, now + GRACE));
+                self.found.get_or_insert((*sequence, now + GRACE));
                 break;
             }
         }
-        None
     }
 }

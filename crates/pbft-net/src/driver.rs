@@ -6,6 +6,8 @@ mod cancellation;
 mod compaction;
 mod consensus;
 mod fetches;
+mod health;
+mod laggards;
 mod peers;
 mod recovery;
 mod succession;
@@ -31,6 +33,7 @@ use crate::{
     history::History,
     link::{Link, LinkId},
     pool::Pool,
+    promises::Promises,
     snapshot::Snapshot,
     state::State,
     status::Counters,
@@ -84,7 +87,9 @@ pub(crate) struct Driver {
     snapshots: compaction::Snapshots,
     transfer: transfer::Transfer,
     peers: peers::Peers,
+    health: health::Health,
     divergence: Divergence,
+    promises: Promises,
     evidence: BTreeMap<VerifyingKey, Evidence>,
     pub(crate) counters: Counters,
     writer: Writer,
@@ -147,13 +152,21 @@ impl Driver {
         let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
             // A replaced key may be compromised. It learns of its replacement, and nothing that came later.
-            (Frame::FetchOffer(_) | Frame::FetchBundles(_) | Frame::Bundle(_) | Frame::Waiting(_), _)
-                if is_former => {}
+            (
+                Frame::FetchOffer(_)
+                | Frame::FetchChunk(..)
+                | Frame::FetchBundles(_)
+                | Frame::Bundle(_)
+                | Frame::Waiting(_),
+                _,
+            ) if is_former => {}
             (Frame::KeyReused, _) => self.on_key_reused(link)?,
             (Frame::FetchOffer(after), _) => self.on_fetch_offer(link, after),
             (Frame::Offer(offer), _) => self.on_offer(link, offer),
             (Frame::FetchChunk(sequence, offset), _) => self.on_fetch_chunk(link, sequence, offset),
-            (Frame::Chunk(sequence, offset, bytes), _) => self.on_chunk(link, sequence, offset, &bytes.0),
+            (Frame::Chunk(sequence, offset, bytes), _) => {
+                self.on_chunk(peer.link.key, sequence, offset, &bytes.0)
+            }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
             (Frame::Fetched, _) => self.on_fetched(link)?,
             (_, None) => {}
@@ -170,19 +183,21 @@ impl Driver {
 
     fn maintain(&mut self) -> Result<(), StopReason> {
         let now = self.elapsed();
-        if let Some(sequence) = self.divergence.check(self.replica.id(), self.replica.council(), now) {
+        if let Some(sequence) = self.divergence.due(now) {
             return Err(StopReason::NotDeterministic(sequence.0));
         }
         self.calls.drop_abandoned();
-        self.pool.sweep(self.replica.named_requests());
+        self.sweep_pool();
         self.announce_overdue()?;
         self.probe_overdue();
+        self.maintain_laggards();
         self.maintain_transfer();
+        self.review_health();
         self.introduce_peers()
     }
 
     fn role(&self) -> Role {
-        if self.replica.is_following() {
+        if self.replica.is_following() || self.snapshots.lost.is_some() {
             Role::Joining
         } else if self.replica.is_retired() {
             Role::Replaced
@@ -207,6 +222,7 @@ impl Driver {
             snapshot: self.snapshots.stored_sequence().0,
             evidence: self.evidence.clone().into_iter().collect(),
             counters,
+            problems: self.problems(),
         }
     }
 

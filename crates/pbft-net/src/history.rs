@@ -6,12 +6,17 @@ use jurat_pbft::{Batch, CommitProof, Decision, RequestDigest, Sequence};
 
 use crate::{bundle::Bundle, state::weight};
 
+/// Approximate memory that a batch takes beside its bundles and signatures, and that each of those adds, in bytes.
+const OVERHEAD: usize = 192;
+
 pub(crate) struct Decided {
     pub(crate) batch: Batch,
     pub(crate) proof: CommitProof,
     pub(crate) bundles: Vec<Bundle>,
     /// Value of `History::weight` before this batch.
     offset: u64,
+    /// Value of `History::bytes` before this batch.
+    bytes_before: u64,
 }
 
 /// Consecutive batches up to the last executed one.
@@ -22,6 +27,8 @@ pub(crate) struct History {
     places: HashMap<RequestDigest, (Sequence, usize)>,
     /// Total weight of all batches that were ever added, in bytes.
     weight: u64,
+    /// Total memory of all batches that were ever added, in bytes. That of a small batch is far below its weight.
+    bytes: u64,
 }
 
 impl History {
@@ -29,9 +36,12 @@ impl History {
         let Decision { sequence, batch, proof, .. } = decision;
         let offset = self.weight;
         self.weight += weight(&bundles);
+        let bytes_before = self.bytes;
+        let overhead = OVERHEAD * (1 + bundles.len() + proof.commits.len());
+        self.bytes += (overhead + bundles.iter().map(Bundle::size).sum::<usize>()) as u64;
         self.places
             .extend(bundles.iter().enumerate().map(|(index, bundle)| (bundle.id.digest, (sequence, index))));
-        self.batches.insert(sequence, Decided { batch, proof, bundles, offset });
+        self.batches.insert(sequence, Decided { batch, proof, bundles, offset, bytes_before });
     }
 
     pub(crate) fn get(&self, sequence: Sequence) -> Option<&Decided> {
@@ -51,8 +61,31 @@ impl History {
         self.after(sequence).next().map_or(0, |first| self.weight - first.offset)
     }
 
+    /// Returns the memory of the batches up to a sequence, in bytes.
+    pub(crate) fn bytes_through(&self, sequence: Sequence) -> u64 {
+        let before = |decided: Option<&Decided>| decided.map_or(self.bytes, |decided| decided.bytes_before);
+        before(self.after(sequence).next()) - before(self.batches.values().next())
+    }
+
     pub(crate) fn forget_through(&mut self, sequence: Sequence) {
-        self.batches = self.batches.split_off(&sequence.next());
-        self.places.retain(|_, (place, _)| *place > sequence);
+        while self.batches.keys().next().is_some_and(|first| *first <= sequence) {
+            self.forget_first();
+        }
+    }
+
+    /// Drops the oldest batches until those up to a sequence take at most this many bytes.
+    pub(crate) fn limit_through(&mut self, sequence: Sequence, max_bytes: u64) {
+        while self.bytes_through(sequence) > max_bytes {
+            self.forget_first();
+        }
+    }
+
+    fn forget_first(&mut self) {
+        let Some((sequence, decided)) = self.batches.pop_first() else { return };
+        for digest in &decided.batch.requests {
+            if self.places.get(digest).is_some_and(|(place, _)| *place == sequence) {
+                self.places.remove(digest);
+            }
+        }
     }
 }

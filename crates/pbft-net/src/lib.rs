@@ -18,6 +18,7 @@ mod nesting;
 mod network;
 mod node;
 mod pool;
+mod promises;
 mod proof;
 mod request;
 mod roster;
@@ -26,7 +27,7 @@ mod state;
 mod status;
 mod writer;
 
-pub use builder::Builder;
+pub use builder::{Builder, Recovery};
 pub use bundle::MAX_UPDATE_BYTES;
 pub use cluster::{Cluster, Member};
 pub use error::{BoxError, ClusterError, Error, ProofError, ReplaceError, StartError, StopReason};
@@ -34,7 +35,7 @@ pub use machine::{Context, StateMachine};
 pub use node::{Committed, Node};
 pub use proof::{Position, Proof};
 pub use roster::Replacement;
-pub use status::{Counter, Role, Status};
+pub use status::{Counter, Problem, Role, Status};
 
 pub use jurat_crypto::{SigningKey, VerifyingKey};
 pub use jurat_pbft::{CouncilError, Evidence};

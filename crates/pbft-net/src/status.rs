@@ -27,13 +27,53 @@ pub struct Status {
     pub evidence: Vec<(VerifyingKey, Evidence)>,
     /// Number of times that each event has happened since the start, if at all.
     pub counters: BTreeMap<Counter, u64>,
+    /// The conditions that need an operator's attention now. Each is also logged as a warning when it begins.
+    pub problems: Vec<Problem>,
+}
+
+/// A condition that needs an operator's attention, although the node keeps running.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Problem {
+    /// The time of the latest proposal was too far from this node's clock, so the node could not vote for it.
+    #[error("the primary's clock is {ahead_millis} ms ahead of this node's: correct the one that is wrong")]
+    #[non_exhaustive]
+    ClockSkew {
+        /// Key of the member that made the proposal.
+        primary: VerifyingKey,
+        /// The proposal's time minus this node's, in milliseconds.
+        ahead_millis: i64,
+    },
+    /// Within the last minute, a member has submitted an update that this node's state machine rejects.
+    #[error("a member submits updates that this node rejects: it runs another version, or is faulty")]
+    #[non_exhaustive]
+    RefusedBundle {
+        /// Key of the member that submitted the latest such update.
+        origin: VerifyingKey,
+    },
+    /// The node is behind, and has received neither a batch nor a part of a snapshot for five seconds.
+    #[error("this node is behind, and receives no batches and no snapshot: check its links")]
+    StalledTransfer,
+    /// The node's snapshot is damaged or was discarded. It votes again once it has downloaded one.
+    #[error("this node's snapshot is damaged or was discarded: it waits for a download from another member")]
+    LostSnapshot,
+    /// Replaying the journal gave another state than the node had signed, and no quorum has certified either.
+    #[error(
+        "the state at sequence {sequence} differs from the one that this node signed in an earlier run: if the cluster \
+         stalls, stop all members, and open them with `Recovery::SignAgain`"
+    )]
+    #[non_exhaustive]
+    WithheldCheckpoint {
+        /// The first such sequence.
+        sequence: u64,
+    },
 }
 
 /// A node's relation to the council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Role {
-    /// The node waits to be admitted, or for its first snapshot.
+    /// The node waits to be admitted, or has no state until it has downloaded a snapshot.
     Joining,
     /// The node votes.
     Member,

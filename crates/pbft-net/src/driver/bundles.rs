@@ -29,7 +29,7 @@ impl Driver {
             return Ok(());
         }
         if !self.replica.is_wanted_by_quorum(&digest) && !self.state.is_valid(&bundle) {
-            self.counters.add(Counter::RefusedBundles);
+            self.note_refusal(key);
             self.pool.refuse(&bundle.id);
             self.penalise(from);
             return Ok(());

@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use jurat_pbft::{Decision, Recipient, Sequence};
+use jurat_pbft::{Decision, Sequence};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{
@@ -232,7 +232,7 @@ impl Driver {
     pub(super) fn send_bundle(&mut self, bundle: Bundle) -> Result<(), StopReason> {
         // Only members that hold a waiting bundle notice a dead primary, so all of them get it.
         let frame = Frame::Bundle(bundle.clone()).encode();
-        self.peers.links(Recipient::All, self.replica.council()).for_each(|link| link.send(&frame));
+        self.peers.live_links(self.replica.council()).for_each(|link| link.send(&frame));
         self.submit(bundle)
     }
 

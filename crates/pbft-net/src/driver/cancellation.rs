@@ -115,8 +115,10 @@ impl Driver {
         let mut probes = Vec::new();
         for flight in self.calls.in_flight.values_mut().filter(|flight| flight.probes.next_at <= now) {
             flight.probes.next_at = now + millis(self.settings.view_timeout) / 2;
-            let members = self.replica.council().members().filter(|member| flight.probes.is_open(*member));
-            probes.extend(members.map(|member| (member, flight.bundle.id.digest)));
+            let council = self.replica.council();
+            let members = self.peers.live_links(council).filter_map(|link| council.id_of(&link.key));
+            let open = members.filter(|member| flight.probes.is_open(*member));
+            probes.extend(open.map(|member| (member, flight.bundle.id.digest)));
         }
         for (member, digest) in probes {
             self.plan_fetch(member, digest);

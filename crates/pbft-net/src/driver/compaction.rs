@@ -2,20 +2,37 @@
 //!
 //! Only a certified snapshot replaces batches. So a member can always help another that is behind, with either.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
 use jurat_pbft::{CheckpointCertificate, Record, Sequence};
 
 use super::Driver;
-use crate::{StopReason, disk::Entry, snapshot::Snapshot};
+use crate::{
+    StopReason,
+    disk::Entry,
+    snapshot::{Head, Offer, Snapshot},
+};
 
 /// Maximum number of snapshots that wait to be stored: that of the stable checkpoint, and those of one window.
 const MAX_CANDIDATES: usize = 5;
 
+/// A journal whose snapshot is damaged or discarded. It is kept unchanged, and no replica resumes from it, until another
+/// snapshot has arrived.
+pub(super) struct Lost {
+    pub(super) head: Head,
+    pub(super) certificate: Option<CheckpointCertificate>,
+    pub(super) records: Vec<Record>,
+    /// True if the operator has asked for a download, because the snapshot or its replay gives a wrong state.
+    pub(super) is_discarded: bool,
+}
+
 #[derive(Default)]
 pub(super) struct Snapshots {
-    /// The snapshot from which the journal continues. Only a joining node has none.
+    /// The snapshot from which the journal continues. A node has none while it joins, or if it has lost it.
     pub(super) stored: Option<Snapshot>,
+    pub(super) lost: Option<Lost>,
+    /// Sequence of the snapshot that was stored before. The batches since then stay in memory.
+    pub(super) previous: Sequence,
     /// Later snapshots of this member's own state, oldest first.
     candidates: VecDeque<Snapshot>,
     /// The replica's latest stable checkpoint.
@@ -28,6 +45,26 @@ pub(super) struct Snapshots {
 impl Snapshots {
     pub(super) fn stored_sequence(&self) -> Sequence {
         self.stored.as_ref().map_or(Sequence(0), |stored| stored.head.sequence)
+    }
+
+    /// Returns the latest snapshot that a quorum has certified, which need not be stored yet.
+    pub(super) fn latest_certified(&self) -> Option<Snapshot> {
+        let named = self.stable.as_ref().and_then(|stable| {
+            let mut own = self.candidates.iter().chain(&self.stored);
+            let snapshot = own.find(|snapshot| snapshot.head.digest() == stable.checkpoint.state)?;
+            Some(Snapshot { certificate: Some(stable.clone()), ..snapshot.clone() })
+        });
+        // A download is stored before this member's own checkpoints reach it.
+        let all = self.stored.clone().into_iter().chain(named);
+        all.filter(|snapshot| snapshot.certificate.is_some()).max_by_key(|snapshot| snapshot.head.sequence)
+    }
+
+    /// Returns false if a journal that has lost its snapshot can't continue from the offered one.
+    pub(super) fn can_continue_from(&self, offer: &Offer) -> bool {
+        let Some(lost) = &self.lost else { return true };
+        let is_current =
+            self.stable.as_ref().is_none_or(|stable| stable.sequence() <= offer.certificate.sequence());
+        offer.head.sequence >= lost.head.sequence && (is_current || !lost.is_discarded)
     }
 
     pub(super) fn add_candidate(&mut self, snapshot: Snapshot) {
@@ -67,7 +104,8 @@ impl Driver {
             None if is_due => self.snapshots.take_certified(),
             downloaded => downloaded,
         };
-        if let Some(snapshot) = next.filter(|snapshot| snapshot.head.sequence > stored) {
+        let has_none = self.snapshots.stored.is_none();
+        if let Some(snapshot) = next.filter(|snapshot| has_none || snapshot.head.sequence > stored) {
             self.snapshots.is_writing = true;
             self.writer.store(snapshot);
         }
@@ -77,12 +115,18 @@ impl Driver {
         let sequence = snapshot.head.sequence;
         self.snapshots.is_writing = false;
         self.snapshots.candidates.retain(|candidate| candidate.head.sequence > sequence);
-        // The batches since the previous snapshot stay in memory, for members that are still loading that one.
-        self.history.forget_through(self.snapshots.stored_sequence());
-        if sequence > self.state.executed.sequence {
-            self.install(&snapshot)?;
+        self.snapshots.previous = self.snapshots.stored_sequence();
+        self.trim_history();
+        let mut previous = self.snapshots.stored.take();
+        if let Some(Lost { head, certificate, records, .. }) = self.snapshots.lost.take() {
+            if head.sequence != sequence {
+                previous = Some(Snapshot { head, bytes: Arc::default(), certificate });
+            }
+            self.install(&snapshot, records)?;
+        } else if sequence > self.state.executed.sequence {
+            self.install(&snapshot, self.live_records())?;
         }
-        let previous = self.snapshots.stored.replace(snapshot);
+        self.snapshots.stored = Some(snapshot);
         self.rewrite_journal();
         if let Some(previous) = previous {
             self.writer.remove(previous);
@@ -90,11 +134,34 @@ impl Driver {
         Ok(())
     }
 
+    /// Returns the promises that no stable checkpoint covers yet.
+    fn live_records(&self) -> Vec<Record> {
+        match &self.snapshots.lost {
+            Some(lost) => lost.records.clone(),
+            None => self
+                .replica
+                .live_records()
+                .into_iter()
+                .map(|record| self.promises.as_signed(record))
+                .collect(),
+        }
+    }
+
+    /// Drops the bundles that no restart needs.
+    pub(super) fn sweep_pool(&mut self) {
+        if self.snapshots.lost.is_none() {
+            self.pool.sweep(self.replica.named_requests());
+        }
+    }
+
     /// Replaces the journal with the entries that a restart from the stored snapshot needs.
     pub(super) fn rewrite_journal(&mut self) {
         debug_assert_eq!(self.replica.executed(), self.state.executed.sequence);
         let stored = self.snapshots.stored_sequence();
-        let snapshot = self.snapshots.stored.as_ref().map(|stored| (stored.head, stored.certificate.clone()));
+        let snapshot = match &self.snapshots.lost {
+            Some(lost) => Some((lost.head, lost.certificate.clone())),
+            None => self.snapshots.stored.as_ref().map(|stored| (stored.head, stored.certificate.clone())),
+        };
         let mut entries = vec![Entry::Header { directory: self.directory_id, starts: self.starts, snapshot }];
         entries.extend(self.chain.links_from(Sequence(0)).map(|link| Entry::Link(Box::new(link.clone()))));
         entries.extend(self.peers.directories.iter().map(|(key, directory)| Entry::Peer(*key, *directory)));
@@ -105,9 +172,9 @@ impl Driver {
                 decided.proof.clone(),
             ))));
         }
-        self.pool.sweep(self.replica.named_requests());
+        self.sweep_pool();
         entries.extend(self.pool.bundles().cloned().map(Entry::Bundle));
-        entries.extend(self.replica.live_records().into_iter().map(Box::new).map(Entry::Consensus));
+        entries.extend(self.live_records().into_iter().map(Box::new).map(Entry::Consensus));
         self.writer.rewrite(entries);
     }
 }

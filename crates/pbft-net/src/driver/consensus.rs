@@ -1,8 +1,8 @@
 //! Steps the replica, and performs the actions that it returns.
 
 use jurat_pbft::{
-    Batch, CommitProof, Decision, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound, Ready, Record, ReplicaId,
-    Sequence, Serve,
+    Batch, Checkpoint, CommitProof, Decision, EpochLink, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound,
+    Ready, Record, ReplicaId, Sequence, Serve,
 };
 
 use super::Driver;
@@ -37,16 +37,24 @@ impl Driver {
             self.learn_own_chain();
             for record in records {
                 self.observe(&record);
-                self.writer.append(Entry::Consensus(Box::new(record)));
+                if self.promises.allow(&record) {
+                    self.writer.append(Entry::Consensus(Box::new(record)));
+                }
             }
             for Outbound { to, message } in messages {
                 let frame = Frame::Consensus(Box::new(message)).encode();
                 self.peers.links(to, self.replica.council()).for_each(|link| link.send(&frame));
             }
             for Outbound { to, message } in sealed {
+                if self.promises.blocks(&message) {
+                    continue;
+                }
+                let is_vote = matches!(message, Message::PrePrepare(..) | Message::Vote(_));
                 let frame = Frame::Consensus(Box::new(message)).encode();
                 for link in self.peers.links(to, self.replica.council()) {
-                    self.writer.when_durable(link.prepare(&frame));
+                    if !is_vote || !self.peers.laggards.contains_key(&link.key) {
+                        self.writer.when_durable(link.prepare(&frame));
+                    }
                 }
             }
             for range in serve {
@@ -67,11 +75,21 @@ impl Driver {
     /// Takes note of the checkpoints in a record of the replica.
     pub(super) fn observe(&mut self, record: &Record) {
         match record {
-            Record::Stable(certificate) => self.snapshots.stable = Some(certificate.clone()),
-            Record::Epoch(link) => self.snapshots.stable = Some(link.certificate.clone()),
-            Record::Checkpoint(own, _) => self.divergence.record(own.signer, &own.statement),
+            Record::Stable(certificate) | Record::Epoch(EpochLink { certificate, .. }) => {
+                // A downloaded snapshot's certificate may be older than the journal's.
+                self.snapshots.stable.take_if(|stable| stable.sequence() < certificate.sequence());
+                self.snapshots.stable.get_or_insert_with(|| certificate.clone());
+                self.promises.forget_through(certificate.sequence());
+            }
+            Record::Checkpoint(own, _) => self.compare_states(own.signer, &own.statement),
             _ => {}
         }
+    }
+
+    fn compare_states(&mut self, member: ReplicaId, checkpoint: &Checkpoint) {
+        let now = self.elapsed();
+        self.divergence.record(member, checkpoint);
+        self.divergence.check(self.replica.id(), self.replica.council(), now);
     }
 
     fn execute(&mut self, decision: Decision) -> Result<(), StopReason> {
@@ -97,6 +115,7 @@ impl Driver {
         for (bundle, outputs) in applied.outputs {
             self.respond(&decision, bundle, outputs);
         }
+        self.note_execution(decision.time);
         self.history.push(decision, bundles);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
         let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
@@ -114,15 +133,26 @@ impl Driver {
     }
 
     pub(super) fn on_message(&mut self, from: ReplicaId, message: Message) -> Result<(), StopReason> {
-        if !self.admits(from, &message) {
+        // A member that is about to stop executes nothing more. Each further checkpoint would be one that it can't sign
+        // after a correction.
+        let is_too_late = self.divergence.is_found() && !matches!(message, Message::Status(_));
+        if is_too_late || !self.admits(from, &message) {
             self.counters.add(Counter::IgnoredMessages);
             return Ok(());
         }
-        // In an epoch that is over, a replaced key could contradict this member beside the f faulty ones.
-        if let Message::Checkpoint(checkpoint) = &message
-            && !self.is_epoch_over()
-        {
-            self.divergence.record(from, &checkpoint.statement);
+        match &message {
+            // In an epoch that is over, a replaced key could contradict this member beside the f faulty ones.
+            Message::Checkpoint(checkpoint) if !self.is_epoch_over() => {
+                self.compare_states(from, &checkpoint.statement);
+            }
+            Message::Status(status) => self.note_progress_of(from, status.executed),
+            Message::PrePrepare(_, batch) if from == self.replica.primary() => {
+                self.compare_clocks(from, batch.time)
+            }
+            _ => {}
+        }
+        if self.promises.blocks(&message) {
+            return Ok(());
         }
         self.step(Input::Message(from, message))
     }

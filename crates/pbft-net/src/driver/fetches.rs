@@ -89,7 +89,7 @@ impl Driver {
         let overdue = self.pool.take_overdue(self.elapsed(), millis(self.settings.view_timeout) / 2);
         for part in overdue.chunks(MAX_LISTED) {
             let frame = Frame::Waiting(part.to_vec()).encode();
-            self.peers.links(Recipient::All, self.replica.council()).for_each(|link| link.send(&frame));
+            self.peers.live_links(self.replica.council()).for_each(|link| link.send(&frame));
         }
         overdue.iter().try_for_each(|id| self.cancel_if_orphaned(id))
     }

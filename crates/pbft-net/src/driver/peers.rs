@@ -1,11 +1,11 @@
 //! Tracks the links, and keeps out keys that return with another directory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use jurat_pbft::{Council, Input, Recipient, ReplicaId};
+use jurat_pbft::{Council, Input, Recipient, ReplicaId, Sequence};
 use tokio::sync::watch;
 
-use super::{Driver, fetches::Fetches};
+use super::{Driver, fetches::Fetches, laggards::Laggard};
 use crate::{
     Counter, Role, StopReason, VerifyingKey,
     disk::{DirectoryId, Entry},
@@ -37,12 +37,25 @@ pub(super) struct Peers {
     accusers: BTreeSet<ReplicaId>,
     /// The time at which each member's penalties will have run out.
     penalised_until: BTreeMap<ReplicaId, u64>,
+    /// The peers that are far behind.
+    pub(super) laggards: BTreeMap<VerifyingKey, Laggard>,
+    /// The last executed sequence at each recent round of maintenance, newest first. Peers are measured against it.
+    pub(super) recent: VecDeque<Sequence>,
     contacts: watch::Sender<Addresses>,
 }
 
 impl Peers {
     pub(super) fn link_to(&self, member: ReplicaId) -> Option<&Link> {
         self.linked.values().find(|peer| peer.id == Some(member)).map(|peer| &peer.link)
+    }
+
+    pub(super) fn link_with(&self, key: &VerifyingKey) -> Option<&Link> {
+        self.linked.values().map(|peer| &peer.link).find(|link| link.key == *key)
+    }
+
+    /// Returns the links to the members that can use new bundles and votes.
+    pub(super) fn live_links(&self, council: &Council) -> impl Iterator<Item = &Link> {
+        self.links(Recipient::All, council).filter(|link| !self.laggards.contains_key(&link.key))
     }
 
     pub(super) fn links(&self, to: Recipient, council: &Council) -> impl Iterator<Item = &Link> {
@@ -86,10 +99,12 @@ impl Driver {
             self.peers.ignored.insert(link.id, link);
             return Ok(());
         }
-        if let Some(old) = self.peers.linked.values().find(|peer| peer.link.key == link.key) {
-            self.on_disconnected(old.link.id)?;
+        let key = link.key;
+        if let Some(old) = self.peers.link_with(&key) {
+            self.on_disconnected(old.id)?;
         }
         self.peers.linked.insert(link.id, Peer { link, id: None, fetches: Fetches::default() });
+        self.resume_download(&key);
         self.introduce_peers()
     }
 
@@ -104,15 +119,25 @@ impl Driver {
             let Some(id) = self.state.roster.id_of(&peer.link.key) else { continue };
             peer.id = Some(id);
             introduced.push(id);
-            self.calls.forget_stances_of(id);
-            if !self.state.roster.is_member(id) {
-                continue;
-            }
+        }
+        for id in introduced {
+            self.send_waiting(id);
+            self.step(Input::ConnectedWithComplaints(id))?;
+        }
+        Ok(())
+    }
+
+    /// Sends this member's waiting bundles to a member that may have missed them.
+    pub(super) fn send_waiting(&mut self, member: ReplicaId) {
+        self.calls.forget_stances_of(member);
+        if let Some(link) = self.peers.link_to(member)
+            && self.state.roster.is_member(member)
+            && !self.peers.laggards.contains_key(&link.key)
+        {
             for bundle in self.pool.waiting_of(self.replica.id()) {
-                peer.link.send(&Frame::Bundle(bundle.clone()).encode());
+                link.send(&Frame::Bundle(bundle.clone()).encode());
             }
         }
-        introduced.into_iter().try_for_each(|id| self.step(Input::ConnectedWithComplaints(id)))
     }
 
     pub(super) fn on_disconnected(&mut self, link: LinkId) -> Result<(), StopReason> {

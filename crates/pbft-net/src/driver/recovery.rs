@@ -5,11 +5,17 @@ use std::{collections::BTreeMap, io, time::Instant};
 use jurat_pbft::{Config, EpochChain, Executed, Record, Replica};
 
 use super::{
-    Driver, Events, calls::Calls, compaction::Snapshots, consensus::MAX_BATCH_BUNDLES, millis, peers::Peers,
+    Driver, Events,
+    calls::Calls,
+    compaction::{Lost, Snapshots},
+    consensus::MAX_BATCH_BUNDLES,
+    health::Health,
+    millis,
+    peers::Peers,
     transfer::Transfer,
 };
 use crate::{
-    Builder, Counter, StartError, StopReason,
+    Builder, Counter, Recovery, StartError, StopReason,
     builder::Mode,
     cluster::extend_chain,
     disk::{DirectoryId, Entry, damaged},
@@ -17,7 +23,8 @@ use crate::{
     history::History,
     machine::Machine,
     pool::Pool,
-    snapshot::Snapshot,
+    promises::Promises,
+    snapshot::{Head, Snapshot},
     state::{CHECKPOINT_INTERVAL, State},
     status::Counters,
     writer::Writer,
@@ -55,7 +62,9 @@ impl Driver {
             snapshots: Snapshots::default(),
             transfer: Transfer::default(),
             peers: Peers::default(),
+            health: Health::default(),
             divergence: Divergence::default(),
+            promises: Promises::default(),
             evidence: BTreeMap::new(),
             counters: Counters::default(),
             writer: Writer::start(journal, &settings.directory, events)?,
@@ -67,6 +76,7 @@ impl Driver {
 
     fn replay(&mut self, mode: Mode, entries: Vec<Entry>) -> Result<(), StopReason> {
         let files = self.settings.directory.clone();
+        let mut named = None;
         let mut links = Vec::new();
         let mut records = Vec::new();
         for entry in entries {
@@ -74,9 +84,7 @@ impl Driver {
                 Entry::Header { directory, starts, snapshot } => {
                     self.directory_id = directory;
                     self.starts = starts;
-                    if let Some((head, certificate)) = snapshot {
-                        self.snapshots.stored = Some(Snapshot { certificate, ..files.read_snapshot(&head)? });
-                    }
+                    named = snapshot;
                 }
                 Entry::Link(link) => links.push(*link),
                 Entry::Peer(key, directory) => {
@@ -97,9 +105,21 @@ impl Driver {
         self.starts += 1;
         self.calls = Calls::new(self.starts);
 
-        let stored = self.snapshots.stored.as_ref().map(|stored| stored.head.sequence);
-        files.remove_snapshots(|sequence| Some(sequence) != stored)?;
-        if mode == Mode::Create {
+        self.learn_own_chain();
+        if self.settings.recovery == Some(Recovery::SignAgain) {
+            records.retain(|record| !matches!(record, Record::Checkpoint(..)));
+        }
+
+        files
+            .remove_snapshots(|sequence| named.as_ref().is_none_or(|(head, _)| head.sequence != sequence))?;
+        if let Some((head, certificate)) = named {
+            let Some(snapshot) = self.read_stored(&head)? else {
+                let is_discarded = self.settings.recovery == Some(Recovery::Download);
+                self.await_download(Lost { head, certificate, records, is_discarded });
+                return Ok(());
+            };
+            self.snapshots.stored = Some(Snapshot { certificate, ..snapshot });
+        } else if mode == Mode::Create {
             let initial = self.state.take_snapshot();
             files.write_snapshot(&initial)?;
             self.snapshots.stored = Some(initial);
@@ -112,14 +132,40 @@ impl Driver {
         Ok(())
     }
 
+    /// Reads the snapshot that the journal names. Returns `None` if it is to be downloaded instead.
+    fn read_stored(&self, head: &Head) -> Result<Option<Snapshot>, StopReason> {
+        let council = self.chain.last();
+        let can_download = council.size() > 1 && council.id_of(&self.settings.key.verifying_key()).is_some();
+        if can_download && self.settings.recovery == Some(Recovery::Download) {
+            return Ok(None);
+        }
+        match self.settings.directory.read_snapshot(head) {
+            Err(StopReason::Damaged(_)) if can_download => Ok(None),
+            read => read.map(Some),
+        }
+    }
+
+    /// Runs like a joining node. Its replica is told of no peer and no request, so it signs nothing.
+    fn await_download(&mut self, lost: Lost) {
+        for record in lost.records.iter().filter(|record| !matches!(record, Record::Checkpoint(..))) {
+            self.observe(record);
+        }
+        self.snapshots.lost = Some(lost);
+        self.publish_contacts();
+        self.rewrite_journal();
+    }
+
     /// Continues from a downloaded snapshot, as a restart would. `Input::Installed` does not fit, because the
     /// certificate may be for a later sequence than the snapshot.
-    pub(super) fn install(&mut self, snapshot: &Snapshot) -> Result<(), StopReason> {
+    pub(super) fn install(
+        &mut self,
+        snapshot: &Snapshot,
+        mut records: Vec<Record>,
+    ) -> Result<(), StopReason> {
         tracing::info!(sequence = snapshot.head.sequence.0, "installing a snapshot from another member");
         self.counters.add(Counter::InstalledSnapshots);
         self.state.restore(snapshot)?;
         self.history = History::default();
-        let mut records = self.replica.live_records();
         if let Some(chain) = self.transfer.chain.take()
             && chain.last().epoch() > self.chain.last().epoch()
         {
@@ -138,9 +184,10 @@ impl Driver {
     }
 
     /// Replaces the replica with one that continues from the current state, and keeps the promises in `records`.
-    fn resume(&mut self, records: Vec<Record>) -> Result<(), StopReason> {
+    fn resume(&mut self, mut records: Vec<Record>) -> Result<(), StopReason> {
         // The new replica's records don't continue the journal on disk.
         self.writer.suspend_until_rewrite();
+        self.promises.take_from(&mut records);
         for record in &records {
             self.observe(record);
         }

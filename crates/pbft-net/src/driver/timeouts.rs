@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::VerifyingKey;
 
-/// Maximum number of times that the timeouts double.
-const MAX_DOUBLINGS: u32 = 6;
+/// Maximum number of times that the timeouts double. The lowest rate of a download is then 1 kB/s.
+const MAX_DOUBLINGS: u32 = 10;
 
 /// The number of doublings that each late peer would have needed.
 #[derive(Default)]

@@ -5,37 +5,64 @@
 use std::{collections::BTreeMap, mem};
 
 use jurat_codec::EntryBytes;
-use jurat_pbft::{EpochChain, Sequence};
+use jurat_pbft::{CheckpointCertificate, EpochChain, Sequence};
 
-use super::{Driver, is_former, timeouts::Timeouts};
+use super::{
+    Driver, MAINTENANCE_INTERVAL, compaction::Lost, is_former, laggards::Laggard, timeouts::Timeouts,
+};
 use crate::{
     Counter, Role, VerifyingKey,
     frame::Frame,
-    link::LinkId,
-    snapshot::{Offer, Snapshot},
+    link::{Link, LinkId},
+    snapshot::{Head, Offer, Snapshot},
     state::CHECKPOINT_INTERVAL,
 };
 
 const CHUNK_BYTES: usize = 256 << 10;
-/// Size of the chunks that are requested ahead, in bytes.
-const AHEAD_BYTES: u64 = 2 << 20;
+/// Maximum number of chunks that are requested ahead.
+const MAX_AHEAD: u64 = 8;
+/// Time within which a chunk must follow the last one for more to be requested ahead, in milliseconds. On a slow link, they
+/// would delay all other frames.
+const QUICK_CHUNK: u64 = 1_000;
 /// Time between two requests for an offer, in milliseconds.
 const POLL_INTERVAL: u64 = 300;
 /// Time for which a poll or a download may make no progress, in milliseconds.
 const STALL_TIMEOUT: u64 = 3_000;
+/// Maximum number of times that the timeout of a poll doubles. An offer is small, however slow the link is.
+const MAX_POLL_DOUBLINGS: u32 = 2;
 /// Lowest average rate of a download, in bytes per millisecond.
 const MIN_RATE: u64 = 1_000;
-/// Time for which an offered snapshot stays available after the last request for it, in milliseconds.
+/// Time for which a download waits for its source to reconnect while others are linked, in milliseconds.
+const RECONNECT_TIMEOUT: u64 = 10_000;
+/// Time for which an offered snapshot stays available after its receiver last needed it, in milliseconds.
 const OFFER_LIFETIME: u64 = 30_000;
 
 struct Download {
-    source: LinkId,
-    offer: Box<Offer>,
+    source: VerifyingKey,
+    head: Head,
+    certificate: Option<CheckpointCertificate>,
     bytes: Vec<u8>,
     /// Offset of the first chunk that was not requested yet.
     requested: u64,
+    /// Number of chunks to request ahead.
+    ahead: u64,
     began_at: u64,
     advanced_at: u64,
+    /// Time for which the source has had no link while others had one, in milliseconds.
+    unlinked_for: u64,
+}
+
+impl Download {
+    fn is_slow(&self, now: u64, doublings: u32) -> bool {
+        let allowed = STALL_TIMEOUT + self.bytes.len() as u64 / MIN_RATE;
+        now - self.advanced_at > STALL_TIMEOUT << doublings || now - self.began_at > allowed << doublings
+    }
+
+    /// Returns the number of times that the lowest rate must be halved to allow the rate so far.
+    fn measured_doublings(&self, now: u64) -> u32 {
+        let expected = (now - self.began_at) * MIN_RATE;
+        expected.div_ceil(self.bytes.len().max(CHUNK_BYTES) as u64).next_power_of_two().ilog2()
+    }
 }
 
 #[derive(Default)]
@@ -49,13 +76,12 @@ pub(super) struct Transfer {
     /// The peer whose turn it is. Others can't make an offer, or a fast liar could take every turn.
     polled: Option<LinkId>,
     polled_at: u64,
-    /// The snapshot offered to each peer, and the time of its last request.
-    offered: BTreeMap<LinkId, (Snapshot, u64)>,
+    /// The snapshot offered to each peer, and the time at which the peer last needed it.
+    offered: BTreeMap<VerifyingKey, (Snapshot, u64)>,
 }
 
 impl Transfer {
     pub(super) fn forget(&mut self, link: LinkId) {
-        self.offered.remove(&link);
         self.polled.take_if(|polled| *polled == link);
     }
 
@@ -87,40 +113,61 @@ impl Driver {
         self.transfer.download.is_none() && !is_storing && self.role() != Role::Replaced
     }
 
+    /// Returns the links to download from. A former member has nothing newer, and may lie in addition to f current ones.
+    fn sources(&self) -> impl Iterator<Item = &Link> {
+        let peers = self.peers.linked.values();
+        peers.filter(|peer| !peer.id.is_some_and(|id| is_former(&self.chain, id))).map(|peer| &peer.link)
+    }
+
     pub(super) fn maintain_transfer(&mut self) {
         let now = self.elapsed();
-        self.transfer.offered.retain(|_, (_, requested_at)| now < *requested_at + OFFER_LIFETIME);
-        // A former member has nothing newer, and may lie in addition to f current ones.
-        let peers = self.peers.linked.values();
-        let sources = peers.filter(|peer| !peer.id.is_some_and(|id| is_former(&self.chain, id)));
-        let keys = sources.clone().map(|peer| peer.link.key);
-        let doublings = self.transfer.timeouts.doublings(keys, self.chain.last().max_faulty());
-        if let Some(download) = &self.transfer.download {
-            let allowed = STALL_TIMEOUT + download.bytes.len() as u64 / MIN_RATE;
-            let is_slow = now - download.advanced_at > STALL_TIMEOUT << doublings
-                || now - download.began_at > allowed << doublings;
-            let is_useless = Some(download.offer.head.sequence) <= self.useful_after();
-            if is_slow || is_useless || !self.peers.linked.contains_key(&download.source) {
-                self.counters.add(Counter::AbandonedDownloads);
-                if is_slow {
-                    self.transfer.record_timeout(doublings);
-                }
-                self.transfer.download = None;
+        self.transfer.offered.retain(|key, (snapshot, needed_at)| {
+            if self.peers.laggards.get(key).is_some_and(|laggard| laggard.executed < snapshot.head.sequence) {
+                *needed_at = now;
             }
-        }
-        if self.transfer.polled.is_some() && now - self.transfer.polled_at > STALL_TIMEOUT << doublings {
-            self.transfer.record_timeout(doublings);
+            now < *needed_at + OFFER_LIFETIME
+        });
+        let keys = self.sources().map(|link| link.key);
+        let doublings = self.transfer.timeouts.doublings(keys, self.chain.last().max_faulty());
+        self.watch_download(now, doublings);
+
+        let poll_timeout = STALL_TIMEOUT << doublings.min(MAX_POLL_DOUBLINGS);
+        if self.transfer.polled.is_some() && now - self.transfer.polled_at > poll_timeout {
+            self.transfer.record_timeout(doublings.min(MAX_POLL_DOUBLINGS));
         }
         if self.may_download() && self.transfer.polled.is_none() && now >= self.transfer.next_poll {
-            let links = sources.map(|peer| &peer.link);
             // Turns go by key, so reconnecting gains a peer none.
-            let next = links.min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
-            let Some(link) = next else { return };
+            let next =
+                self.sources().min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
+            let Some(link @ &Link { id, key, .. }) = next else { return };
             let after = if self.is_council_forgeable() { None } else { self.useful_after() };
             link.send(&Frame::FetchOffer(after).encode());
-            self.transfer.polled = Some(link.id);
-            self.transfer.last_polled = Some(link.key);
+            self.transfer.polled = Some(id);
+            self.transfer.last_polled = Some(key);
             self.transfer.polled_at = now;
+        }
+    }
+
+    /// Abandons a download that is too slow, has lost its source, or is no longer needed.
+    fn watch_download(&mut self, now: u64, doublings: u32) {
+        let Some(mut download) = self.transfer.download.take() else { return };
+        if self.sources().next().is_none() {
+            // This node's own link is down, which is not the source's fault.
+            download.began_at = now.min(download.began_at + MAINTENANCE_INTERVAL);
+            download.advanced_at = now.min(download.advanced_at + MAINTENANCE_INTERVAL);
+        } else if self.peers.link_with(&download.source).is_none() {
+            download.unlinked_for += MAINTENANCE_INTERVAL;
+        }
+
+        let is_slow = download.is_slow(now, doublings);
+        if is_slow {
+            self.transfer.record_timeout(doublings.max(download.measured_doublings(now)));
+        }
+        let is_useless = Some(download.head.sequence) <= self.useful_after();
+        if is_slow || is_useless || download.unlinked_for > RECONNECT_TIMEOUT {
+            self.counters.add(Counter::AbandonedDownloads);
+        } else {
+            self.transfer.download = Some(download);
         }
     }
 
@@ -128,69 +175,100 @@ impl Driver {
         if self.transfer.polled.take_if(|polled| *polled == source).is_none() {
             return;
         }
-        let now = self.elapsed();
-        self.transfer.next_poll = now + POLL_INTERVAL;
+        self.transfer.next_poll = self.elapsed() + POLL_INTERVAL;
+        if !self.may_download() {
+            return;
+        }
         let Some(offer) = offer else {
             let is_current = self.role() == Role::Member && self.replica.reached() <= self.replica.executed();
             if is_current {
                 self.transfer.timeouts = Timeouts::default();
             }
+            // The initial snapshot has no certificate, and so no offer. But the journal names it.
+            if let Some(Lost { head, certificate: None, is_discarded: false, .. }) = self.snapshots.lost {
+                self.transfer.chain = None;
+                self.begin_download(source, head, None);
+            }
             return;
         };
-        if !self.may_download() || Some(offer.head.sequence) <= self.useful_after() {
-            return;
-        }
         // The peer may be behind, and so not know that its snapshot is from an earlier epoch.
-        if offer.head.sequence < self.known.last().base() {
+        let is_useful = Some(offer.head.sequence) > self.useful_after()
+            && offer.head.sequence >= self.known.last().base()
+            && self.snapshots.can_continue_from(&offer);
+        if !is_useful {
             return;
         }
         let Some(chain) = offer.verify(&self.known) else { return self.counters.add(Counter::InvalidFrames) };
         self.known = chain.clone();
-        if chain.last().id_of(&self.settings.key.verifying_key()).is_none() {
-            return;
+        if chain.last().id_of(&self.settings.key.verifying_key()).is_some() {
+            self.transfer.chain = Some(chain);
+            self.begin_download(source, offer.head, Some(offer.certificate));
         }
-        self.transfer.chain = Some(chain);
+    }
+
+    fn begin_download(&mut self, source: LinkId, head: Head, certificate: Option<CheckpointCertificate>) {
+        let Some(peer) = self.peers.linked.get(&source) else { return };
+        let now = self.elapsed();
         self.transfer.download = Some(Download {
-            source,
-            offer,
+            source: peer.link.key,
+            head,
+            certificate,
             bytes: Vec::new(),
             requested: 0,
+            ahead: 1,
             began_at: now,
             advanced_at: now,
+            unlinked_for: 0,
         });
         self.request_chunks();
     }
 
+    /// Repeats the requests that were lost with a peer's previous link.
+    pub(super) fn resume_download(&mut self, peer: &VerifyingKey) {
+        if let Some(download) = &mut self.transfer.download
+            && download.source == *peer
+        {
+            download.requested = download.bytes.len() as u64;
+            download.unlinked_for = 0;
+            self.request_chunks();
+        }
+    }
+
     fn request_chunks(&mut self) {
         let Some(download) = &mut self.transfer.download else { return };
-        let Some(peer) = self.peers.linked.get(&download.source) else { return };
-        let head = download.offer.head;
-        while download.requested < head.length.min(download.bytes.len() as u64 + AHEAD_BYTES) {
-            peer.link.send(&Frame::FetchChunk(head.sequence, download.requested).encode());
+        let Some(link) = self.peers.link_with(&download.source) else { return };
+        let end = download.bytes.len() as u64 + download.ahead * CHUNK_BYTES as u64;
+        while download.requested < end.min(download.head.length) {
+            link.send(&Frame::FetchChunk(download.head.sequence, download.requested).encode());
             download.requested += CHUNK_BYTES as u64;
         }
     }
 
-    pub(super) fn on_chunk(&mut self, source: LinkId, sequence: Sequence, offset: u64, chunk: &[u8]) {
+    pub(super) fn on_chunk(&mut self, source: VerifyingKey, sequence: Sequence, offset: u64, chunk: &[u8]) {
         let now = self.elapsed();
         let Some(download) = &mut self.transfer.download else { return };
-        let head = download.offer.head;
+        let head = download.head;
         if (source, sequence, offset) != (download.source, head.sequence, download.bytes.len() as u64) {
             return;
         }
         download.bytes.extend_from_slice(chunk);
+        let is_quick = now - download.advanced_at < QUICK_CHUNK;
+        download.ahead = if is_quick { MAX_AHEAD.min(2 * download.ahead) } else { 2 };
         download.advanced_at = now;
         if chunk.len() == CHUNK_BYTES && (download.bytes.len() as u64) < head.length {
+            self.health.advanced_at = now;
             return self.request_chunks();
         }
         let snapshot = Snapshot::new(sequence, mem::take(&mut download.bytes));
-        let certificate = self.transfer.download.take().map(|download| download.offer.certificate);
+        let certificate = self.transfer.download.take().and_then(|download| download.certificate);
         if snapshot.head == head {
             self.transfer.timeouts = Timeouts::default();
             self.snapshots.downloaded = Some(Snapshot { certificate, ..snapshot });
-        } else {
+            return;
+        }
+        self.counters.add(Counter::AbandonedDownloads);
+        if !chunk.is_empty() {
             self.counters.add(Counter::InvalidFrames);
-            self.counters.add(Counter::AbandonedDownloads);
         }
     }
 }
@@ -198,33 +276,41 @@ impl Driver {
 /// The sending side.
 impl Driver {
     pub(super) fn on_fetch_offer(&mut self, from: LinkId, after: Option<Sequence>) {
+        let now = self.elapsed();
         let Some(peer) = self.peers.linked.get(&from) else { return };
-        let needs_no_snapshot = after.is_some_and(|after| {
-            after >= self.snapshots.stored_sequence() || self.history.get(after.next()).is_some()
+        let needs_snapshot = after.is_none_or(|after| {
+            after < self.snapshots.stored_sequence() && self.history.get(after.next()).is_none()
         });
-        let is_outdated = self.snapshots.stored_sequence() < self.chain.last().base();
-        let stored = if needs_no_snapshot || is_outdated { None } else { self.snapshots.stored.as_ref() };
-        let Some(stored @ Snapshot { head, certificate: Some(certificate), .. }) = stored else {
+        let latest = if needs_snapshot { self.snapshots.latest_certified() } else { None };
+        let latest = latest.filter(|latest| latest.head.sequence >= self.chain.last().base());
+        let Some(latest @ Snapshot { head, certificate: Some(certificate), .. }) = &latest else {
             return peer.link.send(&Frame::Offer(None).encode());
         };
         let links = self.chain.links_from(Sequence(0)).map(|link| EntryBytes(link.encode().into())).collect();
         let offer = Offer { head: *head, certificate: certificate.clone(), links };
         // The certificates may contain this member's signature.
         self.writer.when_durable(peer.link.prepare(&Frame::Offer(Some(Box::new(offer))).encode()));
-        self.transfer.offered.insert(from, (stored.clone(), self.elapsed()));
+        self.transfer.offered.insert(peer.link.key, (latest.clone(), now));
+        // A node without a state sends no status.
+        if after.is_none() {
+            self.peers.laggards.insert(peer.link.key, Laggard { executed: Sequence(0), linked_at: now });
+        }
     }
 
-    /// Sends a chunk even on a congested link. An honest peer requests few at once, and any other overflows its link.
+    /// Sends a chunk of the offered or the stored snapshot, or an empty one if neither is meant. That happens even on a
+    /// congested link: an honest peer requests few at once, and any other overflows its link.
     pub(super) fn on_fetch_chunk(&mut self, from: LinkId, sequence: Sequence, offset: u64) {
         let now = self.elapsed();
-        if let Some(peer) = self.peers.linked.get(&from)
-            && let Some((snapshot, requested_at)) = self.transfer.offered.get_mut(&from)
-            && snapshot.head.sequence == sequence
-            && let Some(rest) = usize::try_from(offset).ok().and_then(|offset| snapshot.bytes.get(offset..))
-        {
-            *requested_at = now;
-            let chunk = EntryBytes(rest[..rest.len().min(CHUNK_BYTES)].into());
-            peer.link.send(&Frame::Chunk(sequence, offset, chunk).encode());
-        }
+        let Some(peer) = self.peers.linked.get(&from) else { return };
+        let offered = self.transfer.offered.get_mut(&peer.link.key).map(|(snapshot, needed_at)| {
+            *needed_at = now;
+            &*snapshot
+        });
+        let mut snapshots = offered.into_iter().chain(&self.snapshots.stored);
+        let snapshot = snapshots.find(|snapshot| snapshot.head.sequence == sequence);
+        let rest = snapshot.and_then(|snapshot| snapshot.bytes.get(usize::try_from(offset).ok()?..));
+        let rest = rest.unwrap_or_default();
+        let chunk = EntryBytes(rest[..rest.len().min(CHUNK_BYTES)].into());
+        peer.link.send(&Frame::Chunk(sequence, offset, chunk).encode());
     }
 }
