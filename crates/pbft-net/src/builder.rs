@@ -5,7 +5,7 @@ use std::{
     path::{self, PathBuf},
     sync::{Arc, atomic::AtomicU64, mpsc},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use jurat_link::Identity;
@@ -18,13 +18,15 @@ use tokio::{
 
 use crate::{
     Cluster, Member, Node, SigningKey, StartError, StateMachine, StopReason,
-    disk::Directory,
+    clock::SystemClock,
+    disk::{Directory, DirectoryId},
     driver::{Driver, Events},
     link::{Endpoint, PROTOCOL},
     machine::Machine,
     network::{self, Addresses},
     node::Handle,
     state::MAX_PERIOD,
+    writer::Writer,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -155,9 +157,14 @@ impl Builder {
         // Dropping the handle stops the node, also if this future is cancelled.
         let handle = Handle::new(events.clone(), stopped, self.timeout);
 
+        let mut new_id = DirectoryId([0; 16]);
+        getrandom::fill(&mut new_id.0).map_err(|error| io::Error::other(error.to_string()))?;
+        let directory = self.directory.clone();
         let disk_events = events.clone();
-        let loading = spawn_blocking(move || Driver::load(self, mode, machine, &disk_events));
-        let driver = loading.await.map_err(|_| StopReason::Panicked)??;
+        let start_writer = move |journal| Writer::start(journal, &directory, &disk_events);
+        let clock = Box::new(SystemClock(Instant::now()));
+        let loading = spawn_blocking(move || Driver::load(self, mode, machine, clock, new_id, start_writer));
+        let mut driver = loading.await.map_err(|_| StopReason::Panicked)??;
         let endpoint = Endpoint {
             key,
             identity,
@@ -167,10 +174,10 @@ impl Builder {
             next_link: AtomicU64::new(0),
         };
         let contacts = driver.contacts();
-        let (report_ready, ready) = oneshot::channel();
+        let ready = driver.ready();
         let (report_end, ended) = oneshot::channel();
         thread::Builder::new().name("pbft-driver".into()).spawn(move || {
-            let Err(reason) = StopReason::catch(|| driver.run(&queue, report_ready));
+            let Err(reason) = StopReason::catch(|| driver.run(&queue));
             if reason != StopReason::Shutdown {
                 tracing::error!(%reason, "the node has stopped");
             }

@@ -7,6 +7,8 @@ mod compaction;
 mod consensus;
 mod fetches;
 mod health;
+#[cfg(any(test, feature = "testing"))]
+mod inspection;
 mod laggards;
 mod peers;
 mod recovery;
@@ -18,7 +20,7 @@ use std::{
     collections::BTreeMap,
     convert::Infallible,
     sync::mpsc,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
@@ -27,6 +29,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 pub(crate) use self::calls::{Call, Read};
 use crate::{
     Builder, Counter, Role, Status, StopReason, VerifyingKey,
+    clock::{Clock, millis},
     disk::DirectoryId,
     divergence::Divergence,
     frame::Frame,
@@ -74,7 +77,8 @@ pub(crate) struct Driver {
     settings: Builder,
     pub(crate) directory_id: DirectoryId,
     starts: u64,
-    started_at: Instant,
+    clock: Box<dyn Clock>,
+    next_maintenance: u64,
     replica: Replica,
     /// The councils whose epochs have begun here.
     chain: EpochChain,
@@ -96,31 +100,20 @@ pub(crate) struct Driver {
 }
 
 impl Driver {
-    /// Handles events until the node stops. `ready` is told once this start is durable, before which no call may arrive.
-    pub(crate) fn run(
-        mut self,
-        events: &mpsc::Receiver<Event>,
-        ready: oneshot::Sender<()>,
-    ) -> Result<Infallible, StopReason> {
+    /// Returns a channel that is told once this start is durable. No call or link may arrive before that.
+    pub(crate) fn ready(&mut self) -> oneshot::Receiver<()> {
+        let (report, ready) = oneshot::channel();
         self.writer.when_durable(move || {
-            let _ = ready.send(());
+            let _ = report.send(());
         });
-        let mut next_maintenance = 0;
-        loop {
-            if self.elapsed() >= self.replica.next_deadline() {
-                self.step(Input::Tick)?;
-            }
-            if self.elapsed() >= next_maintenance {
-                self.maintain()?;
-                next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
-            }
-            self.serve_calls()?;
-            self.send_fetches();
-            self.store_snapshot_if_due();
-            self.writer.flush();
+        ready
+    }
 
-            let wait = self.replica.next_deadline().min(next_maintenance).saturating_sub(self.elapsed());
-            let Ok(event) = events.recv_timeout(Duration::from_millis(wait.max(1))) else { continue };
+    /// Handles events until the node stops.
+    pub(crate) fn run(mut self, events: &mpsc::Receiver<Event>) -> Result<Infallible, StopReason> {
+        loop {
+            let wait = self.end_turn()?;
+            let Ok(event) = events.recv_timeout(Duration::from_millis(wait)) else { continue };
             let turn = Instant::now();
             self.handle(event)?;
             while turn.elapsed() < MAX_TURN
@@ -132,7 +125,23 @@ impl Driver {
         }
     }
 
-    fn handle(&mut self, event: Event) -> Result<(), StopReason> {
+    /// Does the work that time or the latest events have made due. Returns the milliseconds until more is.
+    pub(crate) fn end_turn(&mut self) -> Result<u64, StopReason> {
+        if self.elapsed() >= self.replica.next_deadline() {
+            self.step(Input::Tick)?;
+        }
+        if self.elapsed() >= self.next_maintenance {
+            self.maintain()?;
+            self.next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
+        }
+        self.serve_calls()?;
+        self.send_fetches();
+        self.store_snapshot_if_due();
+        self.writer.flush();
+        Ok(self.replica.next_deadline().min(self.next_maintenance).saturating_sub(self.elapsed()).max(1))
+    }
+
+    pub(crate) fn handle(&mut self, event: Event) -> Result<(), StopReason> {
         match event {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
@@ -165,7 +174,7 @@ impl Driver {
             (Frame::Offer(offer), _) => self.on_offer(link, offer),
             (Frame::FetchChunk(sequence, offset), _) => self.on_fetch_chunk(link, sequence, offset),
             (Frame::Chunk(sequence, offset, bytes), _) => {
-                self.on_chunk(peer.link.key, sequence, offset, &bytes.0)
+                self.on_chunk(peer.link.key, sequence, offset, &bytes.0);
             }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
             (Frame::Fetched, _) => self.on_fetched(link)?,
@@ -196,7 +205,7 @@ impl Driver {
         self.introduce_peers()
     }
 
-    fn role(&self) -> Role {
+    pub(crate) fn role(&self) -> Role {
         if self.replica.is_following() || self.snapshots.lost.is_some() {
             Role::Joining
         } else if self.replica.is_retired() {
@@ -206,7 +215,7 @@ impl Driver {
         }
     }
 
-    fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> Status {
         let council = self.chain.last();
         let has_primary = self.role() == Role::Member && !self.replica.is_changing_view();
         let mut counters = self.counters.read();
@@ -228,20 +237,15 @@ impl Driver {
 
     /// Returns the time since the start, in milliseconds.
     fn elapsed(&self) -> u64 {
-        millis(self.started_at.elapsed())
+        self.clock.elapsed()
     }
 
     fn now(&self) -> Now {
-        let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        Now { elapsed: self.elapsed(), wall: BatchTime(millis(wall)) }
+        Now { elapsed: self.elapsed(), wall: BatchTime(self.clock.wall()) }
     }
 }
 
 /// Returns true if a member's last epoch has ended.
 fn is_former(chain: &EpochChain, member: ReplicaId) -> bool {
     chain.last().knew(member) && !chain.last().contains(member)
-}
-
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

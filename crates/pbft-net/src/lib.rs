@@ -4,6 +4,7 @@
 
 mod builder;
 mod bundle;
+mod clock;
 mod cluster;
 mod disk;
 mod divergence;
@@ -25,6 +26,8 @@ mod roster;
 mod snapshot;
 mod state;
 mod status;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 mod writer;
 
 pub use builder::{Builder, Recovery};

@@ -47,9 +47,10 @@ const MIN_CHARGE: u32 = 256 << 10;
 
 /// A number that distinguishes a link from earlier ones to the same peer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct LinkId(u64);
+pub(crate) struct LinkId(pub(crate) u64);
 
-type Queued = (Arc<Vec<u8>>, OwnedSemaphorePermit);
+/// An encoded frame, with its share of the send queue.
+pub(crate) type Queued = (Arc<Vec<u8>>, OwnedSemaphorePermit);
 
 /// The driver's end of a link.
 pub(crate) struct Link {
@@ -61,7 +62,24 @@ pub(crate) struct Link {
     overflow: Arc<Notify>,
 }
 
+/// The network's end of a link.
+pub(crate) struct Outbox {
+    pub(crate) queue: mpsc::UnboundedReceiver<Queued>,
+    /// Notified when the link must be closed, because its send queue is full.
+    pub(crate) overflow: Arc<Notify>,
+}
+
 impl Link {
+    pub(crate) fn new(id: LinkId, key: VerifyingKey, directory: DirectoryId) -> (Self, Outbox) {
+        let (outbox, queue) = mpsc::unbounded_channel();
+        let capacity = Arc::new(Semaphore::new(OUTBOX_BYTES));
+        let overflow = Arc::new(Notify::new());
+        (
+            Self { id, key, directory, outbox, capacity, overflow: overflow.clone() },
+            Outbox { queue, overflow },
+        )
+    }
+
     /// Reserves space for a frame, and returns the action that sends it.
     pub(crate) fn prepare(&self, frame: &Arc<Vec<u8>>) -> impl FnOnce() + Send + use<> {
         let charge = u32::try_from(frame.len() + FRAME_OVERHEAD).unwrap_or(u32::MAX);
@@ -135,10 +153,7 @@ impl Endpoint {
 
         let permit = inbox.clone().acquire_many_owned(MIN_CHARGE).await?;
         let id = LinkId(self.next_link.fetch_add(1, Ordering::Relaxed));
-        let (outbox, queue) = mpsc::unbounded_channel();
-        let capacity = Arc::new(Semaphore::new(OUTBOX_BYTES));
-        let overflow = Arc::new(Notify::new());
-        let link = Link { id, key, directory, outbox, capacity, overflow: overflow.clone() };
+        let (link, Outbox { queue, overflow }) = Link::new(id, key, directory);
         self.events.send(Event::Connected(Box::new(link), permit));
         let _guard = DisconnectGuard(&self.events, id);
         tokio::select! {

@@ -23,7 +23,7 @@ const JOB_BYTES: usize = 1 << 20;
 const MAX_GROWTH: u64 = 256 << 20;
 
 #[derive(Default)]
-struct Job {
+pub(crate) struct Job {
     /// True if the entries replace the journal.
     is_rewrite: bool,
     entries: Vec<Entry>,
@@ -32,7 +32,7 @@ struct Job {
     sealed: Vec<Box<dyn FnOnce() + Send>>,
 }
 
-enum SnapshotJob {
+pub(crate) enum SnapshotJob {
     Store(Snapshot),
     Remove(Snapshot),
 }
@@ -47,15 +47,31 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    pub(crate) fn start(mut journal: Journal, directory: &Directory, events: &Events) -> io::Result<Self> {
+    pub(crate) fn start(journal: Journal, directory: &Directory, events: &Events) -> io::Result<Self> {
         let directory = directory.clone();
-        let snapshots = Worker::start("pbft-snapshots", events, move |queue, events| {
-            write_snapshots(&directory, queue, events)
-        })?;
+        let snapshots =
+            Worker::start("pbft-snapshots", events, move |queue: &Receiver<SnapshotJob>, events| {
+                queue.iter().try_for_each(|job| job.run(&directory, events))
+            })?;
+        let mut file = JournalFile::new(journal);
         let journal = Worker::start("pbft-journal", events, move |queue, events| {
-            write_journal(&mut journal, queue, events)
+            for first in queue {
+                // All jobs that arrived during the last sync share the next one.
+                file.write(iter::once(first).chain(queue.try_iter().take(MAX_JOBS)), events)?;
+            }
+            Ok(())
         })?;
         Ok(Self { job: Job::default(), is_suspended: false, snapshots, journal })
+    }
+
+    /// Creates a writer whose jobs the caller runs, whenever its simulated disk is ready.
+    #[cfg(any(test, feature = "testing"))]
+    pub(crate) fn without_threads() -> (Self, Receiver<Job>, Receiver<SnapshotJob>) {
+        let (queue, jobs) = sync_channel(MAX_JOBS);
+        let journal = Worker { queue, _thread: JoinOnDrop(None) };
+        let (queue, snapshot_jobs) = sync_channel(MAX_JOBS);
+        let snapshots = Worker { queue, _thread: JoinOnDrop(None) };
+        (Self { job: Job::default(), is_suspended: false, snapshots, journal }, jobs, snapshot_jobs)
     }
 
     pub(crate) fn append(&mut self, entry: Entry) {
@@ -107,55 +123,66 @@ impl Writer {
     }
 }
 
-fn write_snapshots(
-    directory: &Directory,
-    queue: &Receiver<SnapshotJob>,
-    events: &Events,
-) -> Result<(), StopReason> {
-    for job in queue {
-        match job {
-            SnapshotJob::Store(snapshot) => {
+impl SnapshotJob {
+    pub(crate) fn run(self, directory: &Directory, events: &Events) -> Result<(), StopReason> {
+        match self {
+            Self::Store(snapshot) => {
                 directory.write_snapshot(&snapshot)?;
                 events.send(Event::Stored(snapshot));
             }
-            SnapshotJob::Remove(snapshot) => {
+            Self::Remove(snapshot) => {
                 directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
             }
         }
+        Ok(())
     }
-    Ok(())
 }
 
-fn write_journal(journal: &mut Journal, queue: &Receiver<Job>, events: &Events) -> Result<(), StopReason> {
-    let mut buffer = Vec::new();
-    let mut rewrite_at = u64::MAX;
-    for first in queue {
-        // All jobs that arrived during the last sync share the next one.
+/// The journal's end of the writer.
+pub(crate) struct JournalFile {
+    journal: Journal,
+    buffer: Vec<u8>,
+    /// Size at which the driver is asked for a rewrite, in bytes.
+    rewrite_at: u64,
+}
+
+impl JournalFile {
+    pub(crate) const fn new(journal: Journal) -> Self {
+        Self { journal, buffer: Vec::new(), rewrite_at: u64::MAX }
+    }
+
+    /// Writes jobs, and syncs them if an action waits for that. Returns true if it did.
+    pub(crate) fn write(
+        &mut self,
+        jobs: impl Iterator<Item = Job>,
+        events: &Events,
+    ) -> Result<bool, StopReason> {
         let mut sealed = Vec::new();
-        for job in iter::once(first).chain(queue.try_iter().take(MAX_JOBS)) {
+        for job in jobs {
             if job.is_rewrite {
-                journal.rotate_lazily(job.entries.iter().map(jurat_codec::encode))?;
-                rewrite_at = journal.bytes() + MAX_GROWTH;
+                self.journal.rotate_lazily(job.entries.iter().map(jurat_codec::encode))?;
+                self.rewrite_at = self.journal.bytes() + MAX_GROWTH;
             } else {
                 for entry in &job.entries {
-                    jurat_codec::encode_over(entry, &mut buffer);
-                    append(journal, &buffer)?;
+                    jurat_codec::encode_over(entry, &mut self.buffer);
+                    append(&mut self.journal, &self.buffer)?;
                 }
             }
             sealed.extend(job.sealed);
         }
-        if !sealed.is_empty() {
-            journal.sync()?;
+        let needs_sync = !sealed.is_empty();
+        if needs_sync {
+            self.journal.sync()?;
         }
         for action in sealed {
             action();
         }
-        if journal.bytes() >= rewrite_at {
-            rewrite_at = u64::MAX;
+        if self.journal.bytes() >= self.rewrite_at {
+            self.rewrite_at = u64::MAX;
             events.send(Event::JournalFull);
         }
+        Ok(needs_sync)
     }
-    Ok(())
 }
 
 fn append(journal: &mut Journal, record: &[u8]) -> Result<(), JournalError> {

@@ -147,7 +147,7 @@ impl Driver {
             }
             Message::Status(status) => self.note_progress_of(from, status.executed),
             Message::PrePrepare(_, batch) if from == self.replica.primary() => {
-                self.compare_clocks(from, batch.time)
+                self.compare_clocks(from, batch.time);
             }
             _ => {}
         }

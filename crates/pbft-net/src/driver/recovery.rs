@@ -1,11 +1,12 @@
 //! Resumes from a snapshot: the stored one after a start, or a downloaded one.
 
-use std::{collections::BTreeMap, io, time::Instant};
+use std::{collections::BTreeMap, io};
 
 use jurat_pbft::{Config, EpochChain, Executed, Record, Replica};
+use jurat_store::Journal;
 
 use super::{
-    Driver, Events,
+    Driver,
     calls::Calls,
     compaction::{Lost, Snapshots},
     consensus::MAX_BATCH_BUNDLES,
@@ -17,6 +18,7 @@ use super::{
 use crate::{
     Builder, Counter, Recovery, StartError, StopReason,
     builder::Mode,
+    clock::Clock,
     cluster::extend_chain,
     disk::{DirectoryId, Entry, damaged},
     divergence::Divergence,
@@ -36,22 +38,23 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 const BATCH_DELAY: u64 = 2;
 
 impl Driver {
-    /// Opens the directory, and replays its journal.
+    /// Opens the directory, and replays its journal. `new_id` becomes the id of a directory that has none yet.
     pub(crate) fn load(
         settings: Builder,
         mode: Mode,
         machine: Box<dyn Machine>,
-        events: &Events,
+        clock: Box<dyn Clock>,
+        new_id: DirectoryId,
+        start_writer: impl FnOnce(Journal) -> io::Result<Writer>,
     ) -> Result<Self, StartError> {
         let chain = EpochChain::new(settings.cluster.first_council().clone());
         let key = settings.key.verifying_key();
         let (journal, entries) = settings.directory.open(chain.last().network(), &key, mode != Mode::Open)?;
-        let mut new_id = [0; 16];
-        getrandom::fill(&mut new_id).map_err(|error| io::Error::other(error.to_string()))?;
         let mut driver = Self {
-            directory_id: DirectoryId(new_id),
+            directory_id: new_id,
             starts: 0,
-            started_at: Instant::now(),
+            clock,
+            next_maintenance: 0,
             replica: recover_replica(&settings, &chain, Executed::default(), Vec::new()),
             chain,
             known: settings.cluster.known.clone(),
@@ -67,7 +70,7 @@ impl Driver {
             promises: Promises::default(),
             evidence: BTreeMap::new(),
             counters: Counters::default(),
-            writer: Writer::start(journal, &settings.directory, events)?,
+            writer: start_writer(journal)?,
             settings,
         };
         driver.replay(mode, entries)?;

@@ -1,0 +1,105 @@
+//! A deterministic simulator that runs your state machine on a whole cluster, in virtual time.
+//!
+//! The members are the real ones, except for their threads, sockets, disks and clocks. The simulator kills them, cuts
+//! their power, destroys their disks and replaces them, damages their snapshots, shifts their clocks, and partitions,
+//! delays, throttles and resets their links. One seed gives one history, if the state machine is deterministic.
+//!
+//! The [README](crate#testing-your-state-machine) has an example.
+
+mod audit;
+mod clients;
+mod failure;
+mod faults;
+mod host;
+mod ledger;
+#[cfg(test)]
+mod liars;
+mod network;
+mod operator;
+mod random;
+mod recorder;
+#[cfg(test)]
+mod scenarios;
+#[cfg(test)]
+mod tests;
+mod world;
+
+use std::{
+    fmt::{self, Debug},
+    marker::PhantomData,
+};
+
+pub use self::{
+    failure::{Failure, FailureKind},
+    random::Random,
+};
+use self::{
+    failure::{Finding, guard},
+    recorder::Version,
+    world::World,
+};
+use crate::{Error, StateMachine, request::Request};
+
+/// A simulated cluster. Outputs are compared by their `Debug` text, and states by their snapshots.
+pub struct Simulation<S> {
+    seed: u64,
+    /// The first failure ends the simulation.
+    world: Result<World, Failure>,
+    machine: PhantomData<fn() -> S>,
+}
+
+impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
+    /// Founds a cluster of 1, or of 4 to 100 members. `initial` creates the state of each founder.
+    pub fn new(seed: u64, members: usize, initial: impl Fn() -> S + 'static) -> Self {
+        let world =
+            World::new(seed, members, Version::of::<S>(), Box::new(move || Box::new(Some(initial()))));
+        Self { seed, world: world.map_err(|finding| finding.at(seed, 0)), machine: PhantomData }
+    }
+
+    /// Submits this many generated updates at random members, while faults occur. Then the faults end, and each member
+    /// must commit a further update.
+    ///
+    /// Updates that `validate` rejects count too. This returns the simulation's first failure, even an earlier call's.
+    pub fn run(
+        &mut self,
+        updates: usize,
+        mut generate: impl FnMut(&mut Random) -> S::Update,
+    ) -> Result<(), Failure> {
+        let mut generate = |random: &mut Random| encode::<S>(&generate(random));
+        self.with_world(|world| {
+            world.run_with_faults(updates, &mut generate)?;
+            world.settle(&mut generate)
+        });
+        self.world.as_ref().map(drop).map_err(Failure::clone)
+    }
+
+    /// Restarts up to this many members that run another version with version `T`, which may also be an earlier one.
+    ///
+    /// `T` must give the same outputs and snapshots as `S`, for all past and future updates that the cluster orders.
+    /// Otherwise the next [`run`](Self::run) fails.
+    pub fn upgrade<T: StateMachine<Update: Debug, Output: Debug>>(&mut self, members: usize) {
+        self.with_world(|world| world.upgrade(Version::of::<T>(), members));
+    }
+
+    fn with_world(&mut self, act: impl FnOnce(&mut World) -> Result<(), Finding>) {
+        if let Ok(world) = &mut self.world
+            && let Err(finding) = act(world)
+        {
+            self.world = Err(finding.at(self.seed, world.now));
+        }
+    }
+}
+
+impl<S> Debug for Simulation<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Simulation").field("seed", &self.seed).finish_non_exhaustive()
+    }
+}
+
+/// Encodes an update, unless no member could ever accept it. Its validity is left to the version of its member.
+fn encode<S: StateMachine<Update: Debug>>(update: &S::Update) -> Result<Vec<u8>, Finding> {
+    match guard(|| format!("encoding or validating {update:?}"), || Request::update::<S>(update))? {
+        Ok(_) | Err(Error::Invalid) => Ok(jurat_codec::encode(update)),
+        Err(error) => Err(FailureKind::Encoding.because(error.to_string())),
+    }
+}

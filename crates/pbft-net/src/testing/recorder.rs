@@ -1,0 +1,165 @@
+//! Wraps a member's state machine, and records all that the driver does with it.
+
+use std::{
+    any::{Any, type_name},
+    fmt::Debug,
+    sync::mpsc::Sender,
+};
+
+use jurat_crypto::Digest;
+
+use super::failure::{Finding, guard};
+use crate::{
+    BoxError, Context, StateMachine,
+    machine::{AnyOutput, Machine},
+    nesting,
+};
+
+/// Maximum length of an update or output in a message, in characters.
+const MAX_SHOWN: usize = 200;
+
+/// A state machine's type.
+#[derive(Clone, Copy)]
+pub(super) struct Version {
+    pub(super) name: &'static str,
+    /// Creates a machine without a state.
+    pub(super) blank: fn() -> Box<dyn Machine>,
+    update_text: fn(&[u8]) -> String,
+    output_text: fn(&AnyOutput) -> String,
+    /// True if the version is wrong on purpose, so that its outputs and states prove nothing.
+    pub(super) is_bad: bool,
+}
+
+impl Version {
+    pub(super) fn of<S: StateMachine<Update: Debug, Output: Debug>>() -> Self {
+        Self {
+            name: type_name::<S>(),
+            blank: || Box::new(None::<S>),
+            update_text: |bytes| match nesting::decode_update::<S::Update>(bytes) {
+                Ok(update) => format!("{update:?}"),
+                Err(error) => error.to_string(),
+            },
+            output_text: |output| {
+                output.downcast_ref::<S::Output>().map(|it| format!("{it:?}")).unwrap_or_default()
+            },
+            is_bad: false,
+        }
+    }
+
+    pub(super) fn describe(&self, update: &[u8]) -> String {
+        shorten(&(self.update_text)(update))
+    }
+
+    /// Returns the number of elements in an update, or `None` if it is invalid.
+    pub(super) fn validate(&self, update: &[u8]) -> Result<Option<usize>, Finding> {
+        guard(|| format!("`validate` with {}", self.describe(update)), || (self.blank)().validate(update))
+    }
+
+    /// Applies an update, and returns the text of its output.
+    pub(super) fn apply(
+        &self,
+        machine: &mut dyn Machine,
+        update: &[u8],
+        context: &Context,
+    ) -> Result<Result<String, BoxError>, Finding> {
+        let activity = || format!("`apply` of {} with {}", self.name, self.describe(update));
+        guard(activity, || Ok((self.output_text)(&machine.apply(update, context)?)))
+    }
+
+    pub(super) fn snapshot(&self, machine: &dyn Machine) -> Result<Vec<u8>, Finding> {
+        guard(|| format!("`snapshot` of {}", self.name), || machine.snapshot())
+    }
+
+    pub(super) fn restore(&self, bytes: &[u8]) -> Result<Result<Box<dyn Machine>, BoxError>, Finding> {
+        let mut machine = (self.blank)();
+        guard(|| format!("`restore` of {}", self.name), || machine.restore(bytes).map(|()| machine))
+    }
+}
+
+pub(super) fn shorten(text: &str) -> String {
+    match text.char_indices().nth(MAX_SHOWN) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.into(),
+    }
+}
+
+/// An update as a member has applied it.
+#[derive(Clone)]
+pub(super) struct Application {
+    pub(super) context: Context,
+    pub(super) update: Vec<u8>,
+    pub(super) output: String,
+}
+
+/// A call of the driver to its state machine.
+pub(super) enum Observation {
+    Applied(Box<Application>),
+    Snapshot(Digest),
+    Restored(Digest),
+    Panicked(Finding),
+}
+
+/// The sequence of an update's batch, and the number of updates that the batch has applied before it. A recorder returns
+/// this as the output, so that the caller can find its update in the ledger.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Place(pub(super) u64, pub(super) usize);
+
+pub(super) struct Recorder {
+    version: Version,
+    machine: Box<dyn Machine>,
+    last: Place,
+    observations: Sender<Observation>,
+}
+
+impl Recorder {
+    pub(super) fn new(
+        version: Version,
+        machine: Box<dyn Machine>,
+        observations: Sender<Observation>,
+    ) -> Self {
+        Self { version, machine, last: Place::default(), observations }
+    }
+
+    fn record(&self, observation: Observation) {
+        let _ = self.observations.send(observation);
+    }
+
+    fn report<T>(&self, result: Result<T, Finding>) -> Result<T, &'static str> {
+        result.map_err(|finding| {
+            self.record(Observation::Panicked(finding));
+            "the state machine panicked"
+        })
+    }
+}
+
+impl Machine for Recorder {
+    fn validate(&self, update: &[u8]) -> Option<usize> {
+        self.report(self.version.validate(update)).ok()?
+    }
+
+    fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {
+        let applied = self.version.apply(&mut *self.machine, update, context);
+        let output = self.report(applied)??;
+        let application = Application { context: context.clone(), update: update.to_vec(), output };
+        self.record(Observation::Applied(Box::new(application)));
+        let Place(sequence, index) = self.last;
+        self.last = Place(context.sequence, if sequence == context.sequence { index + 1 } else { 0 });
+        Ok(Box::new(self.last))
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        let bytes = self.report(self.version.snapshot(&*self.machine)).unwrap_or_default();
+        self.record(Observation::Snapshot(Digest::of(&bytes)));
+        bytes
+    }
+
+    fn restore(&mut self, bytes: &[u8]) -> Result<(), BoxError> {
+        self.record(Observation::Restored(Digest::of(bytes)));
+        self.machine = self.report(self.version.restore(bytes))??;
+        Ok(())
+    }
+
+    fn state(&self) -> Option<&dyn Any> {
+        self.machine.state()
+    }
+}

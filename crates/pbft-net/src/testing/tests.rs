@@ -1,0 +1,244 @@
+//! Shows that the simulator names each mistake and can fail, and plays the situations that need one exact history.
+
+use std::{
+    collections::HashMap,
+    sync::atomic::{AtomicU64, Ordering},
+};
+
+use jurat_store::{Fault, Survivors};
+
+use super::{
+    Failure, FailureKind, Random, Simulation,
+    recorder::Version,
+    scenarios::{Bank, found, ordinary, transfers},
+    world::{PATIENCE, World},
+};
+use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, nesting::MAX_ELEMENTS};
+
+const CORRECT: u8 = 0;
+const READS_A_GLOBAL: u8 = 1;
+const SAVES_A_HASH_MAP: u8 = 2;
+const PANICS: u8 = 3;
+const FORGETS_A_FIELD: u8 = 4;
+const RESTORES_WRONGLY: u8 = 5;
+const ROUNDS_DIFFERENTLY: u8 = 6;
+
+/// A sum with one of the mistakes above. Each shows only at the amount 7.
+#[derive(Default)]
+struct Sum<const MISTAKE: u8> {
+    total: u64,
+    unsaved: HashMap<u64, u64>,
+}
+
+impl<const MISTAKE: u8> StateMachine for Sum<MISTAKE> {
+    type Update = u64;
+    type Output = u64;
+
+    fn apply(&mut self, amount: u64, _: &Context) -> u64 {
+        static GLOBAL: AtomicU64 = AtomicU64::new(0);
+        self.total += amount;
+        match (MISTAKE, amount) {
+            (READS_A_GLOBAL, 7) => self.total += GLOBAL.fetch_add(1, Ordering::Relaxed),
+            (SAVES_A_HASH_MAP | FORGETS_A_FIELD, 7) => self.unsaved.extend((0..20).map(|key| (key, key))),
+            (PANICS, 7) => panic!("unlucky"),
+            (ROUNDS_DIFFERENTLY, 7) => self.total += 1,
+            _ => {}
+        }
+        self.total + self.unsaved.len() as u64
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        let keys = self.unsaved.keys().filter(|_| MISTAKE == SAVES_A_HASH_MAP);
+        [&self.total].into_iter().chain(keys).flat_map(|number| number.to_be_bytes()).collect()
+    }
+
+    fn restore(bytes: &[u8]) -> Result<Self, BoxError> {
+        let total = u64::from_be_bytes(bytes.try_into()?);
+        Ok(Self {
+            total: if MISTAKE == RESTORES_WRONGLY { total % 50 } else { total },
+            unsaved: HashMap::new(),
+        })
+    }
+}
+
+fn amount(random: &mut Random) -> u64 {
+    random.below(10)
+}
+
+fn failure_of<const MISTAKE: u8>() -> Failure {
+    Simulation::new(1, 4, Sum::<MISTAKE>::default).run(200, amount).unwrap_err()
+}
+
+#[test]
+fn each_mistake_of_a_state_machine_is_named() {
+    let cases = [
+        (failure_of::<READS_A_GLOBAL>(), FailureKind::NotDeterministic, "for 7"),
+        (failure_of::<SAVES_A_HASH_MAP>(), FailureKind::NotDeterministic, "another snapshot after 7"),
+        (failure_of::<PANICS>(), FailureKind::Panic, "with 7: unlucky"),
+        (failure_of::<FORGETS_A_FIELD>(), FailureKind::Snapshot, "restored from a snapshot returns"),
+        (failure_of::<RESTORES_WRONGLY>(), FailureKind::Snapshot, "gives a state with another snapshot"),
+    ];
+    for (failure, kind, text) in cases {
+        assert!(failure.kind == kind && failure.details.contains(text), "{failure}");
+        assert!(failure.to_string().contains("Simulation::new(1, ..)"));
+    }
+    assert_eq!(
+        Simulation::new(1, 3, Sum::<CORRECT>::default).run(1, amount).unwrap_err().kind,
+        FailureKind::Cluster
+    );
+}
+
+#[test]
+fn a_new_version_must_agree_on_past_and_future_updates() {
+    for earlier in [0, 40] {
+        let mut simulation = Simulation::new(2, 4, Sum::<CORRECT>::default);
+        simulation.run(earlier, |_| if earlier == 0 { 1 } else { 7 }).unwrap();
+        simulation.upgrade::<Sum<ROUNDS_DIFFERENTLY>>(1);
+        let failure = simulation.run(40, |_| if earlier == 0 { 7 } else { 1 }).unwrap_err();
+        assert!(failure.kind == FailureKind::Upgrade && failure.details.contains("for 7"), "{failure}");
+    }
+}
+
+#[test]
+fn one_seed_gives_one_history() {
+    let history = |seed| {
+        let mut world = found(seed, 4, 0).unwrap();
+        world.recruit_liars(&[0]);
+        world.run_with_faults(120, &mut ordinary()).unwrap();
+        std::hash::Hasher::finish(&world.network.history)
+    };
+    assert_eq!(history(1), history(1));
+    assert_ne!(history(1), history(2));
+}
+
+#[test]
+fn disks_that_only_pretend_to_sync_are_noticed() {
+    let mut world = found(0, 1, 0).unwrap();
+    world.hosts[0].disk.set_faults(|_| Some(Fault::SyncLost));
+    world.load(10).unwrap();
+    world.settle(&mut ordinary()).unwrap();
+    world.hosts[0].kill(Some(Survivors::Nothing));
+    world.start(0, None).unwrap();
+    assert!(world.settle(&mut ordinary()).unwrap_err().details.contains("update 0 differs"));
+}
+
+#[test]
+fn a_member_that_never_commits_again_is_noticed() {
+    let mut world = found(0, 4, 0).unwrap();
+    world.hosts[0].line.is_cut_off = true;
+    assert!(
+        world.commit_at(0, 5_000, &mut ordinary()).unwrap_err().details.contains("member 0 commits nothing")
+    );
+}
+
+fn wait_for(world: &mut World, what: &str, is_done: impl Fn(&World) -> bool) {
+    world.wait_for(what, 30_000, &mut ordinary(), is_done).unwrap();
+}
+
+#[test]
+fn a_wrong_clock_shows_until_it_is_corrected() {
+    // Member 0 is the first primary.
+    for (host, skew) in [(0, 120_000), (2, -120_000)] {
+        let mut world = found(0, 4, 0).unwrap();
+        world.hosts[host].skew.store(skew, Ordering::Relaxed);
+        world.load(5).unwrap();
+        world.settle(&mut ordinary()).unwrap();
+        let problems = |world: &World, host| world.status(host).unwrap().problems;
+        let [Problem::ClockSkew { ahead_millis, .. }] = problems(&world, host)[..] else { panic!() };
+        assert!(ahead_millis.abs_diff(-skew) < 1_000);
+        assert_eq!(problems(&world, 1), []);
+
+        world.hosts[host].skew.store(0, Ordering::Relaxed);
+        world.settle(&mut ordinary()).unwrap();
+        assert_eq!(problems(&world, host), []);
+    }
+}
+
+#[test]
+fn one_refused_update_in_a_full_bundle_fails_alone_and_shows_at_both_ends() {
+    let mut world = found(0, 4, 0).unwrap();
+    world.upgrade(Version::of::<Bank<0, 10>>(), 2).unwrap();
+    world.settle(&mut transfers(|_| 1, 0)).unwrap();
+    let runs_first_version = |host: &usize| world.hosts[*host].version.name == Version::of::<Bank>().name;
+    let (old, new): (Vec<_>, Vec<_>) = (0..4).partition(runs_first_version);
+    for index in 0..256 {
+        world.call(old[0], &mut transfers(|_| if index == 100 { 11 } else { 1 }, 0)).unwrap();
+    }
+    wait_for(&mut world, "all responses", |world| world.clients.open.is_empty());
+    assert_eq!((world.clients.refused, world.clients.timed_out), (1, 0));
+    assert_ne!(world.count(old[0], Counter::CancelledBundles), 0);
+    let origin = world.hosts[old[0]].member.key;
+    assert_eq!(world.status(new[0]).unwrap().problems, [Problem::RefusedBundle { origin }]);
+    // A refused bundle is not fetched again.
+    assert_eq!(world.count(new[0], Counter::RefusedBundles), world.count(old[0], Counter::CancelledBundles));
+}
+
+#[test]
+fn a_stalled_download_shows_and_continues_where_it_was() {
+    let mut world = found(0, 4, 2 << 20).unwrap();
+    world.damage_snapshot(3);
+    world.hosts[3].line.rate = Some(2_000_000);
+    wait_for(&mut world, "most chunks", |world| world.network.received.get(&3) > Some(&(3 << 19)));
+    assert_eq!(world.status(3).unwrap().problems, [Problem::LostSnapshot]);
+    world.hosts[3].line.is_cut_off = true;
+    wait_for(&mut world, "the report", |world| {
+        world.has_problem(3, |problem| *problem == Problem::StalledTransfer)
+    });
+    world.hosts[3].line.is_cut_off = false;
+    world.settle(&mut ordinary()).unwrap();
+    assert_eq!(world.status(3).unwrap().problems, []);
+}
+
+#[test]
+fn a_member_downloads_a_certified_state_that_its_release_cannot_replay() {
+    let mut world = found(0, 4, 0).unwrap();
+    world.load(200).unwrap();
+    world.settle(&mut ordinary()).unwrap();
+    world.crash(3, None);
+    world.start(3, Some(Recovery::Download)).unwrap();
+    world.commit_at(3, PATIENCE, &mut ordinary()).unwrap();
+    assert_eq!(world.count(3, Counter::InstalledSnapshots), 1);
+}
+
+/// A state machine whose updates have many elements in few bytes.
+struct Units;
+
+impl StateMachine for Units {
+    type Update = Vec<()>;
+    type Output = ();
+
+    fn apply(&mut self, _: Vec<()>, _: &Context) {}
+
+    fn snapshot(&self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn restore(_: &[u8]) -> Result<Self, BoxError> {
+        Ok(Self)
+    }
+}
+
+#[test]
+fn the_limit_on_elements_holds_for_a_whole_bundle() {
+    use crate::{
+        SigningKey,
+        bundle::{Bundle, Operation},
+        state::State,
+    };
+
+    let half = jurat_codec::encode(&(MAX_ELEMENTS as u64 / 2));
+    let mut world = World::new(0, 1, Version::of::<Units>(), Box::new(|| Box::new(Some(Units)))).unwrap();
+    let state = State::new(Box::new(Some(Units)), &[]);
+    let network = world.cluster.first_council().network();
+    for (count, is_valid) in [(2, true), (3, false)] {
+        let operations = vec![Operation::Update(&half).encode(); count];
+        let bundle =
+            Bundle::sign(&SigningKey::from_seed(&[0; 32]), network, jurat_pbft::ReplicaId(0), 0, &operations);
+        assert_eq!(state.is_valid(&bundle), is_valid);
+    }
+    for _ in 0..3 {
+        world.call(0, &mut |_| Ok(half.clone())).unwrap();
+    }
+    wait_for(&mut world, "all responses", |world| world.clients.open.is_empty());
+    assert_eq!(world.executed(0), 2);
+}
