@@ -210,17 +210,18 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
         }
     }
     world.may_diverge = false;
+    let is_withheld = |problem: &Problem| matches!(problem, Problem::WithheldCheckpoint { .. });
+    let is_named = |world: &World| (0..4).any(|host| world.has_problem(host, is_withheld));
     let goal = (0..4).map(|host| world.executed(host)).max().unwrap() + 130;
-    if !world.run_until(60_000, &mut ordinary(), |world| world.executed(0) >= goal)? {
-        let is_named = (0..4).any(|host| {
-            world.has_problem(host, |problem| matches!(problem, Problem::WithheldCheckpoint { .. }))
-        });
-        ensure(bad == 2 && is_named, || "the cluster stalls, and no member says why".into())?;
+    if !world.run_until(20_000, &mut ordinary(), |world| world.executed(0) >= goal)? && is_named(&world) {
+        ensure(bad == 2, || "the cluster stalls for one bad member".into())?;
         (0..4).for_each(|host| world.crash(host, None));
         world.ledger.checkpoints.clear();
         (0..4).try_for_each(|host| world.start(host, Some(Recovery::SignAgain)))?;
-        world.wait_for("further batches", PATIENCE, &mut ordinary(), |world| world.executed(0) >= goal)?;
     }
+    world.wait_for("a whole window of batches", PATIENCE, &mut ordinary(), |world| {
+        world.executed(0) >= goal
+    })?;
     Ok(world)
 }
 

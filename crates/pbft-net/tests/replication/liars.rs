@@ -105,7 +105,12 @@ async fn forged_invalid_and_conflicting_bundles_harm_no_other_member() {
             0 | 1 => bundle(&council, 1, u128::MAX, &Update::Length),
             _ => bundle(&council, 0, 1, &Update::Forbidden),
         };
-        Some(vec![bundle(&council, 0, 2, &Update::Grow(to.to_string())), invalid, Frame::KeyReused, frame])
+        Some(vec![
+            bundle(&council, 0, 2 << 64, &Update::Grow(to.to_string())),
+            invalid,
+            Frame::KeyReused,
+            frame,
+        ])
     });
     for index in 1..4 {
         eventually("the lies", async || harness.count(index, Counter::InvalidFrames).await >= 2).await;
