@@ -10,6 +10,7 @@ mod health;
 #[cfg(any(test, feature = "testing"))]
 mod inspection;
 mod laggards;
+mod pace;
 mod peers;
 mod recovery;
 mod succession;
@@ -91,6 +92,7 @@ pub(crate) struct Driver {
     snapshots: compaction::Snapshots,
     transfer: transfer::Transfer,
     peers: peers::Peers,
+    pace: pace::Pace,
     health: health::Health,
     divergence: Divergence,
     promises: Promises,

@@ -4,13 +4,14 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use jurat_pbft::{CheckpointCertificate, Record, Sequence};
+use jurat_pbft::{CheckpointCertificate, Record, ReplicaId, Sequence};
 
 use super::Driver;
 use crate::{
     StopReason,
     disk::Entry,
     snapshot::{Head, Offer, Snapshot},
+    state::CHECKPOINT_INTERVAL,
 };
 
 /// Maximum number of snapshots that wait to be stored: that of the stable checkpoint, and those of one window.
@@ -35,8 +36,11 @@ pub(super) struct Snapshots {
     pub(super) previous: Sequence,
     /// Later snapshots of this member's own state, oldest first.
     candidates: VecDeque<Snapshot>,
-    /// The replica's latest stable checkpoint.
+    /// The latest stable checkpoint that this member has reached.
     pub(super) stable: Option<CheckpointCertificate>,
+    /// A stable checkpoint that this member will reach. The replica keeps only the newest, and so reaches none while it
+    /// stays behind.
+    pub(super) ahead: Option<CheckpointCertificate>,
     /// A verified snapshot from another member, which is stored next.
     pub(super) downloaded: Option<Snapshot>,
     pub(super) is_writing: bool,
@@ -67,6 +71,13 @@ impl Snapshots {
         offer.head.sequence >= lost.head.sequence && (is_current || !lost.is_discarded)
     }
 
+    /// Records a stable checkpoint, unless a later one is known.
+    pub(super) fn reach(&mut self, certificate: CheckpointCertificate) {
+        if self.stable.as_ref().is_none_or(|stable| stable.sequence() < certificate.sequence()) {
+            self.stable = Some(certificate);
+        }
+    }
+
     pub(super) fn add_candidate(&mut self, snapshot: Snapshot) {
         if self.candidates.len() == MAX_CANDIDATES {
             self.candidates.pop_front();
@@ -91,6 +102,21 @@ impl Snapshots {
 }
 
 impl Driver {
+    /// Keeps a certificate that is far ahead, so that this member can store a snapshot of its own while it catches up.
+    pub(super) fn note_certificate(&mut self, from: ReplicaId, certificate: &CheckpointCertificate) {
+        let executed = self.state.executed.sequence;
+        let is_wanted = self.snapshots.ahead.as_ref().is_none_or(|ahead| ahead.sequence() <= executed)
+            && certificate.sequence() > executed.plus(CHECKPOINT_INTERVAL)
+            && certificate.checkpoint.next.is_none();
+        if !is_wanted || self.is_epoch_over() || self.is_penalised(from) {
+            return;
+        }
+        match certificate.verify(self.replica.council()) {
+            Ok(()) => self.snapshots.ahead = Some(certificate.clone()),
+            Err(_) => self.penalise(from),
+        }
+    }
+
     pub(super) fn store_snapshot_if_due(&mut self) {
         self.snapshots.drop_superseded();
         if self.snapshots.is_writing {

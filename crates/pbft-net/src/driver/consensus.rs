@@ -2,10 +2,10 @@
 
 use jurat_pbft::{
     Batch, Checkpoint, CommitProof, Decision, EpochLink, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound,
-    Ready, Record, ReplicaId, Sequence, Serve,
+    Ready, Recipient, Record, ReplicaId, Sequence, Serve,
 };
 
-use super::Driver;
+use super::{Driver, peers::Peer};
 use crate::{Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame};
 
 /// Maximum number of bundles in a batch.
@@ -42,6 +42,9 @@ impl Driver {
                 }
             }
             for Outbound { to, message } in messages {
+                if let (Recipient::One(member), &Message::FetchDecided(_, through)) = (to, &message) {
+                    self.pace.note_request(member, through, self.clock.elapsed());
+                }
                 let frame = Frame::Consensus(Box::new(message)).encode();
                 self.peers.links(to, self.replica.council()).for_each(|link| link.send(&frame));
             }
@@ -76,9 +79,7 @@ impl Driver {
     pub(super) fn observe(&mut self, record: &Record) {
         match record {
             Record::Stable(certificate) | Record::Epoch(EpochLink { certificate, .. }) => {
-                // A downloaded snapshot's certificate may be older than the journal's.
-                self.snapshots.stable.take_if(|stable| stable.sequence() < certificate.sequence());
-                self.snapshots.stable.get_or_insert_with(|| certificate.clone());
+                self.snapshots.reach(certificate.clone());
                 self.promises.forget_through(certificate.sequence());
             }
             Record::Checkpoint(own, _) => self.compare_states(own.signer, &own.statement),
@@ -104,6 +105,9 @@ impl Driver {
             self.snapshots.add_candidate(self.state.take_snapshot());
         }
         let digest = self.state.digest();
+        if let Some(certificate) = self.snapshots.ahead.take_if(|ahead| ahead.sequence() == sequence) {
+            self.snapshots.reach(certificate);
+        }
         // The replica does not compare states while it replays batches up to its stable checkpoint.
         if let Some(stable) = &self.snapshots.stable
             && stable.sequence() == sequence
@@ -145,6 +149,7 @@ impl Driver {
             Message::Checkpoint(checkpoint) if !self.is_epoch_over() => {
                 self.compare_states(from, &checkpoint.statement);
             }
+            Message::Stable(certificate) => self.note_certificate(from, certificate),
             Message::Status(status) => self.note_progress_of(from, status.executed),
             Message::PrePrepare(_, batch) if from == self.replica.primary() => {
                 self.compare_clocks(from, batch.time);
@@ -164,6 +169,9 @@ impl Driver {
         proof: CommitProof,
         bundles: Vec<Bundle>,
     ) -> Result<(), StopReason> {
+        let max_faulty = self.replica.council().max_faulty();
+        let usual = self.pace.note_batch(from, proof.sequence, self.clock.elapsed(), max_faulty);
+        self.replica.expect_answers_within(usual);
         self.on_message(from, Message::Decided(batch, proof))?;
         for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {
             if self.replica.is_wanted_for_decision(&bundle.id.digest) {
@@ -175,7 +183,12 @@ impl Driver {
 
     /// Sends executed batches. They wait for the journal, because their proofs may contain this member's votes.
     fn serve(&mut self, range: Serve) {
-        let Some(link) = self.peers.link_to(range.to) else { return };
+        let Some(Peer { link, live_after, .. }) = self.peers.member(range.to) else { return };
+        let live_after = if self.peers.laggards.contains_key(&link.key) {
+            self.state.executed.sequence
+        } else {
+            *live_after
+        };
         if link.is_congested() {
             return self.counters.add(Counter::ThrottledResponses);
         }
@@ -193,7 +206,10 @@ impl Driver {
                 self.counters.add(Counter::ThrottledResponses);
                 return send(Frame::Truncated(range.from));
             }
-            send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), decided.bundles.clone()));
+            // The member was probably sent the bundles of a later batch by their origins, and otherwise fetches them.
+            let bundles =
+                if decided.proof.sequence > live_after { Vec::new() } else { decided.bundles.clone() };
+            send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), bundles));
         }
     }
 }

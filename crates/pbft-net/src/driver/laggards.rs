@@ -35,7 +35,7 @@ impl Driver {
         if recent.get(rounds).or(recent.back()).is_some_and(|earlier| executed < *earlier) {
             self.peers.laggards.insert(key, Laggard { executed, linked_at: self.elapsed() });
         } else if was_laggard {
-            self.send_waiting(member);
+            self.resume_traffic(member);
         }
     }
 

@@ -24,6 +24,8 @@ pub(super) struct Peer {
     /// The id under which the replica knows the peer. Until there is one, its votes are ignored.
     pub(super) id: Option<ReplicaId>,
     pub(super) fetches: Fetches,
+    /// The last executed sequence when the peer began to get the live traffic.
+    pub(super) live_after: Sequence,
 }
 
 #[derive(Default)]
@@ -45,8 +47,8 @@ pub(super) struct Peers {
 }
 
 impl Peers {
-    pub(super) fn link_to(&self, member: ReplicaId) -> Option<&Link> {
-        self.linked.values().find(|peer| peer.id == Some(member)).map(|peer| &peer.link)
+    pub(super) fn member(&self, id: ReplicaId) -> Option<&Peer> {
+        self.linked.values().find(|peer| peer.id == Some(id))
     }
 
     pub(super) fn link_with(&self, key: &VerifyingKey) -> Option<&Link> {
@@ -103,7 +105,9 @@ impl Driver {
         if let Some(old) = self.peers.link_with(&key) {
             self.on_disconnected(old.id)?;
         }
-        self.peers.linked.insert(link.id, Peer { link, id: None, fetches: Fetches::default() });
+        self.peers
+            .linked
+            .insert(link.id, Peer { link, id: None, fetches: Fetches::default(), live_after: Sequence(0) });
         self.resume_download(&key);
         self.introduce_peers()
     }
@@ -121,21 +125,20 @@ impl Driver {
             introduced.push(id);
         }
         for id in introduced {
-            self.send_waiting(id);
+            self.resume_traffic(id);
             self.step(Input::ConnectedWithComplaints(id))?;
         }
         Ok(())
     }
 
-    /// Sends this member's waiting bundles to a member that may have missed them.
-    pub(super) fn send_waiting(&mut self, member: ReplicaId) {
+    /// Resumes the live traffic to a member that has missed some, beginning with this member's waiting bundles.
+    pub(super) fn resume_traffic(&mut self, member: ReplicaId) {
         self.calls.forget_stances_of(member);
-        if let Some(link) = self.peers.link_to(member)
-            && self.state.roster.is_member(member)
-            && !self.peers.laggards.contains_key(&link.key)
-        {
+        let Some(peer) = self.peers.linked.values_mut().find(|peer| peer.id == Some(member)) else { return };
+        peer.live_after = self.state.executed.sequence;
+        if self.state.roster.is_member(member) && !self.peers.laggards.contains_key(&peer.link.key) {
             for bundle in self.pool.waiting_of(self.replica.id()) {
-                link.send(&Frame::Bundle(bundle.clone()).encode());
+                peer.link.send(&Frame::Bundle(bundle.clone()).encode());
             }
         }
     }

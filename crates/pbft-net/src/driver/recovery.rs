@@ -12,6 +12,7 @@ use super::{
     consensus::MAX_BATCH_BUNDLES,
     health::Health,
     millis,
+    pace::Pace,
     peers::Peers,
     transfer::Transfer,
 };
@@ -65,6 +66,7 @@ impl Driver {
             snapshots: Snapshots::default(),
             transfer: Transfer::default(),
             peers: Peers::default(),
+            pace: Pace::default(),
             health: Health::default(),
             divergence: Divergence::default(),
             promises: Promises::default(),

@@ -100,9 +100,10 @@ impl Driver {
     fn useful_after(&self) -> Option<Sequence> {
         let stored = self.snapshots.stored.as_ref()?.head.sequence;
         let executed = self.state.executed.sequence;
-        // A member that stays behind sees none of its own checkpoints become stable. Only another member's snapshot
-        // can keep its journal from growing.
-        let is_uncertified = executed > self.replica.stable().plus(2 * CHECKPOINT_INTERVAL);
+        // A member that gets no certificates can't store its own snapshots. Only another member's can keep its journal
+        // from growing.
+        let is_uncertified = executed > self.replica.stable().plus(2 * CHECKPOINT_INTERVAL)
+            && self.snapshots.ahead.as_ref().is_none_or(|ahead| ahead.sequence() <= executed);
         let is_overdue =
             self.history.weight_after(stored) > 3 * self.state.period().max(self.settings.journal_bytes);
         Some(if is_uncertified && is_overdue { stored } else { executed })

@@ -21,7 +21,7 @@ pub(super) type Generate<'a> = &'a mut dyn FnMut(&mut Random) -> Result<Vec<u8>,
 pub(super) type Response = oneshot::Receiver<Result<Committed<AnyOutput>, Error>>;
 
 pub(super) struct OpenCall {
-    host: usize,
+    pub(super) host: usize,
     update: Vec<u8>,
     called_at: u64,
     /// The lowest index in the ledger at which the update is linearizable.

@@ -109,6 +109,7 @@ impl World {
         let survivors = if self.random.one_in(4) { None } else { self.random.pick(&survivors) };
         self.hosts[host].kill(survivors);
         self.hosts[host].restart_at = restart_at;
+        self.clients.open.retain(|call| call.host != host);
         for other in 0..self.hosts.len() {
             // Nobody closes the links of a machine without power.
             let delay = if survivors.is_some() { self.random.below(millis(TIMEOUT)) } else { 0 };

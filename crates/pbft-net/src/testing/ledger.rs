@@ -86,7 +86,9 @@ impl Ledger {
             (Observation::Panicked(finding), _) => return Err(finding),
             (Observation::Restored(state), _) => {
                 let is_known = self.states.values().any(|known| *known == state);
-                ensure(is_known, || "it has restored a state that no honest member had".into())?;
+                ensure(is_known || version.is_bad, || {
+                    "it has restored a state that no honest member had".into()
+                })?;
                 *cursor = Cursor::Restored(state);
             }
             (Observation::Snapshot(state), Cursor::At(count)) if !version.is_bad => {
@@ -102,7 +104,7 @@ impl Ledger {
             }
             (Observation::Applied(application), Cursor::Restored(state)) => {
                 let index = self.index_of(Place(application.context.sequence, 0));
-                let follows = self.states.get(&index) == Some(&state);
+                let follows = version.is_bad || self.states.get(&index) == Some(&state);
                 ensure(follows, || {
                     format!("it continues with update {index} from another update's snapshot")
                 })?;

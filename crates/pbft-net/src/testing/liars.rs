@@ -30,8 +30,10 @@ pub(super) struct Plot {
     pub(super) noise: u64,
     /// True while the network loses all checkpoints, also those of honest members.
     pub(super) hides_checkpoints: bool,
-    /// A bundle of an earlier proposal.
-    proposed: Option<RequestDigest>,
+    /// True if a lying primary adds a bundle of the previous batch to each proposal, alike for all members.
+    pub(super) repeats: bool,
+    /// The first bundle of each genuine proposal.
+    proposed: BTreeMap<Sequence, RequestDigest>,
     /// The false snapshot that was last offered to each victim.
     offered: BTreeMap<usize, Snapshot>,
     /// Number of offers that a replaced council's quorum has signed.
@@ -75,6 +77,9 @@ impl World {
             }
             Frame::Consensus(message) => match &**message {
                 Message::Status(_) => Some(self.false_extras(liar, victim, &frame, has_quorum)),
+                Message::PrePrepare(vote, batch) if has_quorum && self.plot.repeats => {
+                    self.repeat(victim, vote.statement, batch)
+                }
                 _ if has_quorum && self.tells(self.plot.equivocation) => self.equivocate(victim, message),
                 _ => None,
             },
@@ -123,19 +128,22 @@ impl World {
             .collect()
     }
 
+    fn repeat(&mut self, victim: usize, slot: Vote, batch: &Batch) -> Option<Vec<Frame>> {
+        self.plot.proposed.insert(slot.sequence, *batch.requests.first()?);
+        let earlier = self.plot.proposed.get(&Sequence(slot.sequence.0 - 1))?;
+        let requests = [&[*earlier], &batch.requests[..]].concat();
+        Some(self.votes_for(victim, slot, &Batch { time: batch.time, requests }))
+    }
+
     fn equivocate(&mut self, victim: usize, message: &Message) -> Option<Vec<Frame>> {
         let other = Digest::of(&self.random.next_u64().to_be_bytes());
         match message {
             Message::PrePrepare(vote, batch) => {
                 let mut batch = batch.clone();
                 batch.time.0 += 1;
-                // The other batch lacks a bundle, or orders an earlier one again.
-                let earlier = self.plot.proposed.replace(*batch.requests.first()?);
                 if self.random.one_in(2) {
                     batch.requests.pop();
                 }
-                batch.requests.extend(earlier);
-                batch.requests.dedup();
                 Some(self.votes_for(victim, vote.statement, &batch))
             }
             Message::Vote(vote) => {
@@ -188,7 +196,9 @@ impl World {
         }
         let sequence = replica.executed().next();
         let view = replica.view();
-        let bundle = self.false_bundle(liar, liar, u128::MAX, 1);
+        let current = self.victim(victim).known().last();
+        let replaced = usize::from(council.members().find(|id| !current.contains(*id)).unwrap().0);
+        let bundle = self.false_bundle(replaced, replaced, u128::MAX, 1);
         let batch = Batch { time: BatchTime(BEGINNING + self.now), requests: vec![bundle.id.digest] };
         let commit = Vote { phase: Phase::Commit, view, sequence, batch: batch.digest() };
         let proof = CommitProof {

@@ -182,7 +182,10 @@ impl World {
     /// Lifts the limit on a host's bandwidth.
     pub(super) fn unthrottle(&mut self, host: usize) {
         self.hosts[host].line.rate = None;
-        self.share(u64::MAX, |(from, to)| from == host || to == host);
+        for (_, pipe) in self.network.pipes.iter_mut().filter(|((from, to), _)| [*from, *to].contains(&host))
+        {
+            pipe.transmit(u64::MAX);
+        }
     }
 
     /// Puts the frames that a host has sent on their way.

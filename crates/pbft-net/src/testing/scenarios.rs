@@ -1,6 +1,6 @@
 //! The histories that test the driver itself. A seed chooses the kind of history, and everything in it.
 
-use std::{env, hash::Hasher, num::NonZero, thread};
+use std::{env, hash::Hasher, iter, num::NonZero, sync::Mutex, thread};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,11 +14,15 @@ use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, Status}
 
 /// The variable that names the seeds to play, as `FIRST..END`.
 const SEEDS: &str = "JURAT_REPLICATED_SEEDS";
+const KINDS: [Kind; 6] = [benign, liars, replaced_keys, refusals, bad_release, slow_link];
 /// The highest amount that the first version accepts, and that a stricter one does.
 const LIMIT: u64 = 9_999;
 const STRICT_LIMIT: u64 = 5_000;
 /// The amount that a bad release books wrongly.
 const TRIGGER: u64 = 777;
+
+/// Plays a history up to the end of its faults.
+type Kind = fn(u64) -> Result<World, Finding>;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Transfer {
@@ -101,10 +105,15 @@ impl World {
     }
 }
 
+/// Returns each choice in turn for the seeds of one kind of history. The first is the one that every test run plays.
+fn variant<T: Copy>(seed: u64, choices: &[T]) -> T {
+    choices[usize::try_from(seed).unwrap() / KINDS.len() % choices.len()]
+}
+
 /// Every benign fault, through a rolling upgrade and its rollback.
 fn benign(seed: u64) -> Result<World, Finding> {
-    let members = Random(seed).pick(&[1, 4, 4, 4, 4, 5]).unwrap();
-    let mut world = found(seed, members, Random(!seed).pick(&[0, 0, 450_000]).unwrap())?;
+    let members = variant(seed, &[4, 4, 1, 4, 5]);
+    let mut world = found(seed, members, variant(seed, &[0, 450_000, 0]))?;
     for version in [Version::of::<Bank<0, STRICT_LIMIT>>(), Version::of::<Bank>()] {
         world.run_with_faults(300, &mut ordinary())?;
         world.settle(&mut ordinary())?;
@@ -116,10 +125,12 @@ fn benign(seed: u64) -> Result<World, Finding> {
 
 /// Every benign fault, beside f liars.
 fn liars(seed: u64) -> Result<World, Finding> {
-    let members = Random(seed).pick(&[4, 4, 4, 7]).unwrap();
+    let members = variant(seed, &[4, 4, 4, 4, 7]);
     let mut world = found(seed, members, 0)?;
-    let first = world.random.pick(&[0, 0, 1, 2]).unwrap();
+    let first = variant(seed, &[0, 0, 1]);
     world.recruit_liars(&(first..).take(members / 3).collect::<Vec<_>>());
+    world.plot.repeats = variant(seed, &[true, false]);
+    world.load(30)?;
     world.run_with_faults(if members == 4 { 700 } else { 300 }, &mut ordinary())?;
     Ok(world)
 }
@@ -132,7 +143,7 @@ fn replaced_keys(seed: u64) -> Result<World, Finding> {
     world.recruit_liars(&[liar]);
     let [first, second, sleeper] = [1, 2, 3].map(|offset| (liar + offset) % 4);
     world.load(40)?;
-    let sleeps = !world.random.one_in(3);
+    let sleeps = variant(seed, &[true, true, false]);
     if sleeps {
         world.crash(sleeper, None);
     }
@@ -152,9 +163,9 @@ fn replaced_keys(seed: u64) -> Result<World, Finding> {
 /// Some members run a version with another `validate`. Valid updates must commit at every member meanwhile.
 fn refusals(seed: u64) -> Result<World, Finding> {
     let mut world = found(seed, 4, 0)?;
-    let upgraded = world.random.pick(&[2, 2, 3]).unwrap();
+    let upgraded = variant(seed, &[2, 2, 3]);
     world.upgrade(Version::of::<Bank<0, STRICT_LIMIT>>(), upgraded)?;
-    if world.random.one_in(2) {
+    if variant(seed, &[true, false]) {
         // Each side then refuses some updates of the other.
         for host in world.present() {
             if world.hosts[host].version.name == Version::of::<Bank>().name {
@@ -178,17 +189,17 @@ fn refusals(seed: u64) -> Result<World, Finding> {
 /// A bad release reaches one or two of four members, and is rolled back as the README says.
 fn bad_release(seed: u64) -> Result<World, Finding> {
     let mut world = found(seed, 4, 0)?;
-    let updates = world.random.pick(&[10, 150, 300]).unwrap();
+    let updates = variant(seed, &[10, 150, 300, 150, 10]);
     world.load(updates)?;
     world.may_diverge = true;
-    let bad = world.random.pick(&[1, 2, 2]).unwrap();
+    let bad = variant(seed, &[2, 2, 1]);
     let mut release = Version::of::<Bank<0, LIMIT, true>>();
     release.is_bad = true;
     world.upgrade(release, bad)?;
     world.load(20)?;
     world.commit_at(0, PATIENCE, &mut transfers(|_| TRIGGER, 0))?;
     let is_down = |world: &World, host: usize| world.hosts[host].process.is_none();
-    if world.random.one_in(2) {
+    if variant(seed, &[false, true]) {
         // The members don't learn of the difference until their window is full.
         world.plot.hides_checkpoints = true;
         world.clients.remaining = usize::MAX;
@@ -228,24 +239,24 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
 /// A member returns on a link that is only somewhat faster than the live traffic, and that may be reset now and then.
 fn slow_link(seed: u64) -> Result<World, Finding> {
     const SLOW: usize = 3;
-    let ballast = Random(seed).pick(&[300_000, 700_000]).unwrap();
+    let ballast = variant(seed, &[700_000, 300_000, 1_500_000]);
     let mut world = found(seed, 4, ballast)?;
-    let mut load = transfers(|_| 1, world.random.pick(&[0, 200, 1_000]).unwrap());
+    let mut load = transfers(|_| 1, variant(seed, &[600, 0, 200, 1_000, 20_000]));
     world.clients.remaining = usize::MAX;
     world.run_until(5_000, &mut load, |_| false)?;
     // The member gets no copy of its own bundles, which are a quarter of all.
     let live = world.network.received[&SLOW] / 5 * 4 / 3;
     world.crash(SLOW, None);
-    let gap = world.executed(0) + world.random.pick(&[50, 200, 200]).unwrap();
+    let gap = world.executed(0) + variant(seed, &[200, 200, 200, 50, 200, 50, 200]);
     world.wait_for("a gap", PATIENCE, &mut load, |world| world.executed(0) > gap)?;
 
-    let rate = live * world.random.within(120..200) / 100;
+    let rate = live * variant(seed, &[130, 120, 150, 200, 120, 130, 150, 120]) / 100;
     world.hosts[SLOW].line.rate = Some(rate);
     world.start(SLOW, None)?;
     let needed = 1000 * (ballast as u64 + 20 * live) / (rate - live);
     let deadline = world.now + 30_000 + needed;
     let chunk_time = 1000 * (256 << 10) / rate;
-    let reset_interval = if world.random.one_in(2) { 4 * chunk_time } else { PATIENCE };
+    let reset_interval = if variant(seed, &[false, true]) { 4 * chunk_time + 2_000 } else { PATIENCE };
     let is_current = |world: &World| world.executed(SLOW) + 2 >= world.executed(0);
     while world.now + reset_interval < deadline && !world.run_until(reset_interval, &mut load, is_current)? {
         (0..SLOW).for_each(|other| world.network.cut(SLOW, other, world.now));
@@ -257,8 +268,7 @@ fn slow_link(seed: u64) -> Result<World, Finding> {
 
 /// Plays one history, and returns a digest of it.
 pub(super) fn play(seed: u64) -> Result<u64, Finding> {
-    let kinds = [benign, liars, replaced_keys, refusals, bad_release, slow_link];
-    let mut world = kinds[usize::try_from(seed).unwrap() % kinds.len()](seed)?;
+    let mut world = KINDS[usize::try_from(seed).unwrap() % KINDS.len()](seed)?;
     world.settle(&mut ordinary())?;
     for host in world.honest() {
         let accused = world.status(host).into_iter().flat_map(|status| status.evidence);
@@ -273,7 +283,7 @@ pub(super) fn play(seed: u64) -> Result<u64, Finding> {
 fn generated_histories_keep_every_invariant() {
     let seeds = env::var(SEEDS).unwrap_or_else(|_| "0..6".into());
     let (first, end) = seeds.split_once("..").unwrap();
-    let seeds = std::sync::Mutex::new(first.parse::<u64>().unwrap()..end.parse().unwrap());
+    let seeds = Mutex::new(first.parse::<u64>().unwrap()..end.parse().unwrap());
     let next_seed = || seeds.lock().unwrap().next();
     let work = || {
         let failure = |seed| {
@@ -283,7 +293,7 @@ fn generated_histories_keep_every_invariant() {
                 "{kind}: {details}\n{SEEDS}={seed}..{end} cargo test --package jurat-pbft-net --lib generated_histories\n\n"
             ))
         };
-        std::iter::from_fn(next_seed).filter_map(failure).collect::<String>()
+        iter::from_fn(next_seed).filter_map(failure).collect::<String>()
     };
     let failures: String = thread::scope(|scope| {
         let threads = thread::available_parallelism().map_or(1, NonZero::get);

@@ -2,10 +2,13 @@
 
 use std::{
     collections::HashMap,
+    hash::Hasher,
+    mem,
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use jurat_store::{Fault, Survivors};
+use jurat_pbft::ReplicaId;
+use jurat_store::{Fault, MemFs, Survivors};
 
 use super::{
     Failure, FailureKind, Random, Simulation,
@@ -13,7 +16,13 @@ use super::{
     scenarios::{Bank, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
-use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, nesting::MAX_ELEMENTS};
+use crate::{
+    BoxError, Context, Counter, Problem, Recovery, SigningKey, StateMachine,
+    builder::Mode,
+    bundle::{Bundle, Operation},
+    nesting::MAX_ELEMENTS,
+    state::State,
+};
 
 const CORRECT: u8 = 0;
 const READS_A_GLOBAL: u8 = 1;
@@ -105,7 +114,7 @@ fn one_seed_gives_one_history() {
         let mut world = found(seed, 4, 0).unwrap();
         world.recruit_liars(&[0]);
         world.run_with_faults(120, &mut ordinary()).unwrap();
-        std::hash::Hasher::finish(&world.network.history)
+        world.network.history.finish()
     };
     assert_eq!(history(1), history(1));
     assert_ne!(history(1), history(2));
@@ -181,20 +190,36 @@ fn a_stalled_download_shows_and_continues_where_it_was() {
     wait_for(&mut world, "most chunks", |world| world.network.received.get(&3) > Some(&(3 << 19)));
     assert_eq!(world.status(3).unwrap().problems, [Problem::LostSnapshot]);
     world.hosts[3].line.is_cut_off = true;
+    (0..3).for_each(|other| world.network.cut(3, other, world.now));
     wait_for(&mut world, "the report", |world| {
         world.has_problem(3, |problem| *problem == Problem::StalledTransfer)
     });
     world.hosts[3].line.is_cut_off = false;
     world.settle(&mut ordinary()).unwrap();
+    assert!(world.network.received[&3] < 3 << 20);
     assert_eq!(world.status(3).unwrap().problems, []);
 }
 
 #[test]
-fn a_member_downloads_a_certified_state_that_its_release_cannot_replay() {
+fn a_founder_with_another_initial_state_downloads_the_certified_one() {
     let mut world = found(0, 4, 0).unwrap();
-    world.load(200).unwrap();
-    world.settle(&mut ordinary()).unwrap();
+    world.may_diverge = true;
+    // A simulated host gives each of its directories the same id, and this one has not voted yet.
     world.crash(3, None);
+    world.hosts[3].disk = MemFs::new();
+    world.hosts[3].mode = Mode::Create;
+    world.hosts[3].version.is_bad = true;
+    let initial = mem::replace(
+        &mut world.ledger.initial,
+        Box::new(|| Box::new(Bank::<0>::restore(b"other state").ok())),
+    );
+    world.start(3, None).unwrap();
+    world.ledger.initial = initial;
+    world.clients.remaining = usize::MAX;
+    wait_for(&mut world, "the stop", |world| world.hosts[3].process.is_none());
+
+    world.may_diverge = false;
+    world.hosts[3].version.is_bad = false;
     world.start(3, Some(Recovery::Download)).unwrap();
     world.commit_at(3, PATIENCE, &mut ordinary()).unwrap();
     assert_eq!(world.count(3, Counter::InstalledSnapshots), 1);
@@ -220,20 +245,13 @@ impl StateMachine for Units {
 
 #[test]
 fn the_limit_on_elements_holds_for_a_whole_bundle() {
-    use crate::{
-        SigningKey,
-        bundle::{Bundle, Operation},
-        state::State,
-    };
-
     let half = jurat_codec::encode(&(MAX_ELEMENTS as u64 / 2));
     let mut world = World::new(0, 1, Version::of::<Units>(), Box::new(|| Box::new(Some(Units)))).unwrap();
     let state = State::new(Box::new(Some(Units)), &[]);
     let network = world.cluster.first_council().network();
     for (count, is_valid) in [(2, true), (3, false)] {
         let operations = vec![Operation::Update(&half).encode(); count];
-        let bundle =
-            Bundle::sign(&SigningKey::from_seed(&[0; 32]), network, jurat_pbft::ReplicaId(0), 0, &operations);
+        let bundle = Bundle::sign(&SigningKey::from_seed(&[0; 32]), network, ReplicaId(0), 0, &operations);
         assert_eq!(state.is_valid(&bundle), is_valid);
     }
     for _ in 0..3 {

@@ -218,8 +218,10 @@ impl World {
             host.mode = Mode::Open;
         }
         self.collect_frames(index);
-        ran.or_else(|exit| self.on_exit(index, exit))?;
-        self.collect_responses(index).map_err(|finding| self.blame(index, finding))
+        if !matches!(ran, Err(Exit::Failed(_))) {
+            self.collect_responses(index).map_err(|finding| self.blame(index, finding))?;
+        }
+        ran.or_else(|exit| self.on_exit(index, exit))
     }
 
     /// Restarts a process whose end was to be expected, and fails otherwise.
