@@ -7,6 +7,7 @@ use crate::{
     fuzzing::{SHORT_FUZZING, fuzz_runs},
     platforms::{platforms, windows},
     releases::compare_items,
+    selection::SAME_FEATURES,
     steps::Step,
     tasks::{
         DIST, build_program, chaos, install, install_packages, interop, package, package_dir, peers, sim,
@@ -23,7 +24,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 17] = [
+const PARTS: [(&str, Part); 18] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -40,6 +41,7 @@ const PARTS: [(&str, Part); 17] = [
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
     ("sim", || sim(&[])),
     ("scenarios", named_scenarios),
+    ("replicated", || Ok(vec![replicated()])),
     ("chaos", || chaos(&[])),
 ];
 
@@ -68,6 +70,12 @@ fn named_scenarios() -> Result<Vec<Step>, String> {
         steps.extend(sim(&["--scenario", scenario, "--seeds", "100"].map(String::from))?);
     }
     Ok(steps)
+}
+
+/// Plays 2000 histories of `jurat-pbft-net` in its own simulator.
+fn replicated() -> Step {
+    let line = format!("cargo test {SAME_FEATURES} --package jurat-pbft-net --lib generated_histories");
+    Step::new("replicated state machines", CommandLine::new(&line).env("JURAT_REPLICATED_SEEDS", "0..2000"))
 }
 
 /// Plays 100 fresh lives of a solo log, and destroys its disk 20 times with each kind of copy.

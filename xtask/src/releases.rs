@@ -13,12 +13,16 @@ use crate::{
 pub(crate) const LAST_RELEASE: &str = "5be78aa";
 const PROTOCOL: &str = "crates/member/src/protocol.rs";
 
+fn folder_of(commit: &str) -> String {
+    target_dir().join("history").join(commit).display().to_string()
+}
+
 /// Returns the steps that unpack a commit, and its folder.
 ///
 /// Each commit is built in a target directory of its own. In a common one, cargo would mistake its crates for those
 /// of the present build, whose files have the same paths and are older.
 fn unpack(commit: &str) -> (Vec<Step>, String) {
-    let folder = target_dir().join("history").join(commit).display().to_string();
+    let folder = folder_of(commit);
     let steps = vec![
         step("old source: folder", &format!("mkdir -p {folder}")),
         step("old source", &format!("git archive --output {folder}.tar {commit}")),
@@ -40,12 +44,20 @@ pub(crate) fn build_as_shipped() -> (Vec<Step>, String) {
 
 fn build(commit: &str, options: &str, profile: &str) -> (Vec<Step>, String) {
     let (mut steps, folder) = unpack(commit);
-    let own = format!("--manifest-path {folder}/Cargo.toml --config {folder}/.cargo/config.toml");
-    steps.push(step(
-        "old build",
-        &format!("cargo build --package jurat {own} {options} --target-dir {folder}/target"),
-    ));
+    steps.push(build_in(&folder, "old build", &format!("--package jurat {options}")));
     (steps, format!("{folder}/target/{profile}/jurat"))
+}
+
+/// Returns the step that builds the example `kv` of the last release, which must be unpacked, and its path.
+pub(crate) fn build_key_value_store() -> (Step, String) {
+    let folder = folder_of(LAST_RELEASE);
+    let step = build_in(&folder, "old example", "--package jurat-pbft-net --example kv");
+    (step, format!("{folder}/target/debug/examples/kv"))
+}
+
+fn build_in(folder: &str, name: &str, options: &str) -> Step {
+    let own = format!("--manifest-path {folder}/Cargo.toml --config {folder}/.cargo/config.toml");
+    step(name, &format!("cargo build {options} {own} --target-dir {folder}/target"))
 }
 
 /// Returns the steps that compare the signatures of all public Rust items with those of the last release.

@@ -61,7 +61,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, release, platforms, browsers, windows, fuzz, stories, histories, sim, scenarios, chaos",
+        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, release, platforms, browsers, windows, fuzz, stories, histories, sim, scenarios, replicated, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -254,6 +254,9 @@ pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
         if commit == LAST_RELEASE {
             let copies = tests_of("upgrade lifecycle::").env("JURAT_LAST_BUILD", program.clone());
             steps.push(Step::new("copies for the last release", copies));
+            let (build, store) = releases::build_key_value_store();
+            let mixed = tests_of("upgrade compat::").env("JURAT_LAST_KV", store);
+            steps.extend([build, Step::new("a replicated store with the last release", mixed)]);
         }
         steps.push(Step::new(format!("upgrade from {commit:.7}"), suite.env("JURAT_FIRST_BUILD", program)));
     }

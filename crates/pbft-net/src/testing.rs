@@ -17,6 +17,8 @@ mod liars;
 mod network;
 mod operator;
 mod random;
+#[cfg(test)]
+mod readme;
 mod recorder;
 #[cfg(test)]
 mod scenarios;

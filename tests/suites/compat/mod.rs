@@ -9,6 +9,7 @@ mod council;
 mod examples;
 mod grown_log;
 mod items;
+mod key_value_store;
 mod limited_council;
 mod mail;
 mod offer;
