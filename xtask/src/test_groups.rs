@@ -40,7 +40,7 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("suites", "upgrade::members_of_the_old_program", Group::Upgrade),
     ("suites", "upgrade::a_member_that_the_old_program", Group::Upgrade),
     ("suites", "lifecycle::last_release::", Group::Upgrade),
-    ("suites", "compat::key_value_store::a_cluster_mixes", Group::Upgrade),
+    ("suites", "compat::key_value_store::beside_the_last_release", Group::Upgrade),
     ("suites", "", Group::Integration),
     ("examples", "", Group::Integration),
     ("faulty_member", "", Group::Integration),

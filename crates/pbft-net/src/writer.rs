@@ -115,6 +115,11 @@ impl Writer {
         let _ = self.snapshots.queue.send(SnapshotJob::Store(snapshot));
     }
 
+    /// Frees the file and memory of a snapshot that no journal continues from, in the background.
+    pub(crate) fn discard(&self, snapshot: Snapshot) {
+        let _ = self.snapshots.queue.send(SnapshotJob::Remove(snapshot));
+    }
+
     /// Frees a snapshot's file and memory in the background, once the rewritten journal is durable.
     pub(crate) fn remove(&mut self, snapshot: Snapshot) {
         debug_assert!(self.job.is_rewrite);

@@ -16,12 +16,14 @@ use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
     process::{Child, Command},
+    task::JoinSet,
     time::sleep,
 };
 
 use super::archive::unpack;
 
-type Update = (String, Option<String>);
+/// A key and its new value. The example's keys have the same encoding, but must be UTF-8.
+type Update = (Vec<u8>, Option<String>);
 
 /// The example's state machine. The strict version rejects an empty key.
 #[derive(Default)]
@@ -36,6 +38,7 @@ impl<const IS_STRICT: bool> StateMachine for Store<IS_STRICT> {
     }
 
     fn apply(&mut self, (key, value): Update, _: &Context) -> Option<String> {
+        let key = String::from_utf8_lossy(&key).into_owned();
         match value {
             Some(value) => self.0.insert(key, value),
             None => self.0.get(&key).cloned(),
@@ -142,7 +145,7 @@ async fn the_directories_and_the_proof_of_9474618_open() {
 }
 
 #[tokio::test]
-async fn a_cluster_mixes_the_last_release_with_this_one() {
+async fn beside_the_last_release_members_commit_upgrade_and_roll_back() {
     let Some(release) = env::var_os("JURAT_LAST_KV") else {
         return skip("only `cargo xtask upgrade` builds the release that this test needs");
     };
@@ -162,7 +165,7 @@ async fn a_cluster_mixes_the_last_release_with_this_one() {
     // An upgraded member cancels a bundle that the old primary has proposed.
     second.kill().await.unwrap();
     let upgraded: Node<Store> = deployment.builder(1).open().await.unwrap();
-    assert_eq!(upgraded.commit((String::new(), None)).await.unwrap_err(), Error::Refused);
+    assert_eq!(upgraded.commit((Vec::new(), None)).await.unwrap_err(), Error::Refused);
     assert_ne!(upgraded.status().await.unwrap().counters.get(&Counter::CancelledBundles), None);
     assert_eq!(deployment.get(0, "colour").await, "red");
 
@@ -181,4 +184,26 @@ async fn a_cluster_mixes_the_last_release_with_this_one() {
     let _second = deployment.spawn(release, "open", 1);
     assert_eq!(commit(&strict[0], "colour", Some("blue")).await.unwrap(), "green");
     assert_eq!(deployment.get(1, "colour").await, "blue");
+}
+
+#[tokio::test]
+async fn beside_the_last_release_an_update_that_it_cannot_decode_fails_no_other() {
+    let Some(release) = env::var_os("JURAT_LAST_KV") else {
+        return skip("only `cargo xtask upgrade` builds the release that this test needs");
+    };
+    let deployment = Deployment::new();
+    let _old = [0, 1, 2].map(|index| deployment.spawn(Path::new(&release), "create", index));
+    let node: Node<Store> = deployment.builder(3).create(Store::default()).await.unwrap();
+    commit(&node, "colour", Some("red")).await;
+
+    // The calls behind the first share a bundle. The old members drop every bundle that follows an invalid one.
+    let mut calls = JoinSet::new();
+    for key in [b'a', 0xff, b'b', b'c', b'd'] {
+        let node = node.clone();
+        calls.spawn(async move { (key, node.commit((vec![key], None)).await) });
+    }
+    for _ in 0..4 {
+        let (key, result) = calls.join_next().await.unwrap().unwrap();
+        assert!(key.is_ascii() && result.is_ok(), "{key}: {result:?}");
+    }
 }

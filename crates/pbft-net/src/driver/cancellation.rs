@@ -31,15 +31,16 @@ const MAX_REFUSALS: u8 = 2;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stance {
     Holds,
-    /// The member lacks the bundle, and does not ask for it.
-    Refuses,
-    /// The member lacks the bundle, and has asked for it since. It may have dropped it unchecked.
-    Requests,
+    Lacks,
 }
 
 /// The fate of a bundle at the other members.
 pub(super) struct Probes {
     stances: BTreeMap<ReplicaId, Stance>,
+    /// The members that have asked for the bundle. A member does that if it has dropped a bundle unchecked, but not if it
+    /// has refused it. Only release 9474618 asks in both cases.
+    requesters: BTreeSet<ReplicaId>,
+    sent_at: u64,
     next_at: u64,
     /// Digest of the empty bundle, once that was sent.
     pub(super) cancellation: Option<RequestDigest>,
@@ -48,7 +49,13 @@ pub(super) struct Probes {
 impl Probes {
     /// Members that hold a bundle announce it after a third of the timeout, and then need no probe.
     pub(super) const fn new(now: u64, view_timeout: u64) -> Self {
-        Self { stances: BTreeMap::new(), next_at: now + 2 * view_timeout / 3, cancellation: None }
+        Self {
+            stances: BTreeMap::new(),
+            requesters: BTreeSet::new(),
+            sent_at: now,
+            next_at: now + 2 * view_timeout / 3,
+            cancellation: None,
+        }
     }
 
     fn is_open(&self, member: ReplicaId) -> bool {
@@ -58,7 +65,8 @@ impl Probes {
     /// Returns true if the refusals leave no quorum. That takes more than f members, so liars can delay a valid update,
     /// but not make it fail.
     fn is_refused_by(&self, council: &Council) -> bool {
-        let refusers = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Refuses));
+        let lacking = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Lacks));
+        let refusers = lacking.filter(|member| !self.requesters.contains(member));
         refusers.count() > council.size() - council.quorum()
     }
 }
@@ -95,9 +103,7 @@ impl Calls {
     pub(super) fn note_requests(&mut self, member: ReplicaId, digests: &[RequestDigest]) {
         for flight in self.in_flight.values_mut().filter(|flight| digests.contains(&flight.bundle.id.digest))
         {
-            if let Some(stance @ Stance::Refuses) = flight.probes.stances.get_mut(&member) {
-                *stance = Stance::Requests;
-            }
+            flight.probes.requesters.insert(member);
         }
     }
 
@@ -134,7 +140,8 @@ impl Driver {
         let mut dropped = Vec::new();
         for (counter, flight) in &mut self.calls.in_flight {
             if requested.contains(&flight.bundle.id.digest) && flight.probes.is_open(member) {
-                flight.probes.stances.insert(member, Stance::Refuses);
+                flight.probes.stances.insert(member, Stance::Lacks);
+                flight.is_pipelined = false;
                 dropped.push(*counter);
             }
         }
@@ -147,7 +154,8 @@ impl Driver {
     }
 
     /// Returns true if the connected members that may accept a bundle are no quorum. A liar may claim to accept it, so
-    /// one that a member has dropped is also given up with its last caller.
+    /// one that a member has dropped is also given up after two terms. Until then, a primary that only waits for the
+    /// cancellation is replaced.
     fn is_hopeless(&self, flight: &Flight) -> bool {
         let council = self.replica.council();
         let may_accept = |member: &ReplicaId| {
@@ -155,8 +163,8 @@ impl Driver {
             self.replica.is_connected(*member) && stance.is_none_or(|stance| *stance == Stance::Holds)
         };
         let lacks_quorum = council.members().filter(may_accept).count() + 1 < council.quorum();
-        let is_abandoned = flight.callers.iter().all(|caller| caller.reply.is_closed());
-        self.replica.has_quorum() && (lacks_quorum || is_abandoned)
+        let is_overdue = self.elapsed() > flight.probes.sent_at + 2 * self.replica.term_length();
+        self.replica.has_quorum() && (lacks_quorum || is_overdue)
     }
 
     /// Cancels an overdue bundle from an earlier start. No caller waits for it, and others may refuse it for ever.
@@ -179,7 +187,6 @@ impl Driver {
         if let Some(flight) = self.calls.in_flight.get_mut(&counter) {
             tracing::warn!(calls = flight.callers.len(), "too few members accept a bundle: cancelling it");
             flight.probes.cancellation = Some(empty.id.digest);
-            flight.is_pipelined = false;
         }
         self.send_bundle(empty)
     }

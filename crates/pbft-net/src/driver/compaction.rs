@@ -8,7 +8,7 @@ use jurat_pbft::{CheckpointCertificate, Record, ReplicaId, Sequence};
 
 use super::Driver;
 use crate::{
-    StopReason,
+    Counter, StopReason,
     disk::Entry,
     snapshot::{Head, Offer, Snapshot},
     state::CHECKPOINT_INTERVAL,
@@ -44,6 +44,8 @@ pub(super) struct Snapshots {
     /// A verified snapshot from another member, which is stored next.
     pub(super) downloaded: Option<Snapshot>,
     pub(super) is_writing: bool,
+    /// True if the snapshot that was written last came from another member.
+    is_written_download: bool,
 }
 
 impl Snapshots {
@@ -126,6 +128,7 @@ impl Driver {
         // A new member needs a snapshot of its own epoch.
         let is_due = self.history.weight_after(stored) >= self.settings.journal_bytes
             || stored < self.chain.last().base();
+        self.snapshots.is_written_download = self.snapshots.downloaded.is_some();
         let next = match self.snapshots.downloaded.take() {
             None if is_due => self.snapshots.take_certified(),
             downloaded => downloaded,
@@ -140,6 +143,11 @@ impl Driver {
     pub(super) fn on_stored(&mut self, snapshot: Snapshot) -> Result<(), StopReason> {
         let sequence = snapshot.head.sequence;
         self.snapshots.is_writing = false;
+        if self.snapshots.is_written_download && self.is_download_outdated() {
+            self.counters.add(Counter::AbandonedDownloads);
+            self.writer.discard(snapshot);
+            return Ok(());
+        }
         self.snapshots.candidates.retain(|candidate| candidate.head.sequence > sequence);
         self.snapshots.previous = self.snapshots.stored_sequence();
         self.trim_history();

@@ -105,7 +105,9 @@ impl Driver {
             self.snapshots.add_candidate(self.state.take_snapshot());
         }
         let digest = self.state.digest();
-        if let Some(certificate) = self.snapshots.ahead.take_if(|ahead| ahead.sequence() == sequence) {
+        if let Some(certificate) = self.snapshots.ahead.take_if(|ahead| ahead.sequence() == sequence)
+            && !self.is_epoch_over()
+        {
             self.snapshots.reach(certificate);
         }
         // The replica does not compare states while it replays batches up to its stable checkpoint.
@@ -120,6 +122,7 @@ impl Driver {
             self.respond(&decision, bundle, outputs);
         }
         self.note_execution(decision.time);
+        self.transfer.executed_at = self.elapsed();
         self.history.push(decision, bundles);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
         let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
@@ -169,8 +172,7 @@ impl Driver {
         proof: CommitProof,
         bundles: Vec<Bundle>,
     ) -> Result<(), StopReason> {
-        let max_faulty = self.replica.council().max_faulty();
-        let usual = self.pace.note_batch(from, proof.sequence, self.clock.elapsed(), max_faulty);
+        let usual = self.pace.note_batch(from, proof.sequence, self.clock.elapsed(), self.replica.council());
         self.replica.expect_answers_within(usual);
         self.on_message(from, Message::Decided(batch, proof))?;
         for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {

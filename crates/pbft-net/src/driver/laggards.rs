@@ -29,6 +29,9 @@ pub(super) struct Laggard {
 impl Driver {
     pub(super) fn note_progress_of(&mut self, member: ReplicaId, executed: Sequence) {
         let Some(&key) = self.replica.council().key(member) else { return };
+        if let Some(peer) = self.peers.linked.values_mut().find(|peer| peer.link.key == key) {
+            peer.silent_rounds = None;
+        }
         let was_laggard = self.peers.laggards.remove(&key).is_some();
         let rounds = if was_laggard { NEAR } else { FAR };
         let recent = &self.peers.recent;
@@ -43,7 +46,12 @@ impl Driver {
         let now = self.elapsed();
         self.peers.recent.truncate(FAR);
         self.peers.recent.push_front(self.state.executed.sequence);
-        for peer in self.peers.linked.values() {
+        for peer in self.peers.linked.values_mut() {
+            peer.silent_rounds = peer.silent_rounds.map(|rounds| rounds + 1);
+            // A node without a state sends no status.
+            if peer.silent_rounds > Some(NEAR) && peer.id.is_some() {
+                self.peers.laggards.insert(peer.link.key, Laggard { executed: Sequence(0), linked_at: now });
+            }
             if let Some(laggard) = self.peers.laggards.get_mut(&peer.link.key) {
                 laggard.linked_at = now;
             }

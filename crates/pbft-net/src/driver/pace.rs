@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat_pbft::{ReplicaId, Sequence};
+use jurat_pbft::{Council, ReplicaId, Sequence};
 
 #[derive(Default)]
 pub(super) struct Pace {
@@ -26,7 +26,7 @@ impl Pace {
         member: ReplicaId,
         sequence: Sequence,
         now: u64,
-        max_faulty: usize,
+        council: &Council,
     ) -> u64 {
         if let Some(&(through, requested_at)) = self.requests.get(&member) {
             let duration = self.durations.entry(member).or_default();
@@ -36,8 +36,9 @@ impl Pace {
             }
             *duration = (now - requested_at).max(*duration);
         }
+        self.durations.retain(|member, _| council.contains(*member));
         let mut durations: Vec<_> = self.durations.values().copied().collect();
         durations.sort_unstable_by(|a, b| b.cmp(a));
-        durations.get(max_faulty).copied().unwrap_or(0)
+        durations.get(council.max_faulty()).copied().unwrap_or(0)
     }
 }

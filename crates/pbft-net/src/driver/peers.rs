@@ -26,6 +26,8 @@ pub(super) struct Peer {
     pub(super) fetches: Fetches,
     /// The last executed sequence when the peer began to get the live traffic.
     pub(super) live_after: Sequence,
+    /// Number of rounds of maintenance since the link came up, until the peer's first status.
+    pub(super) silent_rounds: Option<usize>,
 }
 
 #[derive(Default)]
@@ -105,9 +107,16 @@ impl Driver {
         if let Some(old) = self.peers.link_with(&key) {
             self.on_disconnected(old.id)?;
         }
-        self.peers
-            .linked
-            .insert(link.id, Peer { link, id: None, fetches: Fetches::default(), live_after: Sequence(0) });
+        self.peers.linked.insert(
+            link.id,
+            Peer {
+                link,
+                id: None,
+                fetches: Fetches::default(),
+                live_after: Sequence(0),
+                silent_rounds: Some(0),
+            },
+        );
         self.resume_download(&key);
         self.introduce_peers()
     }

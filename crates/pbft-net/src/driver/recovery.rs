@@ -171,6 +171,7 @@ impl Driver {
         self.counters.add(Counter::InstalledSnapshots);
         self.state.restore(snapshot)?;
         self.history = History::default();
+        self.transfer.executed_at = self.elapsed();
         if let Some(chain) = self.transfer.chain.take()
             && chain.last().epoch() > self.chain.last().epoch()
         {

@@ -3,9 +3,9 @@
 //! The replica trusts its council until it has executed that council's last batch. By then, the replaced keys may be in
 //! the hands of a faulty member.
 
-use jurat_pbft::{EpochLink, Message, ReplicaId};
+use jurat_pbft::{EpochLink, Message, ReplicaId, Signatures};
 
-use super::Driver;
+use super::{Driver, is_former};
 
 impl Driver {
     /// Returns true if the replica's council is known to have a successor.
@@ -13,29 +13,32 @@ impl Driver {
         self.known.last().epoch() > self.replica.council().epoch()
     }
 
-    /// Returns true if replaced keys and f faulty members make up a quorum of the replica's council. Only a later
-    /// council's snapshot can then be trusted.
-    pub(super) fn is_council_forgeable(&self) -> bool {
-        let council = self.replica.council();
-        let replaced = council.members().filter(|id| !self.known.last().contains(*id)).count();
-        self.is_epoch_over() && replaced + council.max_faulty() >= council.quorum()
+    /// Returns true if the replica may act on a message: no signature of a replaced key counts in it.
+    ///
+    /// Even one such key beside f faulty members could complete a quorum for a batch that honest members once voted for,
+    /// and that was never decided. A member that lacks a batch for this reason downloads a later snapshot.
+    pub(super) fn admits(&mut self, from: ReplicaId, message: &Message) -> bool {
+        let counts = |signer: ReplicaId| !is_former(&self.known, signer);
+        let is_quorum = |signatures: &Signatures| {
+            signatures.iter().filter(|(signer, _)| counts(*signer)).count() >= self.replica.council().quorum()
+        };
+        match message {
+            Message::Status(_) | Message::FetchDecided(..) | Message::FetchBatch(..) | Message::Batch(..) => {
+                true
+            }
+            Message::PrePrepare(vote, _) | Message::Vote(vote) => counts(vote.signer),
+            Message::Checkpoint(checkpoint) => counts(checkpoint.signer),
+            Message::Decided(_, proof) => is_quorum(&proof.commits),
+            Message::Stable(certificate) => is_quorum(&certificate.signatures),
+            // An epoch that is over needs no further view.
+            Message::ViewChange(_) | Message::NewView(_) | Message::Complaint(..) => !self.is_epoch_over(),
+            Message::Epoch(link) => self.learn(from, link),
+        }
     }
 
-    /// Returns true if the replica may act on a message.
-    pub(super) fn admits(&mut self, from: ReplicaId, message: &Message) -> bool {
-        match message {
-            Message::Status(_) | Message::FetchDecided(..) | Message::FetchBatch(..) => true,
-            Message::Epoch(link) => self.learn(from, link),
-            Message::Decided(..) | Message::Batch(..) | Message::Checkpoint(_) | Message::Stable(_) => {
-                !self.is_council_forgeable()
-            }
-            // Nothing is left to decide, and this member's own vote could complete a forged quorum.
-            Message::PrePrepare(..)
-            | Message::Vote(_)
-            | Message::ViewChange(_)
-            | Message::NewView(_)
-            | Message::Complaint(..) => !self.is_epoch_over(),
-        }
+    /// Returns true if the council that has certified the latest download is known to have ended since.
+    pub(super) fn is_download_outdated(&self) -> bool {
+        self.transfer.chain.as_ref().is_some_and(|chain| chain.last().epoch() < self.known.last().epoch())
     }
 
     /// Adds a link to the known ones if it is the next. Returns true if it is among them.

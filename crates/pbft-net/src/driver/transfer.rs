@@ -2,14 +2,15 @@
 //!
 //! A node polls its peers in turn, and downloads from one at a time. A faulty peer can waste only its own turn.
 
-use std::{collections::BTreeMap, mem};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 use jurat_codec::EntryBytes;
-use jurat_pbft::{CheckpointCertificate, EpochChain, Sequence};
+use jurat_pbft::{CheckpointCertificate, EpochChain, Message, Sequence};
 
-use super::{
-    Driver, MAINTENANCE_INTERVAL, compaction::Lost, is_former, laggards::Laggard, timeouts::Timeouts,
-};
+use super::{Driver, MAINTENANCE_INTERVAL, compaction::Lost, is_former, timeouts::Timeouts};
 use crate::{
     Counter, Role, VerifyingKey,
     frame::Frame,
@@ -30,6 +31,8 @@ const POLL_INTERVAL: u64 = 300;
 const STALL_TIMEOUT: u64 = 3_000;
 /// Maximum number of times that the timeout of a poll doubles. An offer is small, however slow the link is.
 const MAX_POLL_DOUBLINGS: u32 = 2;
+/// Time without a new batch after which a single peer's offer is accepted, in milliseconds.
+const STUCK_AFTER: u64 = 1_500;
 /// Lowest average rate of a download, in bytes per millisecond.
 const MIN_RATE: u64 = 1_000;
 /// Time for which a download waits for its source to reconnect while others are linked, in milliseconds.
@@ -76,6 +79,10 @@ pub(super) struct Transfer {
     /// The peer whose turn it is. Others can't make an offer, or a fast liar could take every turn.
     polled: Option<LinkId>,
     polled_at: u64,
+    /// The peers whose last response was an offer.
+    offerers: BTreeSet<VerifyingKey>,
+    /// The time at which the last batch was executed, or the last snapshot installed.
+    pub(super) executed_at: u64,
     /// The snapshot offered to each peer, and the time at which the peer last needed it.
     offered: BTreeMap<VerifyingKey, (Snapshot, u64)>,
 }
@@ -107,6 +114,10 @@ impl Driver {
         let is_overdue =
             self.history.weight_after(stored) > 3 * self.state.period().max(self.settings.journal_bytes);
         Some(if is_uncertified && is_overdue { stored } else { executed })
+    }
+
+    fn is_stuck(&self, now: u64) -> bool {
+        self.role() == Role::Joining || now > self.transfer.executed_at + STUCK_AFTER
     }
 
     fn may_download(&self) -> bool {
@@ -141,7 +152,16 @@ impl Driver {
             let next =
                 self.sources().min_by_key(|link| (Some(link.key) <= self.transfer.last_polled, link.key));
             let Some(link @ &Link { id, key, .. }) = next else { return };
-            let after = if self.is_council_forgeable() { None } else { self.useful_after() };
+            let mut after = self.useful_after();
+            // The batches of an epoch that is over may have no proof without replaced keys. And the peer may lack the link,
+            // without which it offers no snapshot of the next epoch.
+            if let Some(end) = self.known.links_from(self.replica.council().base().next()).next()
+                && self.role() == Role::Member
+                && self.is_stuck(now)
+            {
+                link.send(&Frame::Consensus(Box::new(Message::Epoch(end.clone()))).encode());
+                after = None;
+            }
             link.send(&Frame::FetchOffer(after).encode());
             self.transfer.polled = Some(id);
             self.transfer.last_polled = Some(key);
@@ -164,7 +184,7 @@ impl Driver {
         if is_slow {
             self.transfer.record_timeout(doublings.max(download.measured_doublings(now)));
         }
-        let is_useless = Some(download.head.sequence) <= self.useful_after();
+        let is_useless = Some(download.head.sequence) <= self.useful_after() || self.is_download_outdated();
         if is_slow || is_useless || download.unlinked_for > RECONNECT_TIMEOUT {
             self.counters.add(Counter::AbandonedDownloads);
         } else {
@@ -176,7 +196,10 @@ impl Driver {
         if self.transfer.polled.take_if(|polled| *polled == source).is_none() {
             return;
         }
-        self.transfer.next_poll = self.elapsed() + POLL_INTERVAL;
+        let now = self.elapsed();
+        self.transfer.next_poll = now + POLL_INTERVAL;
+        let Some(key) = self.transfer.last_polled else { return };
+        self.transfer.offerers.remove(&key);
         if !self.may_download() {
             return;
         }
@@ -201,7 +224,11 @@ impl Driver {
         }
         let Some(chain) = offer.verify(&self.known) else { return self.counters.add(Counter::InvalidFrames) };
         self.known = chain.clone();
-        if chain.last().id_of(&self.settings.key.verifying_key()).is_some() {
+        self.transfer.offerers.insert(key);
+        // A download takes bandwidth from the batches, so a liar must not be able to start one after the other.
+        let offerers = self.transfer.offerers.iter().filter(|key| chain.last().id_of(key).is_some());
+        let is_needed = self.is_stuck(now) || offerers.count() > chain.last().max_faulty();
+        if is_needed && chain.last().id_of(&self.settings.key.verifying_key()).is_some() {
             self.transfer.chain = Some(chain);
             self.begin_download(source, offer.head, Some(offer.certificate));
         }
@@ -264,6 +291,7 @@ impl Driver {
         let certificate = self.transfer.download.take().and_then(|download| download.certificate);
         if snapshot.head == head {
             self.transfer.timeouts = Timeouts::default();
+            self.transfer.offerers.clear();
             self.snapshots.downloaded = Some(Snapshot { certificate, ..snapshot });
             return;
         }
@@ -292,10 +320,6 @@ impl Driver {
         // The certificates may contain this member's signature.
         self.writer.when_durable(peer.link.prepare(&Frame::Offer(Some(Box::new(offer))).encode()));
         self.transfer.offered.insert(peer.link.key, (latest.clone(), now));
-        // A node without a state sends no status.
-        if after.is_none() {
-            self.peers.laggards.insert(peer.link.key, Laggard { executed: Sequence(0), linked_at: now });
-        }
     }
 
     /// Sends a chunk of the offered or the stored snapshot, or an empty one if neither is meant. That happens even on a

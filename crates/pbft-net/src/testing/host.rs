@@ -77,6 +77,9 @@ pub(super) struct Host {
     /// True once the host is switched off for ever.
     pub(super) is_gone: bool,
     pub(super) is_liar: bool,
+    /// The councils that the process was told of at its start.
+    #[cfg(test)]
+    pub(super) told: Option<jurat_pbft::EpochChain>,
     /// True if a power cut was set to strike at a later step of the disk.
     pub(super) is_power_failing: bool,
     /// The time of the latest call that has succeeded here.
@@ -97,6 +100,8 @@ impl Host {
             restart_at: None,
             is_gone: false,
             is_liar: false,
+            #[cfg(test)]
+            told: None,
             is_power_failing: false,
             last_success: None,
         }

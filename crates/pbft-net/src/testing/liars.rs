@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use jurat_codec::EntryBytes;
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{
     Batch, BatchDigest, BatchTime, Change, Checkpoint, CheckpointCertificate, CommitProof, Council,
-    EpochLink, Message, Phase, ReplicaId, RequestDigest, Sequence, Signatures, Signed, StateDigest,
-    Statement, Vote,
+    EpochChain, EpochLink, Message, Phase, ReplicaId, RequestDigest, Sequence, Signatures, Signed,
+    StateDigest, Statement, Vote,
 };
 
 use super::{host::BEGINNING, scenarios::Transfer, world::World};
@@ -28,6 +28,10 @@ pub(super) struct Plot {
     pub(super) silence: u64,
     pub(super) equivocation: u64,
     pub(super) noise: u64,
+    /// True while the liars keep the links from their victims, until the last moment of a false download.
+    pub(super) hides_links: bool,
+    /// True if the liars send no genuine batches.
+    pub(super) hides_batches: bool,
     /// True while the network loses all checkpoints, also those of honest members.
     pub(super) hides_checkpoints: bool,
     /// True if a lying primary adds a bundle of the previous batch to each proposal, alike for all members.
@@ -71,6 +75,15 @@ impl World {
             return Vec::new();
         }
         let lie = match &frame {
+            Frame::Decided(..) if self.plot.hides_batches => Some(Vec::new()),
+            Frame::Offer(_) if self.plot.hides_links => self.false_offer(liar, victim),
+            Frame::Consensus(_) if self.plot.hides_links => Some(Vec::new()),
+            Frame::Chunk(sequence, offset, bytes) if self.plot.hides_links => {
+                self.plot.hides_links = false;
+                let links =
+                    self.known_to(victim).links_from(Sequence(0)).cloned().map(Message::Epoch).map(consensus);
+                Some(links.chain([self.false_chunk(victim, *sequence, *offset, &bytes.0)]).collect())
+            }
             Frame::Offer(_) if !self.random.one_in(4) => self.false_offer(liar, victim),
             Frame::Chunk(sequence, offset, bytes) => {
                 Some(vec![self.false_chunk(victim, *sequence, *offset, &bytes.0)])
@@ -92,19 +105,26 @@ impl World {
         &self.hosts[host].ready().unwrap().driver
     }
 
+    /// Returns the councils that a host knows, or should know because it was told of them.
+    fn known_to(&self, host: usize) -> &EpochChain {
+        let chains = self.hosts[host].told.iter().chain([self.victim(host).known()]);
+        chains.max_by_key(|chain| chain.last().epoch()).unwrap()
+    }
+
     /// Signs a statement with all keys of a council that may be used against a victim.
     fn signatures(&self, victim: usize, council: &Council, statement: &impl Statement) -> Signatures {
-        let current = self.victim(victim).known().last();
+        let current = self.known_to(victim).last();
         let usable = council.members().filter(|id| {
             self.hosts[usize::from(id.0)].is_liar || (current.knew(*id) && !current.contains(*id))
         });
-        let sign = |id: ReplicaId| {
-            let epoch = council.epoch().0.to_be_bytes();
-            let mut body = [&epoch[..], council.digest().as_bytes(), &id.0.to_be_bytes()].concat();
-            statement.layout(&mut body);
-            (id, statement.domain().sign(&self.hosts[usize::from(id.0)].key, council.network(), &body))
-        };
-        usable.map(sign).collect()
+        usable.map(|id| (id, self.sign(id, council, statement))).collect()
+    }
+
+    fn sign(&self, id: ReplicaId, council: &Council, statement: &impl Statement) -> Signature {
+        let epoch = council.epoch().0.to_be_bytes();
+        let mut body = [&epoch[..], council.digest().as_bytes(), &id.0.to_be_bytes()].concat();
+        statement.layout(&mut body);
+        statement.domain().sign(&self.hosts[usize::from(id.0)].key, council.network(), &body)
     }
 
     fn signed<S: Statement + Copy>(
@@ -174,13 +194,23 @@ impl World {
         if has_quorum && self.tells(self.plot.noise) {
             // Counters of the first start collide with the liar's genuine bundles, and with each other.
             let counter = (1 << 64) + u128::from(self.random.below(60));
-            frames.push(match self.random.below(7) {
+            frames.push(match self.random.below(8) {
                 0 => Frame::Bundle(self.false_bundle(liar, liar, counter, 1)),
                 1 => Frame::Bundle(self.false_bundle(liar, liar, counter, u64::MAX)),
                 2 => Frame::Bundle(self.false_bundle(liar, victim, counter, 1)),
                 3 => Frame::Waiting(vec![self.false_bundle(liar, victim, counter, 1).id]),
                 4 => Frame::KeyReused,
                 5 => Frame::FetchOffer(None),
+                6 => {
+                    let network = self.cluster.first_council().network();
+                    Frame::Bundle(Bundle::sign(
+                        &self.hosts[liar].key,
+                        network,
+                        replica_id(liar),
+                        counter,
+                        &[],
+                    ))
+                }
                 _ => Frame::Fetched,
             });
         }
@@ -191,22 +221,21 @@ impl World {
     fn false_history(&mut self, liar: usize, victim: usize) -> Vec<Frame> {
         let replica = self.victim(victim).replica();
         let council = replica.council().clone();
-        if council.epoch() == self.victim(victim).known().last().epoch() {
+        if council.epoch() == self.known_to(victim).last().epoch() {
             return Vec::new();
         }
         let sequence = replica.executed().next();
         let view = replica.view();
-        let current = self.victim(victim).known().last();
+        let current = self.known_to(victim).last();
         let replaced = usize::from(council.members().find(|id| !current.contains(*id)).unwrap().0);
         let bundle = self.false_bundle(replaced, replaced, u128::MAX, 1);
         let batch = Batch { time: BatchTime(BEGINNING + self.now), requests: vec![bundle.id.digest] };
         let commit = Vote { phase: Phase::Commit, view, sequence, batch: batch.digest() };
-        let proof = CommitProof {
-            view,
-            sequence,
-            batch: commit.batch,
-            commits: self.signatures(victim, &council, &commit),
-        };
+        // A member that was cut off may have voted for a batch that was never decided, and the liars keep such votes.
+        let mut commits = BTreeMap::from_iter(self.signatures(victim, &council, &commit));
+        commits.insert(replica_id(victim), self.sign(replica_id(victim), &council, &commit));
+        let proof =
+            CommitProof { view, sequence, batch: commit.batch, commits: commits.into_iter().collect() };
         let state = StateDigest(Digest::of(b"false"));
         match self.random.below(4) {
             0 => vec![Frame::Decided(batch, proof, vec![bundle])],
@@ -237,12 +266,8 @@ impl World {
         let mut bytes = self.hosts[liar].ready()?.driver.stored()?.bytes.to_vec();
         bytes[0] ^= 1;
         let future = Sequence(self.executed(liar).next_multiple_of(32) + 32);
-        let link = self
-            .victim(victim)
-            .known()
-            .links_from(Sequence(0))
-            .next()
-            .map(|link| link.certificate.checkpoint);
+        let link =
+            self.known_to(victim).links_from(Sequence(0)).next().map(|link| link.certificate.checkpoint);
         let end = link.map_or(Sequence(1), |link| link.sequence);
         let choices = [
             (future, Sequence(1), None),

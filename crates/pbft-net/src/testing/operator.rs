@@ -40,6 +40,8 @@ impl World {
         {
             cluster.learn(proof).map_err(|error| FailureKind::Cluster.because(error.to_string()))?;
         }
+        #[cfg(test)]
+        self.hosts[index].told.replace(cluster.known.clone());
         let host = &self.hosts[index];
         let peers = self.present().into_iter().map(|peer| self.hosts[peer].member.clone());
         let mut builder = peers.fold(Builder::new(DIRECTORY, host.key.clone(), &cluster), Builder::peer);

@@ -221,6 +221,11 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
         }
     }
     world.may_diverge = false;
+    // A withheld checkpoint must stay withheld through a further restart.
+    let host = world.random.pick(&[0, 1, 2, 3]).unwrap();
+    world.run_until(300, &mut ordinary(), |_| false)?;
+    world.crash(host, None);
+    world.start(host, None)?;
     let is_withheld = |problem: &Problem| matches!(problem, Problem::WithheldCheckpoint { .. });
     let is_named = |world: &World| (0..4).any(|host| world.has_problem(host, is_withheld));
     let goal = (0..4).map(|host| world.executed(host)).max().unwrap() + 130;
@@ -253,6 +258,9 @@ fn slow_link(seed: u64) -> Result<World, Finding> {
     let rate = live * variant(seed, &[130, 120, 150, 200, 120, 130, 150, 120]) / 100;
     world.hosts[SLOW].line.rate = Some(rate);
     world.start(SLOW, None)?;
+    if variant(seed, &[false, false, false, true, false, false, true]) {
+        world.damage_snapshot(SLOW);
+    }
     let needed = 1000 * (ballast as u64 + 20 * live) / (rate - live);
     let deadline = world.now + 30_000 + needed;
     let chunk_time = 1000 * (256 << 10) / rate;

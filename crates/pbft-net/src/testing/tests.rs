@@ -260,3 +260,49 @@ fn the_limit_on_elements_holds_for_a_whole_bundle() {
     wait_for(&mut world, "all responses", |world| world.clients.open.is_empty());
     assert_eq!(world.executed(0), 2);
 }
+
+/// Lets member 3 sleep through the replacement of these members, and makes member 0 a liar.
+fn sleep_through(replaced: &[usize]) -> World {
+    let mut world = found(0, 4, 0).unwrap();
+    world.crash(3, None);
+    for &old in replaced {
+        world.begin_replacement(old, false).unwrap();
+        wait_for(&mut world, "a replacement", |world| world.replacement.is_none());
+    }
+    world.recruit_liars(&[0]);
+    world
+}
+
+#[test]
+fn one_replaced_key_completes_no_proof() {
+    let mut world = sleep_through(&[1]);
+    world.start(3, None).unwrap();
+    // The sleeper learns of the link from the liar, and reaches nobody else.
+    for host in [0, 3] {
+        world.hosts[host].line.is_cut_off = true;
+    }
+    world.plot.hides_batches = true;
+    assert!(!world.run_until(10_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
+    for host in [0, 3] {
+        world.hosts[host].line.is_cut_off = false;
+    }
+    world.settle(&mut ordinary()).unwrap();
+}
+
+#[test]
+fn a_download_is_abandoned_once_its_council_is_known_to_have_ended() {
+    let mut world = sleep_through(&[1, 2]);
+    world.start(3, None).unwrap();
+    // The liar uses the replaced keys before its victim, which reaches nobody else, knows that they are replaced.
+    world.hosts[3].told = Some(world.hosts[4].ready().unwrap().driver.known().clone());
+    world.plot.hides_links = true;
+    for host in [0, 3] {
+        world.hosts[host].line.is_cut_off = true;
+    }
+    wait_for(&mut world, "the false snapshot", |world| !world.plot.hides_links);
+    for host in [0, 3] {
+        world.hosts[host].line.is_cut_off = false;
+    }
+    world.settle(&mut ordinary()).unwrap();
+    assert_ne!(world.count(3, Counter::AbandonedDownloads), 0);
+}
