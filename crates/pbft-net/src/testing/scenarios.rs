@@ -271,6 +271,8 @@ fn slow_link(seed: u64) -> Result<World, Finding> {
     }
     world.wait_for("the slow member", deadline - world.now, &mut load, is_current)?;
     world.commit_at(SLOW, 30_000, &mut load)?;
+    let downloads = world.count(SLOW, Counter::InstalledSnapshots);
+    ensure(downloads <= 1, || format!("the slow member has needed {downloads} snapshots"))?;
     Ok(world)
 }
 
