@@ -140,7 +140,8 @@ pub enum StopReason {
     /// The state after this sequence differs from that of other members, or from that of an earlier run.
     #[error(
         "the state machine is not deterministic: its snapshot at sequence {0} differs from that of other members or \
-         of an earlier run; check `apply`, `snapshot`, `restore` and the initial state"
+         of an earlier run; check `apply`, `snapshot`, `restore` and the initial state, or after an upgrade see \
+         \"Recovering from a bad release\" in the README of jurat-pbft-net"
     )]
     NotDeterministic(u64),
     /// The state machine can't decode a snapshot or a committed update.

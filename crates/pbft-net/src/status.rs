@@ -51,8 +51,13 @@ pub enum Problem {
         /// Key of the member that submitted the latest such update.
         origin: VerifyingKey,
     },
+    /// Within the last minute, too few members have accepted one of this node's bundles.
+    #[error("too few members accept an update of this node: they run another version, or others are down")]
+    CancelledBundle,
     /// The node is behind, and has received neither a batch nor a part of a snapshot for five seconds.
-    #[error("this node is behind, and receives no batches and no snapshot: check its links")]
+    #[error(
+        "this node is behind, and receives no batches and no snapshot: its links stall, or no member has a certified snapshot"
+    )]
     StalledTransfer,
     /// The node's snapshot is damaged or was discarded. It votes again once it has downloaded one.
     #[error("this node's snapshot is damaged or was discarded: it waits for a download from another member")]

@@ -70,7 +70,8 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
         let mut generate = |random: &mut Random| encode::<S>(&generate(random));
         self.with_world(|world| {
             world.run_with_faults(updates, &mut generate)?;
-            world.settle(&mut generate)
+            world.settle(&mut generate)?;
+            world.ledger.replay()
         });
         self.world.as_ref().map(drop).map_err(Failure::clone)
     }

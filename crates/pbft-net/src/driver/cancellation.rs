@@ -185,7 +185,7 @@ impl Driver {
         self.counters.add(Counter::CancelledBundles);
         let empty = self.sign_bundle(counter, &[]);
         if let Some(flight) = self.calls.in_flight.get_mut(&counter) {
-            tracing::warn!(calls = flight.callers.len(), "too few members accept a bundle: cancelling it");
+            self.health.cancelled_at = Some(self.clock.elapsed());
             flight.probes.cancellation = Some(empty.id.digest);
         }
         self.send_bundle(empty)

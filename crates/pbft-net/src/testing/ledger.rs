@@ -63,8 +63,16 @@ impl Ledger {
             return Ok(());
         }
         self.versions.push(version);
+        self.replay()
+    }
+
+    /// Applies all updates so far to new copies. A machine that reads a clock gives other outputs later.
+    pub(super) fn replay(&mut self) -> Result<(), Finding> {
         self.audit = Audit::new(&self.initial, self.versions[0], &self.versions[1..])?;
-        self.applied.iter().try_for_each(|application| self.audit.apply(application).map(drop))
+        for application in &self.applied {
+            application.expect_output(&self.audit.apply(application)?, &self.versions[0])?;
+        }
+        Ok(())
     }
 
     /// Replaces a finding about the cluster with the state machine's mistake, if one has caused it.
@@ -92,10 +100,15 @@ impl Ledger {
                 *cursor = Cursor::Restored(state);
             }
             (Observation::Snapshot(state), Cursor::At(count)) if !version.is_bad => {
-                let first = *self.states.entry(count).or_insert(state);
-                ensure(first == state, || {
-                    format!("its state after {count} updates differs from another member's")
-                })?;
+                if *self.states.entry(count).or_insert(state) != state {
+                    let details =
+                        format!("two members have different snapshots after the same {count} updates");
+                    return Err(self
+                        .audit
+                        .compare()
+                        .err()
+                        .unwrap_or(FailureKind::NotDeterministic.because(details)));
+                }
             }
             (Observation::Snapshot(_), _) => {}
             (Observation::Applied(application), Cursor::At(index)) => {
@@ -128,9 +141,7 @@ impl Ledger {
         let facts = |context: &Context| (context.sequence, context.unix_millis, context.submitter);
         let is_same = own.update == agreed.update && facts(&own.context) == facts(&agreed.context);
         ensure(is_same, || format!("its update {index} differs from another member's"))?;
-        ensure(version.is_bad || own.output == agreed.output, || {
-            format!("its output for update {index} is wrong")
-        })
+        if version.is_bad { Ok(()) } else { agreed.expect_output(&own.output, version) }
     }
 
     fn index_of(&self, Place(sequence, index): Place) -> usize {

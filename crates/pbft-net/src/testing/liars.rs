@@ -22,18 +22,24 @@ use crate::{
     snapshot::{Offer, Snapshot},
 };
 
+/// The frames that a history keeps from honest members.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Hidden {
+    /// The liars send the links only at the last moment of a false download.
+    Links,
+    /// The liars send no genuine batches.
+    Batches,
+    /// The network loses all checkpoints, also those of honest members.
+    Checkpoints,
+}
+
 /// The liars' habits. Each lie is told on one of this many occasions, or never if that is 0.
 #[derive(Default)]
 pub(super) struct Plot {
     pub(super) silence: u64,
     pub(super) equivocation: u64,
     pub(super) noise: u64,
-    /// True while the liars keep the links from their victims, until the last moment of a false download.
-    pub(super) hides_links: bool,
-    /// True if the liars send no genuine batches.
-    pub(super) hides_batches: bool,
-    /// True while the network loses all checkpoints, also those of honest members.
-    pub(super) hides_checkpoints: bool,
+    pub(super) hides: Option<Hidden>,
     /// True if a lying primary adds a bundle of the previous batch to each proposal, alike for all members.
     pub(super) repeats: bool,
     /// The first bundle of each genuine proposal.
@@ -75,11 +81,11 @@ impl World {
             return Vec::new();
         }
         let lie = match &frame {
-            Frame::Decided(..) if self.plot.hides_batches => Some(Vec::new()),
-            Frame::Offer(_) if self.plot.hides_links => self.false_offer(liar, victim),
-            Frame::Consensus(_) if self.plot.hides_links => Some(Vec::new()),
-            Frame::Chunk(sequence, offset, bytes) if self.plot.hides_links => {
-                self.plot.hides_links = false;
+            Frame::Decided(..) if self.plot.hides == Some(Hidden::Batches) => Some(Vec::new()),
+            Frame::Offer(_) if self.plot.hides == Some(Hidden::Links) => self.false_offer(liar, victim),
+            Frame::Consensus(_) if self.plot.hides == Some(Hidden::Links) => Some(Vec::new()),
+            Frame::Chunk(sequence, offset, bytes) if self.plot.hides == Some(Hidden::Links) => {
+                self.plot.hides = None;
                 let links =
                     self.known_to(victim).links_from(Sequence(0)).cloned().map(Message::Epoch).map(consensus);
                 Some(links.chain([self.false_chunk(victim, *sequence, *offset, &bytes.0)]).collect())

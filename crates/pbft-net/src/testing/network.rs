@@ -239,7 +239,7 @@ impl World {
                 let noted = self.ledger.note_checkpoint(self.hosts[from].member.key, signed.statement);
                 noted.map_err(|finding| self.blame(from, finding))?;
                 #[cfg(test)]
-                if self.plot.hides_checkpoints {
+                if self.plot.hides == Some(super::liars::Hidden::Checkpoints) {
                     continue;
                 }
             }

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_crypto::Digest;
 
-use super::failure::{Finding, guard};
+use super::failure::{FailureKind, Finding, guard};
 use crate::{
     BoxError, Context, StateMachine,
     machine::{AnyOutput, Machine},
@@ -89,6 +89,21 @@ pub(super) struct Application {
     pub(super) context: Context,
     pub(super) update: Vec<u8>,
     pub(super) output: String,
+}
+
+impl Application {
+    /// Checks the output that the same update has given on another copy, after the same earlier ones.
+    pub(super) fn expect_output(&self, output: &str, version: &Version) -> Result<(), Finding> {
+        if output == self.output {
+            return Ok(());
+        }
+        let [output, first] = [output, &self.output].map(shorten);
+        let details = format!(
+            "a later copy returns {output} instead of {first} for {}",
+            version.describe(&self.update)
+        );
+        Err(FailureKind::NotDeterministic.because(details))
+    }
 }
 
 /// A call of the driver to its state machine.

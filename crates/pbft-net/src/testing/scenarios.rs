@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Random,
     failure::{Finding, ensure},
+    liars::Hidden,
     recorder::Version,
     world::{PATIENCE, World},
 };
@@ -201,11 +202,11 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
     let is_down = |world: &World, host: usize| world.hosts[host].process.is_none();
     if variant(seed, &[false, true]) {
         // The members don't learn of the difference until their window is full.
-        world.plot.hides_checkpoints = true;
+        world.plot.hides = Some(Hidden::Checkpoints);
         world.clients.remaining = usize::MAX;
         let end = world.executed(0) / 32 * 32 + 128;
         world.run_until(25_000, &mut ordinary(), |world| world.executed(0) >= end)?;
-        world.plot.hides_checkpoints = false;
+        world.plot.hides = None;
     }
     world.clients.remaining = usize::MAX;
     world.wait_for("the stop of a bad member", PATIENCE, &mut ordinary(), |world| {

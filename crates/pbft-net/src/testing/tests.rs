@@ -12,6 +12,7 @@ use jurat_store::{Fault, MemFs, Survivors};
 
 use super::{
     Failure, FailureKind, Random, Simulation,
+    liars::Hidden,
     recorder::Version,
     scenarios::{Bank, found, ordinary, transfers},
     world::{PATIENCE, World},
@@ -31,6 +32,10 @@ const PANICS: u8 = 3;
 const FORGETS_A_FIELD: u8 = 4;
 const RESTORES_WRONGLY: u8 = 5;
 const ROUNDS_DIFFERENTLY: u8 = 6;
+const READS_A_CLOCK: u8 = 7;
+
+/// A clock that only a test advances.
+static CLOCK: AtomicU64 = AtomicU64::new(0);
 
 /// A sum with one of the mistakes above. Each shows only at the amount 7.
 #[derive(Default)]
@@ -49,6 +54,7 @@ impl<const MISTAKE: u8> StateMachine for Sum<MISTAKE> {
         match (MISTAKE, amount) {
             (READS_A_GLOBAL, 7) => self.total += GLOBAL.fetch_add(1, Ordering::Relaxed),
             (SAVES_A_HASH_MAP | FORGETS_A_FIELD, 7) => self.unsaved.extend((0..20).map(|key| (key, key))),
+            (READS_A_CLOCK, 7) => self.total += CLOCK.load(Ordering::Relaxed),
             (PANICS, 7) => panic!("unlucky"),
             (ROUNDS_DIFFERENTLY, 7) => self.total += 1,
             _ => {}
@@ -95,6 +101,15 @@ fn each_mistake_of_a_state_machine_is_named() {
         Simulation::new(1, 3, Sum::<CORRECT>::default).run(1, amount).unwrap_err().kind,
         FailureKind::Cluster
     );
+}
+
+#[test]
+fn a_clock_that_ticks_rarely_is_named() {
+    let mut simulation = Simulation::new(1, 4, Sum::<READS_A_CLOCK>::default);
+    simulation.run(10, |_| 7).unwrap();
+    CLOCK.store(1, Ordering::Relaxed);
+    let failure = simulation.run(10, |_| 1).unwrap_err();
+    assert!(failure.kind == FailureKind::NotDeterministic && failure.details.contains("for 7"), "{failure}");
 }
 
 #[test]
@@ -176,6 +191,7 @@ fn one_refused_update_in_a_full_bundle_fails_alone_and_shows_at_both_ends() {
     wait_for(&mut world, "all responses", |world| world.clients.open.is_empty());
     assert_eq!((world.clients.refused, world.clients.timed_out), (1, 0));
     assert_ne!(world.count(old[0], Counter::CancelledBundles), 0);
+    assert_eq!(world.status(old[0]).unwrap().problems, [Problem::CancelledBundle]);
     let origin = world.hosts[old[0]].member.key;
     assert_eq!(world.status(new[0]).unwrap().problems, [Problem::RefusedBundle { origin }]);
     // A refused bundle is not fetched again.
@@ -281,7 +297,7 @@ fn one_replaced_key_completes_no_proof() {
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = true;
     }
-    world.plot.hides_batches = true;
+    world.plot.hides = Some(Hidden::Batches);
     assert!(!world.run_until(10_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = false;
@@ -295,11 +311,11 @@ fn a_download_is_abandoned_once_its_council_is_known_to_have_ended() {
     world.start(3, None).unwrap();
     // The liar uses the replaced keys before its victim, which reaches nobody else, knows that they are replaced.
     world.hosts[3].told = Some(world.hosts[4].ready().unwrap().driver.known().clone());
-    world.plot.hides_links = true;
+    world.plot.hides = Some(Hidden::Links);
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = true;
     }
-    wait_for(&mut world, "the false snapshot", |world| !world.plot.hides_links);
+    wait_for(&mut world, "the false snapshot", |world| world.plot.hides.is_none());
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = false;
     }
