@@ -5,7 +5,7 @@ use std::{
     path::{self, PathBuf},
     sync::{Arc, atomic::AtomicU64, mpsc},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use jurat_link::Identity;
@@ -18,13 +18,15 @@ use tokio::{
 
 use crate::{
     Cluster, Member, Node, SigningKey, StartError, StateMachine, StopReason,
-    disk::Directory,
+    clock::SystemClock,
+    disk::{Directory, DirectoryId},
     driver::{Driver, Events},
     link::{Endpoint, PROTOCOL},
     machine::Machine,
     network::{self, Addresses},
     node::Handle,
     state::MAX_PERIOD,
+    writer::Writer,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,6 +34,18 @@ pub(crate) enum Mode {
     Create,
     Open,
     Join,
+}
+
+/// A step that [`Builder::open`] takes only on request. The README says [when to use which](crate#recovering-from-a-bad-release).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Recovery {
+    /// Ignores the stored snapshot, and downloads a certified one. The member keeps its votes, and the others keep
+    /// running. A cluster of one has nobody to download from, and opens as usual.
+    Download,
+    /// Signs the replayed states, even where the member has signed others that no quorum certified. **All members must
+    /// stop first**, because a running one would take the second signature for equivocation.
+    SignAgain,
 }
 
 /// The settings of a node. Members may have different ones.
@@ -44,6 +58,7 @@ pub struct Builder {
     pub(crate) peers: Addresses,
     pub(crate) view_timeout: Duration,
     pub(crate) journal_bytes: u64,
+    pub(crate) recovery: Option<Recovery>,
     listen: Option<String>,
     timeout: Duration,
 }
@@ -58,6 +73,7 @@ impl Builder {
             peers: Addresses::new(),
             view_timeout: Duration::from_secs(1),
             journal_bytes: 16 << 20,
+            recovery: None,
             listen: None,
             timeout: Duration::from_secs(30),
         }
@@ -102,6 +118,12 @@ impl Builder {
         self
     }
 
+    /// Makes [`open`](Self::open) take a step to recover from a bad release. Set it for one start only.
+    pub const fn recover(mut self, recovery: Recovery) -> Self {
+        self.recovery = Some(recovery);
+        self
+    }
+
     /// Starts a founder for the first time. All founders must give the same initial state.
     ///
     /// Never call this for a key that has run before, not even as a fallback for [`open`](Self::open). A member that has
@@ -110,7 +132,8 @@ impl Builder {
         Box::pin(self.start(Mode::Create, Box::new(Some(initial)))).await.map(Node::new)
     }
 
-    /// Restarts a member from its directory.
+    /// Restarts a member from its directory. If only its snapshot is damaged, this succeeds, and commits and reads wait
+    /// until the member has downloaded one.
     pub async fn open<S: StateMachine>(self) -> Result<Node<S>, StartError> {
         Box::pin(self.start(Mode::Open, Box::new(None::<S>))).await.map(Node::new)
     }
@@ -134,9 +157,14 @@ impl Builder {
         // Dropping the handle stops the node, also if this future is cancelled.
         let handle = Handle::new(events.clone(), stopped, self.timeout);
 
+        let mut new_id = DirectoryId([0; 16]);
+        getrandom::fill(&mut new_id.0).map_err(|error| io::Error::other(error.to_string()))?;
+        let directory = self.directory.clone();
         let disk_events = events.clone();
-        let loading = spawn_blocking(move || Driver::load(self, mode, machine, &disk_events));
-        let driver = loading.await.map_err(|_| StopReason::Panicked)??;
+        let start_writer = move |journal| Writer::start(journal, &directory, &disk_events);
+        let clock = Box::new(SystemClock(Instant::now()));
+        let loading = spawn_blocking(move || Driver::load(self, mode, machine, clock, new_id, start_writer));
+        let mut driver = loading.await.map_err(|_| StopReason::Panicked)??;
         let endpoint = Endpoint {
             key,
             identity,
@@ -146,10 +174,10 @@ impl Builder {
             next_link: AtomicU64::new(0),
         };
         let contacts = driver.contacts();
-        let (report_ready, ready) = oneshot::channel();
+        let ready = driver.ready();
         let (report_end, ended) = oneshot::channel();
         thread::Builder::new().name("pbft-driver".into()).spawn(move || {
-            let Err(reason) = StopReason::catch(|| driver.run(&queue, report_ready));
+            let Err(reason) = StopReason::catch(|| driver.run(&queue));
             if reason != StopReason::Shutdown {
                 tracing::error!(%reason, "the node has stopped");
             }

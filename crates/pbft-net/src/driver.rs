@@ -2,11 +2,18 @@
 
 mod bundles;
 mod calls;
+mod cancellation;
 mod compaction;
 mod consensus;
 mod fetches;
+mod health;
+#[cfg(any(test, feature = "testing"))]
+mod inspection;
+mod laggards;
+mod pace;
 mod peers;
 mod recovery;
+mod succession;
 mod timeouts;
 mod transfer;
 
@@ -14,7 +21,7 @@ use std::{
     collections::BTreeMap,
     convert::Infallible,
     sync::mpsc,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
@@ -23,12 +30,14 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 pub(crate) use self::calls::{Call, Read};
 use crate::{
     Builder, Counter, Role, Status, StopReason, VerifyingKey,
+    clock::{Clock, millis},
     disk::DirectoryId,
     divergence::Divergence,
     frame::Frame,
     history::History,
     link::{Link, LinkId},
     pool::Pool,
+    promises::Promises,
     snapshot::Snapshot,
     state::State,
     status::Counters,
@@ -45,7 +54,7 @@ pub(crate) enum Event {
     Connected(Box<Link>, OwnedSemaphorePermit),
     Disconnected(LinkId),
     Frame(LinkId, Frame, OwnedSemaphorePermit),
-    Call(Call),
+    Call(Call, OwnedSemaphorePermit),
     Read(Read),
     Status(oneshot::Sender<Status>, OwnedSemaphorePermit),
     /// A snapshot's file is durable.
@@ -69,10 +78,13 @@ pub(crate) struct Driver {
     settings: Builder,
     pub(crate) directory_id: DirectoryId,
     starts: u64,
-    started_at: Instant,
+    clock: Box<dyn Clock>,
+    next_maintenance: u64,
     replica: Replica,
     /// The councils whose epochs have begun here.
     chain: EpochChain,
+    /// Those councils, and the later ones that a member or [`Cluster::learn`](crate::Cluster::learn) has proven.
+    known: EpochChain,
     state: State,
     pool: Pool,
     history: History,
@@ -80,38 +92,30 @@ pub(crate) struct Driver {
     snapshots: compaction::Snapshots,
     transfer: transfer::Transfer,
     peers: peers::Peers,
+    pace: pace::Pace,
+    health: health::Health,
     divergence: Divergence,
+    promises: Promises,
     evidence: BTreeMap<VerifyingKey, Evidence>,
     pub(crate) counters: Counters,
     writer: Writer,
 }
 
 impl Driver {
-    /// Handles events until the node stops. `ready` is told once this start is durable, before which no call may arrive.
-    pub(crate) fn run(
-        mut self,
-        events: &mpsc::Receiver<Event>,
-        ready: oneshot::Sender<()>,
-    ) -> Result<Infallible, StopReason> {
+    /// Returns a channel that is told once this start is durable. No call or link may arrive before that.
+    pub(crate) fn ready(&mut self) -> oneshot::Receiver<()> {
+        let (report, ready) = oneshot::channel();
         self.writer.when_durable(move || {
-            let _ = ready.send(());
+            let _ = report.send(());
         });
-        let mut next_maintenance = 0;
-        loop {
-            if self.elapsed() >= self.replica.next_deadline() {
-                self.step(Input::Tick)?;
-            }
-            if self.elapsed() >= next_maintenance {
-                self.maintain()?;
-                next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
-            }
-            self.serve_calls()?;
-            self.send_fetches();
-            self.store_snapshot_if_due();
-            self.writer.flush();
+        ready
+    }
 
-            let wait = self.replica.next_deadline().min(next_maintenance).saturating_sub(self.elapsed());
-            let Ok(event) = events.recv_timeout(Duration::from_millis(wait.max(1))) else { continue };
+    /// Handles events until the node stops.
+    pub(crate) fn run(mut self, events: &mpsc::Receiver<Event>) -> Result<Infallible, StopReason> {
+        loop {
+            let wait = self.end_turn()?;
+            let Ok(event) = events.recv_timeout(Duration::from_millis(wait)) else { continue };
             let turn = Instant::now();
             self.handle(event)?;
             while turn.elapsed() < MAX_TURN
@@ -123,12 +127,28 @@ impl Driver {
         }
     }
 
-    fn handle(&mut self, event: Event) -> Result<(), StopReason> {
+    /// Does the work that time or the latest events have made due. Returns the milliseconds until more is.
+    pub(crate) fn end_turn(&mut self) -> Result<u64, StopReason> {
+        if self.elapsed() >= self.replica.next_deadline() {
+            self.step(Input::Tick)?;
+        }
+        if self.elapsed() >= self.next_maintenance {
+            self.maintain()?;
+            self.next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
+        }
+        self.serve_calls()?;
+        self.send_fetches();
+        self.store_snapshot_if_due();
+        self.writer.flush();
+        Ok(self.replica.next_deadline().min(self.next_maintenance).saturating_sub(self.elapsed()).max(1))
+    }
+
+    pub(crate) fn handle(&mut self, event: Event) -> Result<(), StopReason> {
         match event {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
             Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
-            Event::Call(call) => self.calls.queue.push_back(call),
+            Event::Call(call, permit) => self.calls.queue.push_back((call, permit)),
             Event::Read(read) => self.calls.reads.push(read),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
@@ -139,23 +159,31 @@ impl Driver {
     }
 
     fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
-        let Some(peer) = self.peers.linked.get_mut(&link) else { return Ok(()) };
+        let Some(peer) = self.peers.linked.get(&link) else { return Ok(()) };
         let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
             // A replaced key may be compromised. It learns of its replacement, and nothing that came later.
-            (Frame::FetchOffer(_) | Frame::FetchBundles(_) | Frame::Bundle(_) | Frame::Waiting(_), _)
-                if is_former => {}
+            (
+                Frame::FetchOffer(_)
+                | Frame::FetchChunk(..)
+                | Frame::FetchBundles(_)
+                | Frame::Bundle(_)
+                | Frame::Waiting(_),
+                _,
+            ) if is_former => {}
             (Frame::KeyReused, _) => self.on_key_reused(link)?,
             (Frame::FetchOffer(after), _) => self.on_fetch_offer(link, after),
             (Frame::Offer(offer), _) => self.on_offer(link, offer),
             (Frame::FetchChunk(sequence, offset), _) => self.on_fetch_chunk(link, sequence, offset),
-            (Frame::Chunk(sequence, offset, bytes), _) => self.on_chunk(link, sequence, offset, &bytes.0),
+            (Frame::Chunk(sequence, offset, bytes), _) => {
+                self.on_chunk(peer.link.key, sequence, offset, &bytes.0);
+            }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
-            (Frame::Fetched, _) => peer.fetches.open.clear(),
+            (Frame::Fetched, _) => self.on_fetched(link)?,
             (_, None) => {}
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
-            (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced),
+            (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced)?,
             (Frame::Decided(batch, proof, bundles), Some(from)) => {
                 self.on_decided(from, batch, proof, bundles)?;
             }
@@ -166,18 +194,21 @@ impl Driver {
 
     fn maintain(&mut self) -> Result<(), StopReason> {
         let now = self.elapsed();
-        if let Some(sequence) = self.divergence.check(self.replica.id(), self.replica.council(), now) {
+        if let Some(sequence) = self.divergence.due(now) {
             return Err(StopReason::NotDeterministic(sequence.0));
         }
-        self.calls.drop_cancelled();
-        self.pool.sweep(self.replica.named_requests());
-        self.announce_overdue();
+        self.calls.drop_abandoned();
+        self.sweep_pool();
+        self.announce_overdue()?;
+        self.probe_overdue();
+        self.maintain_laggards();
         self.maintain_transfer();
+        self.review_health();
         self.introduce_peers()
     }
 
-    fn role(&self) -> Role {
-        if self.replica.is_following() {
+    pub(crate) fn role(&self) -> Role {
+        if self.replica.is_following() || self.snapshots.lost.is_some() {
             Role::Joining
         } else if self.replica.is_retired() {
             Role::Replaced
@@ -186,7 +217,7 @@ impl Driver {
         }
     }
 
-    fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> Status {
         let council = self.chain.last();
         let has_primary = self.role() == Role::Member && !self.replica.is_changing_view();
         let mut counters = self.counters.read();
@@ -202,25 +233,21 @@ impl Driver {
             snapshot: self.snapshots.stored_sequence().0,
             evidence: self.evidence.clone().into_iter().collect(),
             counters,
+            problems: self.problems(),
         }
     }
 
     /// Returns the time since the start, in milliseconds.
     fn elapsed(&self) -> u64 {
-        millis(self.started_at.elapsed())
+        self.clock.elapsed()
     }
 
     fn now(&self) -> Now {
-        let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        Now { elapsed: self.elapsed(), wall: BatchTime(millis(wall)) }
+        Now { elapsed: self.elapsed(), wall: BatchTime(self.clock.wall()) }
     }
 }
 
 /// Returns true if a member's last epoch has ended.
 fn is_former(chain: &EpochChain, member: ReplicaId) -> bool {
     chain.last().knew(member) && !chain.last().contains(member)
-}
-
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

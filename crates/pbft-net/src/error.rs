@@ -100,6 +100,9 @@ pub enum Error {
     /// The node has stopped. The other members may still apply an update that was waiting.
     #[error("the node has stopped, and the outcome of a waiting update is unknown: {0}")]
     Stopped(StopReason),
+    /// Too many other members reject the update, as during an upgrade that changes `validate`. It was not applied.
+    #[error("other members reject the update, and it was not applied: they may run another version")]
+    Refused,
 }
 
 impl Error {
@@ -137,7 +140,8 @@ pub enum StopReason {
     /// The state after this sequence differs from that of other members, or from that of an earlier run.
     #[error(
         "the state machine is not deterministic: its snapshot at sequence {0} differs from that of other members or \
-         of an earlier run; check `apply`, `snapshot`, `restore` and the initial state"
+         of an earlier run; check `apply`, `snapshot`, `restore` and the initial state, or after an upgrade see \
+         \"Recovering from a bad release\" in the README of jurat-pbft-net"
     )]
     NotDeterministic(u64),
     /// The state machine can't decode a snapshot or a committed update.

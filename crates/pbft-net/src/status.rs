@@ -27,13 +27,58 @@ pub struct Status {
     pub evidence: Vec<(VerifyingKey, Evidence)>,
     /// Number of times that each event has happened since the start, if at all.
     pub counters: BTreeMap<Counter, u64>,
+    /// The conditions that need an operator's attention now. Each is also logged as a warning when it begins.
+    pub problems: Vec<Problem>,
+}
+
+/// A condition that needs an operator's attention, although the node keeps running.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Problem {
+    /// The time of the latest proposal was too far from this node's clock, so the node could not vote for it.
+    #[error("the primary's clock is {ahead_millis} ms ahead of this node's: correct the one that is wrong")]
+    #[non_exhaustive]
+    ClockSkew {
+        /// Key of the member that made the proposal.
+        primary: VerifyingKey,
+        /// The proposal's time minus this node's, in milliseconds.
+        ahead_millis: i64,
+    },
+    /// Within the last minute, a member has submitted an update that this node's state machine rejects.
+    #[error("a member submits updates that this node rejects: it runs another version, or is faulty")]
+    #[non_exhaustive]
+    RefusedBundle {
+        /// Key of the member that submitted the latest such update.
+        origin: VerifyingKey,
+    },
+    /// Within the last minute, too few members have accepted one of this node's bundles.
+    #[error("too few members accept an update of this node: they run another version, or others are down")]
+    CancelledBundle,
+    /// The node is behind, and has received neither a batch nor a part of a snapshot for five seconds.
+    #[error(
+        "this node is behind, and receives no batches and no snapshot: its links stall, or no member has a certified snapshot"
+    )]
+    StalledTransfer,
+    /// The node's snapshot is damaged or was discarded. It votes again once it has downloaded one.
+    #[error("this node's snapshot is damaged or was discarded: it waits for a download from another member")]
+    LostSnapshot,
+    /// Replaying the journal gave another state than the node had signed, and no quorum has certified either.
+    #[error(
+        "the state at sequence {sequence} differs from the one that this node signed in an earlier run: if the cluster \
+         stalls, stop all members, and open them with `Recovery::SignAgain`"
+    )]
+    #[non_exhaustive]
+    WithheldCheckpoint {
+        /// The first such sequence.
+        sequence: u64,
+    },
 }
 
 /// A node's relation to the council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Role {
-    /// The node waits to be admitted, or for its first snapshot.
+    /// The node waits to be admitted, or has no state until it has downloaded a snapshot.
     Joining,
     /// The node votes.
     Member,
@@ -55,7 +100,7 @@ pub enum Counter {
     InvalidFrames,
     /// The replica ignored a message. Late votes are the usual reason.
     IgnoredMessages,
-    /// A bundle was dropped because it was known already, exceeded its member's quota, or followed an invalid one.
+    /// A bundle was dropped because it was known already, exceeded its member's quota, or followed many invalid ones.
     DroppedBundles,
     /// Bundles were requested because they had not arrived from their origin.
     BundleFetches,
@@ -65,6 +110,10 @@ pub enum Counter {
     AbandonedDownloads,
     /// A downloaded snapshot replaced the state.
     InstalledSnapshots,
+    /// Another member's bundle had an update that this node's state machine rejects.
+    RefusedBundles,
+    /// This node cancelled a bundle that too few members accept, or that was left from an earlier start.
+    CancelledBundles,
 }
 
 /// Counters that the driver and the links share.

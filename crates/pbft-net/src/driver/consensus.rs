@@ -1,11 +1,11 @@
 //! Steps the replica, and performs the actions that it returns.
 
 use jurat_pbft::{
-    Batch, CommitProof, Decision, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound, Ready, Record, ReplicaId,
-    Sequence, Serve,
+    Batch, Checkpoint, CommitProof, Decision, EpochLink, Halt, Input, MAX_LINKS_AHEAD, Message, Outbound,
+    Ready, Recipient, Record, ReplicaId, Sequence, Serve,
 };
 
-use super::Driver;
+use super::{Driver, peers::Peer};
 use crate::{Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame};
 
 /// Maximum number of bundles in a batch.
@@ -34,18 +34,30 @@ impl Driver {
             }
             extend_chain(&mut self.chain, &links)
                 .map_err(|error| StopReason::Consensus(Halt::Journal(error)))?;
+            self.learn_own_chain();
             for record in records {
                 self.observe(&record);
-                self.writer.append(Entry::Consensus(Box::new(record)));
+                if self.promises.allow(&record) {
+                    self.writer.append(Entry::Consensus(Box::new(record)));
+                }
             }
             for Outbound { to, message } in messages {
+                if let (Recipient::One(member), &Message::FetchDecided(_, through)) = (to, &message) {
+                    self.pace.note_request(member, through, self.clock.elapsed());
+                }
                 let frame = Frame::Consensus(Box::new(message)).encode();
                 self.peers.links(to, self.replica.council()).for_each(|link| link.send(&frame));
             }
             for Outbound { to, message } in sealed {
+                if self.promises.blocks(&message) {
+                    continue;
+                }
+                let is_vote = matches!(message, Message::PrePrepare(..) | Message::Vote(_));
                 let frame = Frame::Consensus(Box::new(message)).encode();
                 for link in self.peers.links(to, self.replica.council()) {
-                    self.writer.when_durable(link.prepare(&frame));
+                    if !is_vote || !self.peers.laggards.contains_key(&link.key) {
+                        self.writer.when_durable(link.prepare(&frame));
+                    }
                 }
             }
             for range in serve {
@@ -66,11 +78,19 @@ impl Driver {
     /// Takes note of the checkpoints in a record of the replica.
     pub(super) fn observe(&mut self, record: &Record) {
         match record {
-            Record::Stable(certificate) => self.snapshots.stable = Some(certificate.clone()),
-            Record::Epoch(link) => self.snapshots.stable = Some(link.certificate.clone()),
-            Record::Checkpoint(own, _) => self.divergence.record(own.signer, &own.statement),
+            Record::Stable(certificate) | Record::Epoch(EpochLink { certificate, .. }) => {
+                self.snapshots.reach(certificate.clone());
+                self.promises.forget_through(certificate.sequence());
+            }
+            Record::Checkpoint(own, _) => self.compare_states(own.signer, &own.statement),
             _ => {}
         }
+    }
+
+    fn compare_states(&mut self, member: ReplicaId, checkpoint: &Checkpoint) {
+        let now = self.elapsed();
+        self.divergence.record(member, checkpoint);
+        self.divergence.check(self.replica.id(), self.replica.council(), now);
     }
 
     fn execute(&mut self, decision: Decision) -> Result<(), StopReason> {
@@ -85,6 +105,11 @@ impl Driver {
             self.snapshots.add_candidate(self.state.take_snapshot());
         }
         let digest = self.state.digest();
+        if let Some(certificate) = self.snapshots.ahead.take_if(|ahead| ahead.sequence() == sequence)
+            && !self.is_epoch_over()
+        {
+            self.snapshots.reach(certificate);
+        }
         // The replica does not compare states while it replays batches up to its stable checkpoint.
         if let Some(stable) = &self.snapshots.stable
             && stable.sequence() == sequence
@@ -96,6 +121,8 @@ impl Driver {
         for (bundle, outputs) in applied.outputs {
             self.respond(&decision, bundle, outputs);
         }
+        self.note_execution(decision.time);
+        self.transfer.executed_at = self.elapsed();
         self.history.push(decision, bundles);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
         let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
@@ -113,8 +140,27 @@ impl Driver {
     }
 
     pub(super) fn on_message(&mut self, from: ReplicaId, message: Message) -> Result<(), StopReason> {
-        if let Message::Checkpoint(checkpoint) = &message {
-            self.divergence.record(from, &checkpoint.statement);
+        // A member that is about to stop executes nothing more. Each further checkpoint would be one that it can't sign
+        // after a correction.
+        let is_too_late = self.divergence.is_found() && !matches!(message, Message::Status(_));
+        if is_too_late || !self.admits(from, &message) {
+            self.counters.add(Counter::IgnoredMessages);
+            return Ok(());
+        }
+        match &message {
+            // In an epoch that is over, a replaced key could contradict this member beside the f faulty ones.
+            Message::Checkpoint(checkpoint) if !self.is_epoch_over() => {
+                self.compare_states(from, &checkpoint.statement);
+            }
+            Message::Stable(certificate) => self.note_certificate(from, certificate),
+            Message::Status(status) => self.note_progress_of(from, status.executed),
+            Message::PrePrepare(_, batch) if from == self.replica.primary() => {
+                self.compare_clocks(from, batch.time);
+            }
+            _ => {}
+        }
+        if self.promises.blocks(&message) {
+            return Ok(());
         }
         self.step(Input::Message(from, message))
     }
@@ -126,7 +172,9 @@ impl Driver {
         proof: CommitProof,
         bundles: Vec<Bundle>,
     ) -> Result<(), StopReason> {
-        self.step(Input::Message(from, Message::Decided(batch, proof)))?;
+        let usual = self.pace.note_batch(from, proof.sequence, self.clock.elapsed(), self.replica.council());
+        self.replica.expect_answers_within(usual);
+        self.on_message(from, Message::Decided(batch, proof))?;
         for bundle in bundles.into_iter().take(MAX_BATCH_BUNDLES) {
             if self.replica.is_wanted_for_decision(&bundle.id.digest) {
                 self.on_bundle(from, bundle)?;
@@ -137,7 +185,12 @@ impl Driver {
 
     /// Sends executed batches. They wait for the journal, because their proofs may contain this member's votes.
     fn serve(&mut self, range: Serve) {
-        let Some(link) = self.peers.link_to(range.to) else { return };
+        let Some(Peer { link, live_after, .. }) = self.peers.member(range.to) else { return };
+        let live_after = if self.peers.laggards.contains_key(&link.key) {
+            self.state.executed.sequence
+        } else {
+            *live_after
+        };
         if link.is_congested() {
             return self.counters.add(Counter::ThrottledResponses);
         }
@@ -155,7 +208,10 @@ impl Driver {
                 self.counters.add(Counter::ThrottledResponses);
                 return send(Frame::Truncated(range.from));
             }
-            send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), decided.bundles.clone()));
+            // The member was probably sent the bundles of a later batch by their origins, and otherwise fetches them.
+            let bundles =
+                if decided.proof.sequence > live_after { Vec::new() } else { decided.bundles.clone() };
+            send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), bundles));
         }
     }
 }

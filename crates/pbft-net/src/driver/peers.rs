@@ -1,11 +1,11 @@
 //! Tracks the links, and keeps out keys that return with another directory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use jurat_pbft::{Council, Input, Recipient, ReplicaId};
+use jurat_pbft::{Council, Input, Recipient, ReplicaId, Sequence};
 use tokio::sync::watch;
 
-use super::{Driver, fetches::Fetches};
+use super::{Driver, fetches::Fetches, laggards::Laggard};
 use crate::{
     Counter, Role, StopReason, VerifyingKey,
     disk::{DirectoryId, Entry},
@@ -14,11 +14,20 @@ use crate::{
     network::Addresses,
 };
 
+/// Time in which a member's penalty for one invalid bundle or link runs out, in milliseconds.
+const PENALTY: u64 = 100;
+/// Total penalty above which a member's bundles and links are dropped, in milliseconds. Checking them may be expensive.
+pub(super) const MAX_PENALTY: u64 = 16 * PENALTY;
+
 pub(super) struct Peer {
     pub(super) link: Link,
     /// The id under which the replica knows the peer. Until there is one, its votes are ignored.
     pub(super) id: Option<ReplicaId>,
     pub(super) fetches: Fetches,
+    /// The last executed sequence when the peer began to get the live traffic.
+    pub(super) live_after: Sequence,
+    /// Number of rounds of maintenance since the link came up, until the peer's first status.
+    pub(super) silent_rounds: Option<usize>,
 }
 
 #[derive(Default)]
@@ -30,14 +39,27 @@ pub(super) struct Peers {
     ignored: BTreeMap<LinkId, Link>,
     /// Members that know this node's key with another directory.
     accusers: BTreeSet<ReplicaId>,
-    /// The time until which each member's bundles are dropped.
-    pub(super) penalised_until: BTreeMap<ReplicaId, u64>,
+    /// The time at which each member's penalties will have run out.
+    penalised_until: BTreeMap<ReplicaId, u64>,
+    /// The peers that are far behind.
+    pub(super) laggards: BTreeMap<VerifyingKey, Laggard>,
+    /// The last executed sequence at each recent round of maintenance, newest first. Peers are measured against it.
+    pub(super) recent: VecDeque<Sequence>,
     contacts: watch::Sender<Addresses>,
 }
 
 impl Peers {
-    pub(super) fn link_to(&self, member: ReplicaId) -> Option<&Link> {
-        self.linked.values().find(|peer| peer.id == Some(member)).map(|peer| &peer.link)
+    pub(super) fn member(&self, id: ReplicaId) -> Option<&Peer> {
+        self.linked.values().find(|peer| peer.id == Some(id))
+    }
+
+    pub(super) fn link_with(&self, key: &VerifyingKey) -> Option<&Link> {
+        self.linked.values().map(|peer| &peer.link).find(|link| link.key == *key)
+    }
+
+    /// Returns the links to the members that can use new bundles and votes.
+    pub(super) fn live_links(&self, council: &Council) -> impl Iterator<Item = &Link> {
+        self.links(Recipient::All, council).filter(|link| !self.laggards.contains_key(&link.key))
     }
 
     pub(super) fn links(&self, to: Recipient, council: &Council) -> impl Iterator<Item = &Link> {
@@ -81,10 +103,21 @@ impl Driver {
             self.peers.ignored.insert(link.id, link);
             return Ok(());
         }
-        if let Some(old) = self.peers.linked.values().find(|peer| peer.link.key == link.key) {
-            self.on_disconnected(old.link.id)?;
+        let key = link.key;
+        if let Some(old) = self.peers.link_with(&key) {
+            self.on_disconnected(old.id)?;
         }
-        self.peers.linked.insert(link.id, Peer { link, id: None, fetches: Fetches::default() });
+        self.peers.linked.insert(
+            link.id,
+            Peer {
+                link,
+                id: None,
+                fetches: Fetches::default(),
+                live_after: Sequence(0),
+                silent_rounds: Some(0),
+            },
+        );
+        self.resume_download(&key);
         self.introduce_peers()
     }
 
@@ -99,14 +132,24 @@ impl Driver {
             let Some(id) = self.state.roster.id_of(&peer.link.key) else { continue };
             peer.id = Some(id);
             introduced.push(id);
-            if !self.state.roster.is_member(id) {
-                continue;
-            }
+        }
+        for id in introduced {
+            self.resume_traffic(id);
+            self.step(Input::ConnectedWithComplaints(id))?;
+        }
+        Ok(())
+    }
+
+    /// Resumes the live traffic to a member that has missed some, beginning with this member's waiting bundles.
+    pub(super) fn resume_traffic(&mut self, member: ReplicaId) {
+        self.calls.forget_stances_of(member);
+        let Some(peer) = self.peers.linked.values_mut().find(|peer| peer.id == Some(member)) else { return };
+        peer.live_after = self.state.executed.sequence;
+        if self.state.roster.is_member(member) && !self.peers.laggards.contains_key(&peer.link.key) {
             for bundle in self.pool.waiting_of(self.replica.id()) {
                 peer.link.send(&Frame::Bundle(bundle.clone()).encode());
             }
         }
-        introduced.into_iter().try_for_each(|id| self.step(Input::ConnectedWithComplaints(id)))
     }
 
     pub(super) fn on_disconnected(&mut self, link: LinkId) -> Result<(), StopReason> {
@@ -116,6 +159,18 @@ impl Driver {
             Some(id) => self.step(Input::Disconnected(id)),
             None => Ok(()),
         }
+    }
+
+    pub(super) fn is_penalised(&self, member: ReplicaId) -> bool {
+        self.peers.penalised_until.get(&member).is_some_and(|until| self.elapsed() + MAX_PENALTY < *until)
+    }
+
+    /// Counts an invalid frame against its sender.
+    pub(super) fn penalise(&mut self, member: ReplicaId) {
+        self.counters.add(Counter::InvalidFrames);
+        let now = self.elapsed();
+        let until = self.peers.penalised_until.entry(member).or_default();
+        *until = now.max(*until) + PENALTY;
     }
 
     /// Stops the node once f + 1 members refuse it, of which at least one is honest.
