@@ -12,7 +12,7 @@ use jurat_client::{Client, ClientError, LoggedReceipt};
 use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Policy};
 use jurat_verify::{
-    Location,
+    Location, Source as _,
     internal::{Candidate, View},
 };
 
@@ -54,6 +54,18 @@ impl Council {
         Ok(Self::at(Location::of_client(&Client::new(nodes, TIMEOUT)?)?, None))
     }
 
+    /// Reports a request that a node refuses as [`Failure::Refused`], with its status, title and `Retry-After`. Without
+    /// this, a refusal is `Unreachable` or `False`, and has only a message.
+    #[must_use]
+    pub fn with_refusals(self) -> Self {
+        Self { location: self.location.with_refusals(), ..self }
+    }
+
+    /// Returns a failure in the form that the application has asked for: with its refusal, or without.
+    pub(crate) fn report(&self, failure: impl Into<Failure>) -> Failure {
+        self.location.report(failure.into())
+    }
+
     /// Names the council at a command's location, whose view it then shares.
     #[doc(hidden)]
     pub fn at(location: Location, anchor: Option<Anchor>) -> Self {
@@ -75,13 +87,15 @@ impl Council {
     /// Asks a node for its council's history. Each step is verified, but the genesis is only the node's word.
     pub fn history(&self) -> Result<CouncilHistory, Failure> {
         let client = self.location.client()?.with_timeout(TIMEOUT);
-        self.location.spawn(async move { checks::fetch_history(&client).await }).wait()?
+        let history = self.location.spawn(async move { checks::fetch_history(&client).await }).wait()?;
+        history.map_err(|failure| self.report(failure))
     }
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
     #[doc(hidden)]
     pub fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
-        let log = CheckedLog::open(self.location.clone(), self.view()?)?;
+        let log =
+            CheckedLog::open(self.location.clone(), self.view()?).map_err(|failure| self.report(failure))?;
         if let Some(signer) = signer.filter(|signer| signer.is_restricted()) {
             signer.check_network(log.history()?.genesis().network())?;
         }
@@ -103,9 +117,9 @@ impl Council {
         log.submit(|node| {
             let node = node.clone();
             let attestation = attestation.clone();
-            match self.location.spawn(async move { node.attest(&attestation).await }).wait()? {
+            match self.location.spawn(async move { node.try_attest(&attestation).await }).wait()? {
                 Err(wrong @ (ClientError::Receipt(_) | ClientError::Nonsense(_))) => Ok(Err(wrong.into())),
-                answer => Ok(Ok(answer?)),
+                answer => Ok(Ok(answer?.map_err(|refusal| self.report(refusal))?)),
             }
         })
     }

@@ -170,7 +170,7 @@ impl Attester {
         // Another node may prove a whole list, but would come to the same refusal.
         let is_final = |chosen: &Result<Choice, Failure>| match chosen {
             Ok(choice) => !choice.warnings.iter().any(Warning::is_gap),
-            Err(failure) => !matches!(failure, Failure::Unreachable(_)),
+            Err(failure) => !failure.may_pass(),
         };
         let choose_in = |log: &NodeLog| {
             let chooser = Chooser { log, own };

@@ -105,8 +105,8 @@ enum Command {
     Manual(program::manual::Arguments),
 }
 
-const fn exit_code(failure: &Failure) -> u8 {
-    match failure {
+fn exit_code(failure: &Failure) -> u8 {
+    match failure.plain() {
         Failure::False(_) => 1,
         Failure::Usage(_) => 2,
         _ => 3,

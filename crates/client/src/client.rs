@@ -4,6 +4,7 @@ mod error;
 mod lines;
 mod payment;
 mod receipt;
+mod refusal;
 
 use std::{fmt, net::SocketAddr, time::Duration};
 
@@ -16,7 +17,7 @@ use crate::{
     internal::{Line, Next, Role, SendError, Servers, without_passwords},
     outgoing::{
         Outgoing, OutgoingConfig,
-        failover::Kind,
+        failover::{Kind, asked_delay},
         impostor::{is_foreign_content, is_web_page},
         progress::Progress,
     },
@@ -25,6 +26,7 @@ use crate::{
 pub use error::{ClientError, Problem};
 pub use lines::Lines;
 pub use receipt::{LoggedReceipt, ReceiptChecker};
+pub use refusal::{Refusal, Reply};
 
 /// Maximum size of an answer in bytes.
 const MAX_ANSWER: usize = 256 << 20;
@@ -192,21 +194,49 @@ impl Client {
     /// this attestation and to lead to the root that it names. Only a [`Policy`](jurat_log::Policy) can tell
     /// whether the right members signed that root.
     pub async fn attest(&self, attestation: &Attestation) -> Result<LoggedReceipt, ClientError> {
+        Ok(self.try_attest(attestation).await??)
+    }
+
+    /// Like [`attest`](Self::attest), but a refusal is the inner error, and has its `Retry-After`.
+    pub async fn try_attest(
+        &self,
+        attestation: &Attestation,
+    ) -> Result<Result<LoggedReceipt, Refusal>, ClientError> {
         let envelope = attestation.to_envelope().into_bytes();
-        let answer = self.post("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
-        let receipt: LoggedReceipt = serde_json::from_slice(&answer.success()?)
-            .map_err(|error| ClientError::Nonsense(error.to_string()))?;
+        let reply =
+            self.post_reply("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
+        let body = match reply.success() {
+            Ok(body) => body,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let receipt: LoggedReceipt =
+            serde_json::from_slice(&body).map_err(|error| ClientError::Nonsense(error.to_string()))?;
         ReceiptChecker::new(None).check(&receipt, attestation).map_err(ClientError::Receipt)?;
-        Ok(receipt)
+        Ok(Ok(receipt))
     }
 
     /// Sends a GET request to a path of the node's interface.
     pub async fn get(&self, path: &str) -> Result<Answer, ClientError> {
+        Ok(self.get_reply(path).await?.answer)
+    }
+
+    /// Like [`get`](Self::get), with the header `Retry-After`.
+    pub async fn get_reply(&self, path: &str) -> Result<Reply, ClientError> {
         self.ask(Question::get(path)).await
     }
 
     /// Sends a POST request to a path of the node's interface.
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
+        Ok(self.post_reply(path, content_type, body).await?.answer)
+    }
+
+    /// Like [`post`](Self::post), with the header `Retry-After`.
+    pub async fn post_reply(
+        &self,
+        path: &str,
+        content_type: &str,
+        body: Vec<u8>,
+    ) -> Result<Reply, ClientError> {
         self.ask_and_pay(Question::post(path, content_type, body)).await
     }
 
@@ -218,7 +248,7 @@ impl Client {
         content_type: &str,
         body: Vec<u8>,
     ) -> Result<Answer, ClientError> {
-        self.post_until(path, content_type, body, |_| true).await
+        Ok(self.post_until(path, content_type, body, |_| true).await?.answer)
     }
 
     /// Like [`post_patiently`](Self::post_patiently), but also asks the other nodes while the answer is not complete.
@@ -229,7 +259,7 @@ impl Client {
         content_type: &str,
         body: Vec<u8>,
         is_complete: impl Fn(&[u8]) -> bool + Sync,
-    ) -> Result<Answer, ClientError> {
+    ) -> Result<Reply, ClientError> {
         self.ask_and_pay(Question {
             is_patient: true,
             is_complete: &is_complete,
@@ -257,13 +287,14 @@ impl Client {
         Ok(Lines::new(self.to_string(), body))
     }
 
-    async fn ask(&self, question: Question<'_>) -> Result<Answer, ClientError> {
+    async fn ask(&self, question: Question<'_>) -> Result<Reply, ClientError> {
         let question = &question;
         let read = |answer: Response<Incoming>, start| async move {
             let by_status = Next::after(&answer);
+            let retry_after = asked_delay(answer.headers());
             let answer = self.whole(answer, start, question.is_patient).await?;
             let next = question.next(&answer, by_status);
-            Ok((answer, next))
+            Ok((Reply { answer, retry_after }, next))
         };
         Box::pin(self.ask_nodes(question, read)).await
     }
@@ -296,9 +327,7 @@ impl Client {
             };
             match Box::pin(exchange).await {
                 Ok((answer, next)) => (Ok(answer), next),
-                Err(SendError { reason, next }) => {
-                    (Err(self.unreachable(&node, reason)), question.after_failure(next))
-                }
+                Err(error) => (Err(self.unreachable(&node, &error)), question.after_failure(error.next)),
             }
         };
         let awaited =
@@ -344,11 +373,15 @@ impl Client {
         Ok(Answer { status: answer.status(), body: body.into() })
     }
 
-    fn unreachable(&self, node: &str, mut reason: String) -> ClientError {
+    fn unreachable(&self, node: &str, error: &SendError) -> ClientError {
+        let mut reason = error.to_string();
         if self.nodes.count() > 1 {
             reason += &format!(" (all {} known nodes were tried)", self.nodes.count());
         }
-        ClientError::Unreachable { node: without_passwords(node), reason }
+        ClientError::Unreachable {
+            node: without_passwords(node),
+            reason: format!("{reason}; {}", error.question()),
+        }
     }
 }
 

@@ -25,8 +25,15 @@ use tokio::{
 };
 
 use crate::{
+    Answer, Refusal, Reply,
     internal::{Line, Next, Servers, base_url, is_url, without_passwords},
-    outgoing::{Outgoing, failover::Kind, impostor::is_foreign_content, progress::Progress, root_cause},
+    outgoing::{
+        Outgoing,
+        failover::{Kind, asked_delay},
+        impostor::is_foreign_content,
+        progress::Progress,
+        root_cause,
+    },
 };
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
@@ -37,6 +44,25 @@ const LEAST_RADIO_BYTES_PER_SECOND: u64 = 16;
 /// Maximum number of concurrent downloads for all mirrored logs. With bundles of the largest entries, they
 /// take 256 MiB.
 const MAX_AT_ONCE: usize = 16;
+
+/// Maximum size of a refusal's body that is read for its title, in bytes.
+const MAX_REFUSAL_BYTES: usize = 4096;
+/// Time limit for the body of a refusal.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A failed download, with the server's refusal if it gave one.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct DownloadError {
+    pub failure: GetFailure,
+    pub refusal: Option<Refusal>,
+}
+
+impl From<GetFailure> for DownloadError {
+    fn from(failure: GetFailure) -> Self {
+        Self { failure, refusal: None }
+    }
+}
 
 /// A source of a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -142,7 +168,7 @@ impl Getter {
         path: &str,
         limit: usize,
     ) -> Result<Option<Vec<u8>>, GetFailure> {
-        let found = self.get_exact(source, path, limit).await?;
+        let found = self.get_exact(source, path, limit).await.map_err(|error| error.failure)?;
         match path.parse::<TileCoord>() {
             // Servers of other logs refuse unknown paths in various ways.
             Ok(coord) if found.is_none() && coord.kind() == TileKind::Entries => {
@@ -159,7 +185,7 @@ impl Getter {
         source: &Source,
         path: &str,
         limit: usize,
-    ) -> Result<Option<Vec<u8>>, GetFailure> {
+    ) -> Result<Option<Vec<u8>>, DownloadError> {
         let _room = self.room.acquire().await.map_err(|error| failure(&error))?;
         match source {
             Source::Http(prefix) => {
@@ -178,9 +204,9 @@ impl Getter {
                 let file = dir.join(path);
                 let read = tokio::task::spawn_blocking(move || read_file(&file, limit));
                 match timeout(self.timeout, read).await {
-                    Ok(Ok(content)) => content,
-                    Ok(Err(error)) => Err(failure(&error)),
-                    Err(_) => Err(self.silent(path)),
+                    Ok(Ok(content)) => Ok(content?),
+                    Ok(Err(error)) => Err(failure(&error).into()),
+                    Err(_) => Err(self.silent(path).into()),
                 }
             }
         }
@@ -192,19 +218,19 @@ impl Getter {
         path: &str,
         limit: usize,
         progress: Progress,
-    ) -> (Result<Option<Vec<u8>>, GetFailure>, Next) {
+    ) -> (Result<Option<Vec<u8>>, DownloadError>, Next) {
         let url = format!("{prefix}/{path}");
         let request = Request::get(&url).header(header::ACCEPT_ENCODING, "gzip, identity");
         let request = match request.body(Full::<Bytes>::default()) {
             Ok(request) => request,
-            Err(error) => return (Err(failure(&error)), Next::Down),
+            Err(error) => return (Err(failure(&error).into()), Next::Down),
         };
 
         let url = without_passwords(&url);
         let answer = match timeout(self.timeout_of(&url), self.outgoing.send(request)).await {
             Ok(Ok(answer)) => answer,
-            Ok(Err(error)) => return (Err(failure(&error)), error.next),
-            Err(_) => return (Err(self.silent(&url)), Next::Down),
+            Ok(Err(error)) => return (Err(failure(&error).into()), error.next),
+            Err(_) => return (Err(self.silent(&url).into()), Next::Down),
         };
         progress.advance(0);
         match (Next::after(&answer), self.content(&url, answer, limit, &progress).await) {
@@ -222,20 +248,39 @@ impl Getter {
         answer: Response<Incoming>,
         limit: usize,
         progress: &Progress,
-    ) -> Result<Option<Vec<u8>>, GetFailure> {
+    ) -> Result<Option<Vec<u8>>, DownloadError> {
         match answer.status() {
-            StatusCode::OK => {}
-            StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),
-            StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS if url.contains("/tile/entries/") => return Ok(None),
+            StatusCode::OK => Ok(self.decoded(url, answer, limit, progress).await?),
+            StatusCode::NOT_FOUND | StatusCode::GONE => Ok(None),
+            StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS if url.contains("/tile/entries/") => Ok(None),
             // An S3-compatible store gives this answer for missing objects if readers may not list the
             // bucket.
-            StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => return Ok(None),
-            StatusCode::FORBIDDEN if self.is_forbidden_missing => return Ok(None),
+            StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => Ok(None),
+            StatusCode::FORBIDDEN if self.is_forbidden_missing => Ok(None),
             status => {
                 let retry_after = asked_for(answer.headers());
-                return Err(GetFailure { error: format!("{url}: the answer is {status}"), retry_after });
+                let failure = GetFailure { error: format!("{url}: the answer is {status}"), retry_after };
+                Err(DownloadError { failure, refusal: Some(self.refusal(url, answer).await) })
             }
         }
+    }
+
+    async fn refusal(&self, url: &str, answer: Response<Incoming>) -> Refusal {
+        let (head, body) = answer.into_parts();
+        let progress = Progress::default();
+        let body = timeout(REFUSAL_TIMEOUT, self.read_body(url, body, MAX_REFUSAL_BYTES, &progress)).await;
+        let body = body.ok().and_then(Result::ok).unwrap_or_default();
+        let answer = Answer { status: head.status, body: body.into() };
+        Reply { answer, retry_after: asked_delay(&head.headers) }.refusal()
+    }
+
+    async fn decoded(
+        &self,
+        url: &str,
+        answer: Response<Incoming>,
+        limit: usize,
+        progress: &Progress,
+    ) -> Result<Option<Vec<u8>>, GetFailure> {
         let coding = answer.headers().get(header::CONTENT_ENCODING).map(|coding| coding.as_bytes().to_vec());
         match coding.as_deref() {
             None | Some(b"identity") => {

@@ -13,7 +13,9 @@ pub mod outgoing;
 pub mod solving;
 pub mod url;
 
-pub use client::{Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker};
+pub use client::{
+    Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker, Refusal, Reply,
+};
 pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time};
 
 /// Items for the other crates of the workspace. They may change in any release.

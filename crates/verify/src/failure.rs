@@ -2,6 +2,9 @@
 
 use std::fmt::Display;
 
+#[cfg(feature = "online")]
+use jurat_client::Refusal;
+
 /// The reason why something could not be done, in words for people. A file that fails a check is no such error: it gets
 /// a [`Verdict`](crate::Verdict).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -16,6 +19,17 @@ pub enum Failure {
     /// Something can't be reached, read or written. Another attempt may succeed.
     #[error("{0}")]
     Unreachable(String),
+    /// A server has refused a request. Only a caller who asks for it gets this variant, with
+    /// [`Location::with_refusals`](crate::Location::with_refusals). Any other gets the `failure` in it.
+    #[cfg(feature = "online")]
+    #[error("{failure}")]
+    #[non_exhaustive]
+    Refused {
+        /// The response's status, title and `Retry-After`.
+        refusal: Box<Refusal>,
+        /// The message, as `Unreachable` if another attempt may succeed, and otherwise as `False`.
+        failure: Box<Self>,
+    },
 }
 
 impl Failure {
@@ -23,13 +37,56 @@ impl Failure {
     pub fn unreachable(error: impl Display) -> Self {
         Self::Unreachable(error.to_string())
     }
+
+    /// Returns true if another attempt may succeed.
+    #[must_use]
+    pub fn may_pass(&self) -> bool {
+        matches!(self.plain(), Self::Unreachable(_))
+    }
+
+    /// Returns the server's refusal, if this is [`Refused`](Self::Refused).
+    #[cfg(feature = "online")]
+    #[must_use]
+    pub fn refusal(&self) -> Option<&Refusal> {
+        if let Self::Refused { refusal, .. } = self { Some(refusal) } else { None }
+    }
 }
 
 #[doc(hidden)]
 impl Failure {
     pub fn message(&self) -> &str {
-        let (Self::False(message) | Self::Usage(message) | Self::Unreachable(message)) = self;
-        message
+        match self {
+            Self::False(message) | Self::Usage(message) | Self::Unreachable(message) => message,
+            #[cfg(feature = "online")]
+            Self::Refused { failure, .. } => failure.message(),
+        }
+    }
+
+    /// Returns this failure without its refusal, as `False`, `Usage` or `Unreachable`.
+    #[must_use]
+    pub fn plain(&self) -> &Self {
+        #[cfg(feature = "online")]
+        if let Self::Refused { failure, .. } = self {
+            return failure;
+        }
+        self
+    }
+
+    /// Like [`plain`](Self::plain), for a caller who hasn't asked for refusals.
+    #[must_use]
+    pub fn into_plain(self) -> Self {
+        #[cfg(feature = "online")]
+        if let Self::Refused { failure, .. } = self {
+            return *failure;
+        }
+        self
+    }
+
+    /// Adds the refusal that has caused this failure.
+    #[cfg(feature = "online")]
+    #[must_use]
+    pub fn caused_by(self, refusal: Refusal) -> Self {
+        Self::Refused { refusal: Box::new(refusal), failure: Box::new(self.into_plain()) }
     }
 
     /// Puts the name of the thing that failed before the message.
@@ -45,6 +102,8 @@ impl Failure {
             Self::False(message) => Self::False(change(message)),
             Self::Usage(message) => Self::Usage(change(message)),
             Self::Unreachable(message) => Self::Unreachable(change(message)),
+            #[cfg(feature = "online")]
+            Self::Refused { refusal, failure } => failure.map(change).caused_by(*refusal),
         }
     }
 }

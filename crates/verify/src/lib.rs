@@ -86,6 +86,8 @@ pub use verdict::{NotTrusted, Verdict, tally::Tally};
 pub use verifier::Verifier;
 pub use watch::{Sighting, Watch};
 
+#[cfg(feature = "online")]
+pub use jurat_client::Refusal;
 pub use jurat_crypto::{Digest, VerifyingKey, Vkey};
 #[cfg(feature = "photos")]
 pub use jurat_photo::Comparison;

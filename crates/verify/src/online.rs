@@ -11,8 +11,8 @@ use std::{
 };
 
 use jurat_client::{
-    Client, ClientError, Problem,
-    download::{self, Getter},
+    Client, ClientError, Problem, Refusal,
+    download::{self, DownloadError, Getter},
     internal::Servers,
     outgoing::{Outgoing, OutgoingConfig},
 };
@@ -51,6 +51,7 @@ pub struct Location {
     kept: Option<Arc<Mutex<Option<KeptView>>>>,
     /// Only a command, a call or a view remembers a timeout. Any other location tries every request.
     outage: Option<Outage>,
+    reports_refusals: bool,
 }
 
 #[derive(Debug)]
@@ -94,6 +95,13 @@ impl Location {
         Self::start(place, Getter::new(outgoing, TIMEOUT), None)
     }
 
+    /// Reports a request that a server refuses as [`Failure::Refused`], with its status, title and `Retry-After`. Without
+    /// this, a refusal is `Unreachable` or `False`, and has only a message.
+    #[must_use]
+    pub fn with_refusals(self) -> Self {
+        Self { reports_refusals: true, ..self }
+    }
+
     fn start(place: download::Source, getter: Getter, client: Option<Client>) -> Result<Self, Failure> {
         let room = Arc::new(Semaphore::new(OPEN_REQUESTS));
         Ok(Self {
@@ -104,6 +112,7 @@ impl Location {
             workers: Arc::new(Workers::start()?),
             kept: None,
             outage: None,
+            reports_refusals: false,
         })
     }
 
@@ -232,12 +241,17 @@ fn parse_place(text: &str) -> Result<download::Source, Failure> {
 impl Source for Location {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
         let (getter, place, path) = (self.getter.clone(), self.place.clone(), path.to_owned());
-        self.request(async move {
-            let got = getter.get_exact(&place, &path, limit).await;
-            got.map_err(|failure| {
-                Failure::Unreachable(format!("can't read the log at {place}: {}", failure.error))
+        let got = self.request(async move {
+            getter.get_exact(&place, &path, limit).await.map_err(|DownloadError { failure, refusal }| {
+                let failure =
+                    Failure::Unreachable(format!("can't read the log at {place}: {}", failure.error));
+                match refusal {
+                    Some(refusal) => failure.caused_by(refusal),
+                    None => failure,
+                }
             })
-        })
+        });
+        got.map_err(|failure| self.report(failure))
     }
 
     fn get_if_any(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
@@ -245,9 +259,17 @@ impl Source for Location {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.ask_exactly(path).map_err(|failure| self.report(failure))
+    }
+
+    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
         let path = format!("/{path}");
-        self.request(async move { Ok(client.get(&path).await?.success()?.into()) })
+        self.request(async move { Ok(client.get_reply(&path).await?.success()?.into()) })
+    }
+
+    fn report(&self, failure: Failure) -> Failure {
+        if self.reports_refusals { failure } else { failure.into_plain() }
     }
 
     fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
@@ -294,6 +316,12 @@ impl From<ClientError> for Failure {
                 Self::unreachable(error)
             }
         }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        Self::from(refusal.problem().clone()).caused_by(refusal)
     }
 }
 

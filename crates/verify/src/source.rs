@@ -28,6 +28,18 @@ pub trait Source: Send + Sync + 'static {
             .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
     }
 
+    /// Like [`ask`](Self::ask), but a refusal keeps its values even if the application hasn't asked for them.
+    #[doc(hidden)]
+    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.ask(path)
+    }
+
+    /// Returns a failure in the form that the application has asked for: with its refusal, or without.
+    #[doc(hidden)]
+    fn report(&self, failure: Failure) -> Failure {
+        failure
+    }
+
     /// Returns the view of the nodes behind this source, if it has any.
     #[doc(hidden)]
     fn polled_view(&self, _anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {

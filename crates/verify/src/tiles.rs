@@ -249,6 +249,10 @@ impl Fetch for Tiles {
 /// Tells something that can't be read from something that does not match the checkpoint.
 fn read_failure(error: &ReadError<Failure>) -> Failure {
     match error {
+        #[cfg(feature = "online")]
+        ReadError::Fetch { error: Failure::Refused { refusal, .. }, .. } => {
+            Failure::unreachable(error).caused_by((**refusal).clone())
+        }
         ReadError::Fetch { .. } => Failure::Unreachable(error.to_string()),
         ReadError::Missing(_) => Failure::Unreachable(format!("{error}; it is pruned or incomplete")),
         _ => Failure::False(error.to_string()),

@@ -6,14 +6,25 @@ export class Failure extends Error {
   constructor(check, reason) {
     super(reason);
     this.check = check;
+    /** The response with an error status that has caused it. @type {import("./index.js").Refusal | null} */
+    this.refusal = null;
   }
 }
 
 /** The receipt or the policy can't be read as one, so that nothing is known about the file. */
 export class Unreadable extends Failure {}
 
+/** The log gave no response at all. */
+export class Unreachable extends Unreadable {}
+
 /** The evidence may be genuine, but it is about other content, or of another log. */
 export class Unrelated extends Failure {}
+
+/** @param {unknown} error */
+export const refusalIn = (error) => (error instanceof Failure ? error.refusal : null);
+
+/** Whether the source is down, as opposed to giving a useless answer. @param {unknown} error */
+export const isOutage = (error) => error instanceof Unreachable || (refusalIn(error)?.status ?? 0) >= 500;
 
 /** The fields by which a verdict reports a failure. Any other error is thrown again. @param {unknown} error */
 export function reportOf(error) {

@@ -512,6 +512,17 @@ export class NotTrusted extends Error {
   readonly doubt: Doubt | null;
   /** It has the reasons of withdrawals, and the words of findings. */
   readonly account: Account | null;
+  /** The response by which a node refused the look-up of the file. */
+  readonly refusal: Refusal | null;
+}
+
+/** A response with an error status, from a node or a proxy. An error that it causes has it as `refusal`. */
+export interface Refusal {
+  readonly status: number;
+  /** The kind of problem, such as "allowance used up". A node's titles never change; other servers may give none. */
+  readonly title: string | null;
+  /** The delay in the header `Retry-After`, in seconds. */
+  readonly retryAfter: number | null;
 }
 
 /** What a subject proof shows. It covers files attested by their own digest, not files inside manifests. */
@@ -559,6 +570,10 @@ export interface Found extends Proven, Judgement {
   attestations: { receipt: string; verdict: Verdict }[];
   /** The erased and withheld statements. Show them beside the others. */
   redacted: Redacted[];
+  /** Only if the look-up failed: the response by which the node refused it. */
+  refusal?: Refusal | null;
+  /** Only if the look-up failed: whether the node gave no response, or a status of 500 or more. */
+  outage?: boolean;
 }
 
 export interface Key {

@@ -2,7 +2,7 @@
 
 import { accountOf, authorOf, lastWord } from "./account.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
-import { reportOf } from "./failure.js";
+import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
 import { Listing, MAX_LISTED_ENTRIES, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
@@ -248,7 +248,8 @@ class Inquiry {
     } catch (error) {
       const { failed, reason } = reportOf(error);
       this.doubts.push("incomplete");
-      return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, complete: false, redacted: [] };
+      const cause = { failed, reason, refusal: refusalIn(error), outage: isOutage(error) };
+      return { sha256, checked: false, ...cause, proof: null, ...UNPROVEN, complete: false, redacted: [] };
     }
   }
 

@@ -6,7 +6,7 @@ import { equal, hash } from "./bytes.js";
 import { reportOf } from "./failure.js";
 import { Lookup } from "./lookup.js";
 import { atMost, event, GRACE_MS, PATIENCE_MS, Poll } from "./poll.js";
-import { Refusal, Source, unusable, urlsOf } from "./source.js";
+import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Grade } from "./answers.js" */
@@ -40,7 +40,7 @@ class Contact extends Source {
     const timer = setTimeout(this.silence.raise, this.patience);
     try {
       const answer = await super.request(path, body);
-      if (DOWN.includes(answer.status)) this.failure = unusable(`the log answers ${answer.status}`);
+      if (DOWN.includes(answer.status)) this.failure = failureOf(answer);
       return answer;
     } catch (error) {
       this.failure = error;

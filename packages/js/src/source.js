@@ -1,7 +1,7 @@
 // Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL.
 
 import { fromUtf8, toBase64, utf8 } from "./bytes.js";
-import { Unreadable } from "./failure.js";
+import { Unreachable, Unreadable } from "./failure.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
 
 /** A node waits up to 30 seconds for a receipt. */
@@ -54,7 +54,7 @@ export class Source {
   async request(path, body) {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.within(TIMEOUT_MS, (signal) => exchange(this.url + path, body, signal));
-      const seconds = Math.max(attempt, Number(answer.headers.get("retry-after")) || 0);
+      const seconds = Math.max(attempt, retryAfterIn(answer.headers) ?? 0);
       if (!BUSY.includes(answer.status) || attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return answer;
       await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
     }
@@ -76,7 +76,8 @@ export class Source {
       return await action(control.signal);
     } catch (error) {
       if (this.signal?.aborted) throw this.signal.reason ?? new DOMException("the request was stopped", "AbortError");
-      throw error instanceof Unreadable ? error : unusable("the log can't be reached; check its URL");
+      if (error instanceof Unreadable) throw error;
+      throw new Unreachable("registry", "the log can't be reached; check its URL");
     } finally {
       clearTimeout(timer);
       this.signal?.removeEventListener("abort", abort);
@@ -87,12 +88,34 @@ export class Source {
 /** @param {Uint8Array} body */
 export const objectIn = (body) => fieldsOf(parseJson(fromUtf8(body)));
 
-/** @param {{ status: number, body: Uint8Array }} answer @param {number[]} refusals The statuses that are final. */
-export function bodyOf({ status, body }, refusals = []) {
-  if (status === 200) return body;
-  const detail = textOf(objectIn(body).detail).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
+/** @typedef {{ status: number, headers: Headers, body: Uint8Array }} Answer */
+
+/** @param {Answer} answer @param {number[]} refusals The statuses that are final. */
+export function bodyOf(answer, refusals = []) {
+  if (answer.status === 200) return answer.body;
+  throw failureOf(answer, refusals);
+}
+
+/** Returns the error for a response with another status than 200. @param {Answer} answer @param {number[]} refusals */
+export function failureOf({ status, headers, body }, refusals = []) {
+  const problem = objectIn(body);
+  const detail = printable(problem.detail);
   const reason = `the log answers ${status}${detail && `: ${detail}`}`;
-  throw detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
+  const error = detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
+  error.refusal = { status, title: printable(problem.title) || null, retryAfter: retryAfterIn(headers) };
+  return error;
+}
+
+/** @param {unknown} text */
+const printable = (text) => textOf(text).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
+
+/** Returns the seconds that a response asks for, as a number or a date (RFC 9110, section 10.2.3). @param {Headers} headers */
+function retryAfterIn(headers) {
+  const value = headers.get("retry-after") ?? "";
+  if (/^\d+$/.test(value)) return Number(value);
+  // `Date.parse` alone would also take "-1" or "1.5" for a date.
+  const date = value.endsWith(" GMT") ? Date.parse(value) : Number.NaN;
+  return Number.isNaN(date) ? null : Math.max(0, Math.ceil((date - Date.now()) / 1000));
 }
 
 /**

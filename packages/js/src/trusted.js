@@ -12,14 +12,15 @@ import { checkedDigest, rule, ruleOnFile } from "./verify.js";
 
 /** @implements {api.NotTrusted} */
 export class NotTrusted extends Error {
-  /** @param {api.NotTrusted["kind"]} kind @param {string} message @param {api.Judgement} judgement */
-  constructor(kind, message, { outcome, doubt, account }) {
+  /** @param {api.NotTrusted["kind"]} kind @param {string} message @param {api.Judgement & { refusal?: api.Refusal | null }} judgement */
+  constructor(kind, message, { outcome, doubt, account, refusal = null }) {
     super(message);
     this.name = "NotTrusted";
     this.kind = kind;
     this.outcome = outcome;
     this.doubt = doubt;
     this.account = account;
+    this.refusal = refusal;
   }
 }
 
@@ -29,7 +30,9 @@ export async function trusted(file, evidence, anchor, options = {}) {
   const ruling = await ruleOn(file, listOf(evidence, options), anchor, options);
   const judgement = judgementOf(ruling);
   const { outcome, outcome_reason } = judgement;
-  if (outcome !== "trusted") throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, judgement);
+  if (outcome !== "trusted") {
+    throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, { ...judgement, refusal: ruling.list?.refusal });
+  }
 
   const standing = ruling.statements.filter((one) => one.isTheirs && stands(one));
   const named = standing.filter(({ claim }) => !claim.verdict.renamed);

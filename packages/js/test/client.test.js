@@ -3,7 +3,17 @@
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { attest, fetchFederation, find, generateKey, readKey, verify, verifyFolder, withdraw } from "../src/index.js";
+import {
+  attest,
+  fetchFederation,
+  find,
+  generateKey,
+  readKey,
+  trusted,
+  verify,
+  verifyFolder,
+  withdraw,
+} from "../src/index.js";
 import { readReceipt } from "../src/receipt.js";
 import { parseAttestation, withdrawalSubject } from "../src/statement.js";
 import { WITHDRAWAL_TYPE } from "../src/withdrawal.js";
@@ -238,6 +248,28 @@ describe("with a node", { skip }, () => {
       await assert.rejects(attest("patience", namesake, await log.proxy(t, /wait/, lie), log.anchor), /receipt/);
     }
     await assert.rejects(signed("leak", desk, { predicate: { note: await desk.export() } }), /secret key/);
+  });
+
+  test("a refusal has its status, title and delay as values", async (t) => {
+    const body = JSON.stringify({ title: "allowance used up", detail: "wait a day" });
+    for (const [delay, retryAfter] of [
+      ["86400", 86400],
+      ["soon", null],
+      ["Sun, 06 Nov 1994 08:49:37 GMT", 0],
+    ]) {
+      // The client repeats a request with status 429 unless the delay is long.
+      const status = retryAfter ? 429 : 403;
+      const response = { status, headers: { "retry-after": delay }, body };
+      const node = await log.proxy(t, /wait|subjects/, () => response);
+      const refusal = { status, title: "allowance used up", retryAfter };
+      await assert.rejects(attest("refused", desk, node, log.anchor), { refusal });
+      if (!retryAfter) continue;
+      assertHas(await find("refused", node, log.anchor), { checked: false, refusal, outage: false });
+      await assert.rejects(trusted("refused", [], log.anchor, { node, attestors: [desk.vkey] }), { refusal });
+    }
+    const broken = await log.proxy(t, /subjects/, () => 500);
+    const refusal = { status: 500, title: null, retryAfter: null };
+    assertHas(await find("refused", broken, log.anchor), { refusal, outage: true });
   });
 
   test("sealed keys pass between the program and the package", async () => {

@@ -69,7 +69,7 @@ export class Log {
     rmSync(this.folder, { recursive: true });
   }
 
-  /** Returns the URL of a proxy that changes the answers to some paths: into another body, or into a status. */
+  /** Returns the URL of a proxy that changes the answers to some paths: into another body, a status, or a whole response. */
   async proxy(test, paths, change) {
     const server = createServer(async (request, response) => {
       const body = request.method === "POST" ? await buffer(request) : undefined;
@@ -77,6 +77,7 @@ export class Log {
       const bytes = Buffer.from(await answer.arrayBuffer());
       const changed = paths.test(request.url) ? change(bytes, request) : bytes;
       if (typeof changed === "number") response.writeHead(changed).end();
+      else if (changed?.headers) response.writeHead(changed.status, changed.headers).end(changed.body);
       else response.writeHead(answer.status).end(changed);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");

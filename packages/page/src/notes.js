@@ -62,9 +62,6 @@ export function blindSpot({ ruling, mayLackObjections }) {
   return mayLackObjections ? "objection.unproven" : null;
 }
 
-/** Whether a look-up failed because the source is down. @param {string} reason */
-export const isSilence = (reason) => /^the log (can't be reached|answers 5)/.test(reason);
-
 /** @param {Child[]} children */
 export const reservationNote = (...children) => element("div", { className: "reservation" }, ...children);
 

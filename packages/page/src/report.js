@@ -21,15 +21,7 @@ import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, decisiveObjection, headlineFor, headlineOf, isUnknownPicture, signed, TONES } from "./headline.js";
 import { listOf, say } from "./language.js";
-import {
-  blindSpot,
-  isSilence,
-  meaningNote,
-  objectionNote,
-  objectionSummary,
-  objectors,
-  reservationNote,
-} from "./notes.js";
+import { blindSpot, meaningNote, objectionNote, objectionSummary, objectors, reservationNote } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
@@ -162,7 +154,7 @@ function furtherCards({ path, picture, claims, objections, found, ruling }, acco
 }
 
 /** Says why a look-up failed. */
-export const logFailure = (reason = "") => say(isSilence(reason) ? "log.silent" : "log.unusable");
+export const logFailure = (isOutage = false) => say(isOutage ? "log.silent" : "log.unusable");
 
 /**
  * Says how much of the log's answer is proven.
@@ -172,7 +164,7 @@ export const logFailure = (reason = "") => say(isSilence(reason) ? "log.silent" 
  * @param {boolean} isReported Whether the headline already says that the look-up failed.
  */
 function coverage(
-  { checked, reason = "", proof, complete, entries, redacted, as_of: time, dated_by: datedBy, sha256 },
+  { checked, reason = "", outage, proof, complete, entries, redacted, as_of: time, dated_by: datedBy, sha256 },
   claims,
   path,
   isReported,
@@ -180,7 +172,7 @@ function coverage(
   if (!checked) {
     // The verdict's own details have the reason if it kept the page from learning of withdrawals.
     const isInVerdict = claims.some(({ verdict }) => verdict.withdrawal?.reason === reason);
-    return element("div", {}, !isReported && notice(logFailure(reason)), !isInVerdict && technical(paragraph(reason)));
+    return element("div", {}, !isReported && notice(logFailure(outage)), !isInVerdict && technical(paragraph(reason)));
   }
   if (proof === null) return hint(say("proof.copy"));
 

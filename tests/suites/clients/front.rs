@@ -32,6 +32,8 @@ pub(super) enum Conduct {
     Swapping(Http),
     /// It finds nothing in any search.
     Hiding,
+    /// It gives this response, from the status on, to the requests that contain the first text.
+    Responding(&'static str, &'static str),
 }
 
 pub(super) struct Front {
@@ -92,6 +94,9 @@ fn serve(
         (Conduct::Refusing, _) if !body.is_empty() => {
             let problem = r#"{"title":"refused","detail":"not today","status":403}"#;
             return write!(client, "HTTP/1.1 403 -\r\nConnection: close\r\n\r\n{problem}");
+        }
+        (Conduct::Responding(part, response), _) if path.contains(part) => {
+            return write!(client, "HTTP/1.1 {}", response.replacen("\r\n", "\r\nConnection: close\r\n", 1));
         }
         (Conduct::Diverting(other), true) => other,
         (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | "/checkpoint?certified") => {

@@ -5,6 +5,7 @@
 mod costs;
 mod front;
 mod meter;
+mod refusals;
 
 use std::{fs, process::Command, thread};
 

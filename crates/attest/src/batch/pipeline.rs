@@ -58,13 +58,20 @@ struct Request {
 /// A request that a node has yet to answer.
 struct OpenRequest {
     files: Vec<Prepared>,
-    answer: Pending<Result<String, Failure>>,
+    answer: Pending<Result<Lines, Failure>>,
+}
+
+/// The files of a request, and the node's answer.
+struct Answer {
+    files: Vec<Prepared>,
+    lines: Lines,
 }
 
 /// A node's answer, with one line for each file.
-struct Answer {
-    files: Vec<Prepared>,
-    lines: String,
+struct Lines {
+    text: String,
+    /// The longest delay that a refused line asks for.
+    retry_after: Option<Duration>,
 }
 
 /// The receipts of one answer, in temporary files.
@@ -172,7 +179,7 @@ impl<'a> Pipeline<'a> {
         for OpenRequest { files, answer } in requests {
             match answer.wait().flatten() {
                 Ok(lines) => drop(next.send(Answer { files, lines })),
-                Err(failure) => self.fail(failure),
+                Err(failure) => self.fail(self.council.report(failure)),
             }
         }
     }
@@ -180,7 +187,8 @@ impl<'a> Pipeline<'a> {
     fn draft(&self, answers: Receiver<Answer>, next: &SyncSender<Drafts>) {
         for Answer { files, lines } in answers {
             let busy = self.pause.busy();
-            let drafts = receipts::draft_all(files, &lines_of(&lines), self.council, self.log);
+            let drafts =
+                receipts::draft_all(files, &lines_of(&lines.text), lines.retry_after, self.council, self.log);
             let _ = next.send(Drafts { drafts, busy });
         }
     }
@@ -250,24 +258,25 @@ fn into_requests(round: Vec<Prepared>) -> Vec<Request> {
 
 /// Submits `count` attestations and returns the node's answer. Sending them again does no harm, since a log takes each
 /// only once.
-async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -> Result<String, Failure> {
+async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -> Result<Lines, Failure> {
     let path = "/api/v1/attestations?wait=receipt";
     let start = Instant::now();
-    let answer = loop {
-        let answer = client
+    let reply = loop {
+        let reply = client
             .post_until(path, "application/x-ndjson", body.clone(), |answer| is_settled(answer, count))
             .await?;
         // A problem's title is the code of its kind.
-        let is_overloaded = answer.status == 503 && answer.problem().title == "overloaded";
+        let is_overloaded = reply.answer.status == 503 && reply.refusal().title() == "overloaded";
         if !is_overloaded || start.elapsed() >= patience {
-            break answer.success()?;
+            break reply;
         }
         tokio::time::sleep(OVERLOAD_PAUSE).await;
     };
 
-    let answer = String::from_utf8(answer.into()).unwrap_or_default();
-    match lines_of(&answer).len() {
-        lines if lines == count => Ok(answer),
+    let retry_after = reply.retry_after;
+    let text = String::from_utf8(reply.success()?.into()).unwrap_or_default();
+    match lines_of(&text).len() {
+        lines if lines == count => Ok(Lines { text, retry_after }),
         lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
     }
 }

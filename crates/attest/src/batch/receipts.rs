@@ -1,8 +1,8 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
-use jurat_client::{LoggedReceipt, Problem, ReceiptChecker};
+use jurat_client::{LoggedReceipt, Problem, ReceiptChecker, Refusal};
 use jurat_log::{Attestation, Origin};
 use serde::Deserialize;
 use tempfile::TempPath;
@@ -56,6 +56,7 @@ pub(super) struct Draft {
 pub(super) fn draft_all(
     chunk: Vec<Prepared>,
     lines: &[&str],
+    retry_after: Option<Duration>,
     council: &Council,
     log: &CheckedLog,
 ) -> Vec<Result<Draft, Failure>> {
@@ -63,7 +64,7 @@ pub(super) fn draft_all(
         let mut checker = ReceiptChecker::new(None);
         answers
             .into_iter()
-            .map(|(prepared, line)| draft(prepared, line, &mut checker, council, log))
+            .map(|(prepared, line)| draft(prepared, line, retry_after, &mut checker, council, log))
             .collect()
     })
 }
@@ -88,8 +89,8 @@ pub(super) fn keep_all(
 fn draft(
     prepared: Prepared,
     line: &str,
+    retry_after: Option<Duration>,
     checker: &mut ReceiptChecker<'_>,
-
     council: &Council,
     log: &CheckedLog,
 ) -> Result<Draft, Failure> {
@@ -98,8 +99,10 @@ fn draft(
         Ok(line) => Ok(line),
         Err(error) => match serde_json::from_str(line) {
             // The other nodes have had their turn at an entry that may pass later.
-            Ok(Refused { error }) if error.may_pass() => return Err(Failure::from(error).about(&file)),
-            Ok(Refused { error }) => Err(error.into()),
+            Ok(Refused { error }) if error.may_pass() => {
+                return Err(council.report(Refusal::new(error, retry_after)).about(&file));
+            }
+            Ok(Refused { error }) => Err(council.report(Refusal::new(error, None))),
             Err(_) => Err(Failure::Unreachable(format!("the node's answer makes no sense: {error}"))),
         },
     };

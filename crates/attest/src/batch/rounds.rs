@@ -230,8 +230,10 @@ impl Unsigned<'_> {
         for signed in in_parallel(threads, round, |files| files.into_iter().map(sign).collect()) {
             match signed {
                 Ok(signed) => prepared.extend(signed),
-                Err(failure @ Failure::Unreachable(_)) => reporter.fail(failure),
-                Err(refusal @ Failure::False(_)) if has_photos => reporter.fail(refusal),
+                Err(failure) if failure.may_pass() => reporter.fail(failure),
+                Err(refusal) if has_photos && matches!(refusal.plain(), Failure::False(_)) => {
+                    reporter.fail(refusal)
+                }
                 Err(failure) => return Err(failure),
             }
         }

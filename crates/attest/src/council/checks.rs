@@ -74,27 +74,27 @@ fn remember(node: &Candidate, note: Note) -> u64 {
 
 /// Returns the size of a log on the node's word. If the node doesn't tell, any entry may be an old one.
 async fn size_of_log(client: &Client, node: &Candidate) -> Result<u64, Failure> {
-    let answer = client.get(CERTIFIED).await?;
-    match answer.status.as_u16() {
+    let reply = client.get_reply(CERTIFIED).await?;
+    match reply.answer.status.as_u16() {
         404 => Ok(0),
         // The client has waited as long as it may, and a submission would only do so again.
-        429 | 503 => Err(answer.problem().into()),
-        _ => Ok(Note::parse(&answer.body).map_or(u64::MAX, |note| remember(node, note))),
+        429 | 503 => Err(reply.refusal().into()),
+        _ => Ok(Note::parse(&reply.answer.body).map_or(u64::MAX, |note| remember(node, note))),
     }
 }
 
 pub(super) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
-    let body = client.get("/api/v1/council").await?.success()?;
+    let body = client.get_reply("/api/v1/council").await?.success()?;
     CouncilHistory::from_json(&body)
         .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
 }
 
 async fn fetch_checkpoint(client: &Client, path: &str) -> Result<Option<Note>, Failure> {
-    let answer = client.get(path).await?;
-    if answer.status == 404 {
+    let reply = client.get_reply(path).await?;
+    if reply.answer.status == 404 {
         return Ok(None);
     }
-    Note::parse(&answer.success()?).map(Some).map_err(|error| wrong_log(&error))
+    Note::parse(&reply.success()?).map(Some).map_err(|error| wrong_log(&error))
 }
 
 fn size_in(note: &Note) -> u64 {

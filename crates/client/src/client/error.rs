@@ -16,11 +16,11 @@ pub enum ClientError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The answer did not arrive, or only a part of it.
-    #[error("can't reach the node at {node}: {reason}; {}", question(.reason))]
+    #[error("can't reach the node at {node}: {reason}")]
     Unreachable {
         /// The node's address.
         node: String,
-        /// The innermost cause.
+        /// The innermost cause, and a question that may lead to a remedy.
         reason: String,
     },
     /// The node refused the request, or can't serve it now.
@@ -32,16 +32,6 @@ pub enum ClientError {
     /// The receipt is not about the submitted entry, or proves nothing.
     #[error("{0}")]
     Receipt(String),
-}
-
-/// Returns the question that most likely leads to the cause. A port that hangs up has a program behind it.
-fn question(reason: &str) -> &'static str {
-    let signs = ["reset by peer", "connection closed", "invalid HTTP", "speaks something else"];
-    if signs.iter().any(|sign| reason.contains(sign)) {
-        "is this the address of its HTTP port?"
-    } else {
-        "is it running?"
-    }
 }
 
 /// A problem reported by a node (RFC 9457).

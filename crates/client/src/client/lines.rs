@@ -36,7 +36,7 @@ impl Lines {
                 Some(Err(error)) => {
                     return Err(ClientError::Unreachable {
                         node: self.node.clone(),
-                        reason: root_cause(&error),
+                        reason: format!("{}; is it running?", root_cause(&error)),
                     });
                 }
                 Some(Ok(frame)) => self.text.extend(frame.into_data().unwrap_or_default()),

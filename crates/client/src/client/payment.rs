@@ -7,7 +7,7 @@ use jurat_crypto::{Difficulty, Digest, KeyCache, NonceSearch, NonceWidth, TapeHa
 use jurat_log::{Attestation, Entry, OpaqueOperation, leaf_hash};
 use jurat_trust::internal::stamp_preimage;
 
-use super::{Answer, Client, ClientError, Question};
+use super::{Client, ClientError, Question, Reply};
 use crate::solving::solve;
 
 /// Highest price that is paid, in zero bits. It is above that of the largest request of `jurat attest`.
@@ -15,20 +15,20 @@ const MAX_PRICE: u32 = 26;
 
 impl Client {
     /// Sends a request, and repeats it with a stamp for as long as the node raises its price.
-    pub(super) async fn ask_and_pay(&self, question: Question<'_>) -> Result<Answer, ClientError> {
-        let mut answer = self.ask(question.clone()).await?;
+    pub(super) async fn ask_and_pay(&self, question: Question<'_>) -> Result<Reply, ClientError> {
+        let mut reply = self.ask(question.clone()).await?;
         let mut paid = 0;
-        while answer.status == StatusCode::PAYMENT_REQUIRED
-            && let Some(price) = answer.price().filter(|price| (paid + 1..=MAX_PRICE).contains(price))
+        while reply.answer.status == StatusCode::PAYMENT_REQUIRED
+            && let Some(price) = reply.answer.price().filter(|price| (paid + 1..=MAX_PRICE).contains(price))
             && let Some(leaves) = leaves_of(&question)
             && let Ok(Some(nonce)) = tokio::task::spawn_blocking(move || stamp(&leaves, price)).await
         {
             let separator = if question.path.contains('?') { '&' } else { '?' };
             let path = format!("{}{separator}stamp={nonce}", question.path);
-            answer = self.ask(Question { path: &path, ..question.clone() }).await?;
+            reply = self.ask(Question { path: &path, ..question.clone() }).await?;
             paid = price;
         }
-        Ok(answer)
+        Ok(reply)
     }
 }
 

@@ -83,11 +83,18 @@ impl Next {
     }
 }
 
-/// Returns the delay that an answer asks for (RFC 9110, section 10.2.3), or zero.
+/// Returns the delay that an answer asks for (RFC 9110, section 10.2.3). A date in the past asks for zero.
+pub(crate) fn asked_delay(headers: &HeaderMap) -> Option<Duration> {
+    let value = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
+    if let Ok(seconds) = value.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    Some(httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).unwrap_or_default())
+}
+
+/// Returns the time for which to leave a server alone: the delay that it asks for, up to an hour, or zero.
 pub fn retry_after(headers: &HeaderMap) -> Duration {
-    let value = headers.get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let until_date = || httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).ok();
-    value.parse().ok().map(Duration::from_secs).or_else(until_date).unwrap_or_default().min(MAX_RETRY_AFTER)
+    asked_delay(headers).unwrap_or_default().min(MAX_RETRY_AFTER)
 }
 
 /// The kind of a request, which decides when a second server gets it.

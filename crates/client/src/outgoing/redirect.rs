@@ -12,8 +12,8 @@ use jurat_link::internal::is_onion;
 use url::Url;
 
 use super::{
-    Outgoing,
-    connector::port_of,
+    Outgoing, TlsError,
+    connector::{ConnectError, port_of},
     failover::Next,
     password,
     proxy::{address_of, is_loopback},
@@ -32,17 +32,30 @@ pub struct SendError {
     pub reason: String,
     /// The prospects of another attempt.
     pub next: Next,
+    /// True if a program listens at the port, but has hung up or speaks another protocol.
+    has_listener: bool,
 }
 
 impl SendError {
     /// Creates an error that another attempt would not mend.
     pub fn down(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into(), next: Next::Down }
+        Self { reason: reason.into(), next: Next::Down, has_listener: false }
     }
 
     /// Creates the error of a connection that broke.
     pub fn broken(error: &dyn std::error::Error) -> Self {
-        Self { reason: root_cause(error), next: Next::Again }
+        Self { reason: root_cause(error), next: Next::Again, has_listener: true }
+    }
+
+    fn of_connection(error: &dyn std::error::Error) -> Self {
+        let cause = error.source().and_then(|cause| cause.downcast_ref());
+        let has_listener = matches!(cause, Some(ConnectError::Tls(TlsError::Handshake { .. })));
+        Self { has_listener, ..Self::down(root_cause(error)) }
+    }
+
+    /// Returns the question that most likely leads to the cause.
+    pub(crate) const fn question(&self) -> &'static str {
+        if self.has_listener { "is this the address of its HTTP port?" } else { "is it running?" }
     }
 }
 
@@ -53,11 +66,7 @@ impl Outgoing {
         password::move_to_header(&mut request);
         for _ in 0..=MAX_REDIRECTS {
             let answer = self.request(request.clone()).await.map_err(|error| {
-                if error.is_connect() {
-                    SendError::down(root_cause(&error))
-                } else {
-                    SendError::broken(&error)
-                }
+                if error.is_connect() { SendError::of_connection(&error) } else { SendError::broken(&error) }
             })?;
             let Some(to) = target(request.uri(), &answer) else { return Ok(answer) };
 

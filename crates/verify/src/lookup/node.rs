@@ -22,6 +22,7 @@ const MAX_EMPTY_PAGES: usize = 1000;
 #[derive(Clone)]
 pub struct Node {
     source: SharedSource,
+    keeps_refusals: bool,
 }
 
 /// One result of a search at a node.
@@ -52,11 +53,18 @@ pub fn by_attestor(attestor: &Vkey) -> String {
 
 impl Node {
     pub fn new(source: SharedSource) -> Self {
-        Self { source }
+        Self { source, keeps_refusals: false }
+    }
+
+    /// Returns a client whose failures have their [refusals](Failure::refusal), whatever the application has asked for.
+    #[must_use]
+    pub fn with_refusals(&self) -> Self {
+        Self { source: self.source.clone(), keeps_refusals: true }
     }
 
     pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let body = self.source.ask(path.trim_start_matches('/'))?;
+        let path = path.trim_start_matches('/');
+        let body = if self.keeps_refusals { self.source.ask_exactly(path) } else { self.source.ask(path) }?;
         serde_json::from_slice(&body).map_err(nonsense)
     }
 

@@ -65,7 +65,7 @@ fn search_at(
     let anchor = view.anchor()?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
     let mut lookup = match view.open(candidate) {
-        Err(Failure::Unreachable(reason)) if anchor.is_none() => Err(reason),
+        Err(failure) if failure.may_pass() && anchor.is_none() => Err(failure.to_string()),
         lookup => Ok(lookup?),
     };
     if let Ok(lookup) = &lookup {
@@ -77,7 +77,7 @@ fn search_at(
         (What::File(_), _) => None,
         (What::Attestor(_), Err(reason)) => Some(reason.clone()),
         (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
-            Err(Failure::Unreachable(reason)) => Some(reason),
+            Err(failure) if failure.may_pass() => Some(failure.to_string()),
             scanned => scanned.map(|()| None)?,
         },
     };
@@ -131,7 +131,7 @@ fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, loo
 
 fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Listing, Failure> {
     let attestation = match lookup.attestation(found.index) {
-        Err(Failure::Unreachable(reason)) => return Listing::unconfirmed(found, &reason),
+        Err(failure) if failure.may_pass() => return Listing::unconfirmed(found, failure.message()),
         attestation => attestation?,
     };
     if !what.matches(&attestation) {

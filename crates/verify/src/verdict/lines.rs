@@ -72,7 +72,7 @@ fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
         }
         Ok(None) => report.fail("history", FORKED.into(), true),
         Err(failure) if asked.way == Way::Replay => {
-            report.fail("registry", failure.to_string(), matches!(failure, Failure::False(_)));
+            report.fail("registry", failure.to_string(), matches!(failure.plain(), Failure::False(_)));
         }
         Err(failure) => report = report.with_withdrawal(Withdrawal::unknown(failure.message())),
     }

@@ -2,7 +2,7 @@
 
 import { digest } from "jurat";
 import { equal } from "../../../js/src/bytes.js";
-import { Failure } from "../../../js/src/failure.js";
+import { Failure, isOutage } from "../../../js/src/failure.js";
 import { filesToCompare } from "../../../js/src/photo.js";
 import { checkHit, fetchRows } from "../../../js/src/photo-lists.js";
 import { Source, unusable } from "../../../js/src/source.js";
@@ -44,6 +44,7 @@ import { Sources } from "../verify/sources.js";
  * @property {Uint8Array} [findings]
  * @property {boolean} [isWhole]
  * @property {string} [reason] Why there is no answer.
+ * @property {boolean} [outage] Whether the source is down.
  */
 /**
  * @typedef {object} Found It grows while the search runs.
@@ -193,7 +194,8 @@ export class Finder {
       if (isWhole) this.wholeLists.set(url, list);
       return list;
     } catch (error) {
-      return { url, reason: source.signal?.aborted ? "the log can't be reached in time" : messageOf(error) };
+      if (source.signal?.aborted) return { url, reason: "the log can't be reached in time", outage: true };
+      return { url, reason: messageOf(error), outage: isOutage(error) };
     }
   }
 

@@ -5,7 +5,6 @@ import { notice, stressed } from "../explain.js";
 import { Task } from "../files.js";
 import { signed } from "../headline.js";
 import { listOf, say } from "../language.js";
-import { isSilence } from "../notes.js";
 import { ROW_BYTES } from "../photo/rows.js";
 import { logAddresses, logHosts, settings } from "../settings.js";
 import { Finder } from "./finder.js";
@@ -265,10 +264,10 @@ function foundTitle(count, hasBoth) {
 }
 
 /** @param {List} list */
-const describeFailure = ({ url: { host }, reason = "" }) =>
+const describeFailure = ({ url: { host }, reason = "", outage }) =>
   element(
     "div",
     { className: "notice" },
-    say(isSilence(reason) ? "similar.silent" : "similar.noList", { host }),
+    say(outage ? "similar.silent" : "similar.noList", { host }),
     technical(paragraph(reason)),
   );

@@ -105,7 +105,7 @@ export class Checker {
     if (!sources) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
 
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
-    this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.reason));
+    this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.outage));
     const retry = failed && reservationNote(this.cause, this.askButton(say("button.askAgain")));
     const tools = await this.offer?.((remarks) => this.ask(remarks));
     for (const result of results) result.offerTools = () => tools?.forFile(result);

@@ -11,7 +11,10 @@ use std::{
 use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_attest::{Council, Signer, internal::check_receipt_place};
-use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
+use jurat_client::{
+    Refusal,
+    registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
+};
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
 use jurat_server::internal::KnownAdmins;
@@ -431,21 +434,35 @@ file.key_names().describe(key),
     Ok(())
 }
 
-/// Adds the commands that help to a refusal, and describes its keys for people.
-fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
-    if matches!(file.operation().act, Act::Propose(_)) && refusal.contains("is not registered") {
-        refusal += "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\"";
+/// Returns advice on an operation that the registry has refused. It follows from the federation's present state.
+fn remedy(file: &OperationFile, node: &Client) -> &'static str {
+    let known = known_federation(file, Some(node)).ok().flatten();
+    let needs = needs(file, known.as_ref());
+    let is_needed = |key: &String| needs.iter().any(|need| need.has(key));
+    match (&file.operation().act, &known) {
+        (Act::AddAttestors { keys }, _) if keys.iter().any(|key| !file.signers().contains(&hex(key))) => {
+            ", or its holder sends you a request ('jurat federation enrol')"
+        }
+        (Act::Propose(_), Some(_)) if !file.signers().iter().all(is_needed) => {
+            "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\""
+        }
+        (Act::Propose(_) | Act::Approve { .. } | Act::Witness { .. }, Some(known)) if !known.operational => {
+            "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'"
+        }
+        _ => "",
     }
-    if matches!(file.operation().act, Act::AddAttestors { .. }) && refusal.contains("must sign too") {
-        refusal += ", or its holder sends you a request ('jurat federation enrol')";
-    }
+}
+
+/// Describes a node's refusal of an operation for people.
+fn describe_refusal(file: &OperationFile, node: &Client, refusal: &Refusal) -> String {
+    let mut text = refusal.to_string();
     if file.operation().as_ballot().is_some() {
-        refusal = refusal.replace("federation - ", "this member ");
+        text = text.replace("federation - ", "this member ");
     }
-    if refusal.contains("is not operational") {
-        refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
+    if refusal.title() == "refused by the registry" {
+        text += remedy(file, node);
     }
-    file.with_fingerprints(refusal)
+    file.with_fingerprints(text)
 }
 
 /// Submits an operation and waits for its receipt. Advice on further steps names the key files in `admins`.
@@ -483,10 +500,10 @@ pub(super) fn submit(
         line.check(&leaf, None).map_err(Failure::False).map(|()| line)
     };
     let line = log.submit(|node| {
-        let answer = runtime.block_on(node.post(path, "application/octet-stream", body.clone()))?;
-        let accepted = answer
-            .success()
-            .map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
+        let reply = runtime.block_on(node.post_reply(path, "application/octet-stream", body.clone()))?;
+        let accepted = reply.success().map_err(|refusal| {
+            Failure::from(refusal.problem().clone()).map(|_| describe_refusal(file, node, &refusal))
+        })?;
         Ok(receipt_in(&accepted))
     })?;
     if let Some(path) = receipt {
