@@ -32,7 +32,6 @@ use shared::{
     confirmation,
     context::Context,
     defaults::{Defaults, Typed},
-    history::anchor::Refresh,
     keys::secrets,
     network,
     output::Output,
@@ -124,7 +123,7 @@ pub fn main() -> ExitCode {
         }
     }));
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no owners there"))]
-    let (arguments, matches, refresh, context) = match read_arguments() {
+    let (arguments, matches, context) = match read_arguments() {
         Ok(read) => read,
         Err(error) => return explain(&error),
     };
@@ -132,48 +131,46 @@ pub fn main() -> ExitCode {
     let _handover = shared::handover::Handover::begin(&matches);
     let context = &context;
     let output = Output::new(arguments.json);
-    let outcome = refresh.map_or(Ok(()), |refresh| refresh.run(context, output)).and_then(|()| {
-        match &arguments.command {
-            Command::Use(arguments) => files::r#use::run(context, arguments, output),
-            Command::Demo(arguments) => node::demo::run(arguments, output),
-            Command::Keygen(arguments) => files::keygen::run(arguments, output),
-            Command::Vkey(arguments) => files::vkey::run(arguments, output),
-            Command::Passphrase(arguments) => files::passphrase::run(arguments, output),
-            Command::Init(arguments) => node::init::run(arguments, output),
-            Command::Council(command) => node::council::run(context, command, output),
-            Command::Run(arguments) => node::run::run(arguments),
-            Command::Attest(arguments) => files::attest::run(context, arguments, output),
-            Command::Verify(arguments) => files::verify::run(context, arguments, output),
-            Command::Withdraw(arguments) => files::withdraw::run(context, arguments, output),
-            Command::Find(arguments) => files::find::run(context, arguments, output),
-            Command::Pack(arguments) => files::pack::run(context, arguments, output),
-            Command::Page(arguments) => files::page::run(context, arguments, output),
-            Command::Status(arguments) => node::status::run(context, arguments, output),
-            Command::Doctor(arguments) => node::doctor::run(arguments, output),
-            Command::Backup(arguments) => node::backup::run(arguments, output),
-            Command::Log(command) => logs::log::run(context, command, output),
-            Command::Hashcash(command) => mail::hashcash::run(command, output),
-            Command::Witness(command) => logs::witness::run(context, command, output),
-            Command::Mirror(command) => logs::mirror::run(command, output),
-            Command::Peer(command) => logs::peer::run(command, output),
-            Command::Evidence(command) => logs::evidence::run(context, command, output),
-            Command::Federation(command) => registry::federation::run(context, command, output),
-            Command::Trust(command) => registry::trust::run(context, command, output),
-            Command::Revoke(arguments) => files::revoke::run(context, arguments, output),
-            Command::Pending(arguments) => registry::pending::run(context, arguments, output),
-            Command::Proposal(command) => registry::proposal::run(context, command, output),
-            Command::Collusion(command) => registry::collusion::run(context, command, output),
-            Command::Registry(command) => registry::registry::run(context, command, output),
-            Command::Operation(command) => registry::operation::run(context, command, output),
-            Command::Topic(command) => mail::topic::run(context, command, output),
-            Command::Dm(command) => mail::dm::run(command, output),
-            Command::Gate(command) => mail::gate::run(command, output),
-            Command::Completions(arguments) => {
-                program::completions::run(arguments, output);
-                Ok(())
-            }
-            Command::Manual(arguments) => program::manual::run(arguments, output),
+    let outcome = context.check_nodes().and_then(|()| match &arguments.command {
+        Command::Use(arguments) => files::r#use::run(context, arguments, output),
+        Command::Demo(arguments) => node::demo::run(arguments, output),
+        Command::Keygen(arguments) => files::keygen::run(arguments, output),
+        Command::Vkey(arguments) => files::vkey::run(arguments, output),
+        Command::Passphrase(arguments) => files::passphrase::run(arguments, output),
+        Command::Init(arguments) => node::init::run(arguments, output),
+        Command::Council(command) => node::council::run(context, command, output),
+        Command::Run(arguments) => node::run::run(arguments),
+        Command::Attest(arguments) => files::attest::run(context, arguments, output),
+        Command::Verify(arguments) => files::verify::run(context, arguments, output),
+        Command::Withdraw(arguments) => files::withdraw::run(context, arguments, output),
+        Command::Find(arguments) => files::find::run(context, arguments, output),
+        Command::Pack(arguments) => files::pack::run(context, arguments, output),
+        Command::Page(arguments) => files::page::run(context, arguments, output),
+        Command::Status(arguments) => node::status::run(context, arguments, output),
+        Command::Doctor(arguments) => node::doctor::run(arguments, output),
+        Command::Backup(arguments) => node::backup::run(arguments, output),
+        Command::Log(command) => logs::log::run(context, command, output),
+        Command::Hashcash(command) => mail::hashcash::run(command, output),
+        Command::Witness(command) => logs::witness::run(context, command, output),
+        Command::Mirror(command) => logs::mirror::run(command, output),
+        Command::Peer(command) => logs::peer::run(command, output),
+        Command::Evidence(command) => logs::evidence::run(context, command, output),
+        Command::Federation(command) => registry::federation::run(context, command, output),
+        Command::Trust(command) => registry::trust::run(context, command, output),
+        Command::Revoke(arguments) => files::revoke::run(context, arguments, output),
+        Command::Pending(arguments) => registry::pending::run(context, arguments, output),
+        Command::Proposal(command) => registry::proposal::run(context, command, output),
+        Command::Collusion(command) => registry::collusion::run(context, command, output),
+        Command::Registry(command) => registry::registry::run(context, command, output),
+        Command::Operation(command) => registry::operation::run(context, command, output),
+        Command::Topic(command) => mail::topic::run(context, command, output),
+        Command::Dm(command) => mail::dm::run(command, output),
+        Command::Gate(command) => mail::gate::run(command, output),
+        Command::Completions(arguments) => {
+            program::completions::run(arguments, output);
+            Ok(())
         }
+        Command::Manual(arguments) => program::manual::run(arguments, output),
     });
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
@@ -197,7 +194,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Reads the typed arguments, and adds the defaults of the environment and the user.
-fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>, Context), clap::Error> {
+fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Context), clap::Error> {
     let command = without_empty_variables(command());
     let mut typed = Typed::new(&command, std::env::args_os().collect());
     if cfg!(windows) {
@@ -206,11 +203,9 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>, Con
     let defaults = Defaults::read_for(&typed)?;
 
     network::use_typed_proxy(&typed)?;
-    let refresh = defaults.complete(&mut typed);
-    let asker = network::Asker::of(&typed);
-    let added = typed.added;
-    let words = network::join_nodes(typed.command, typed.words);
-    let is_first_use = matches!(&*typed.path, "attest" | "verify") && defaults.council.is_none();
+    let invocation = defaults.complete(&mut typed);
+    let words = typed.words;
+    let is_first_use = typed.path == "attest" && defaults.council.is_none();
     let matches = command.try_get_matches_from(words).map_err(|mut error| {
         if is_first_use && error.kind() == ErrorKind::MissingRequiredArgument {
             let tip = "'jurat use URL' remembers a council and its node, and 'jurat use --key FILE' your key";
@@ -219,16 +214,10 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Option<Refresh>, Con
         error
     })?;
     network::use_proxy(&matches)?;
-    let context = Context::new(network::other_nodes(&matches, &defaults, asker));
+    let known = network::other_nodes(&matches, &defaults, &invocation);
     confirmation::use_flag(&matches);
 
-    let mut arguments = Arguments::from_arg_matches(&matches)?;
-    match &mut arguments.command {
-        Command::Verify(verify) => verify.use_settings(defaults, &added),
-        Command::Find(find) => find.use_settings(defaults, &added),
-        _ => {}
-    }
-    Ok((arguments, matches, refresh, context))
+    Ok((Arguments::from_arg_matches(&matches)?, matches, Context::new(defaults, invocation, known)))
 }
 
 /// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the

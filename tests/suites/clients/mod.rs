@@ -5,6 +5,7 @@
 mod costs;
 mod front;
 mod meter;
+mod pins;
 mod refusals;
 
 use std::{fs, process::Command, thread};
@@ -81,6 +82,25 @@ impl Scene {
             }
         }));
         until_true("the node", || self.http(place).get("/status").is_ok_and(|answer| answer.status == 200));
+    }
+
+    /// Lets the solo log grow into a council of four.
+    fn grow(&mut self) {
+        let founder = self.url(FOUNDER);
+        for (place, name) in (PRESS..).zip(["press", "court", "archive"]) {
+            let port = self.port(place);
+            let addresses = format!(
+                "--peer-address lab=127.0.0.1:{} --http 127.0.0.1:{port} --peer 127.0.0.1:{}",
+                self.port(FOUNDER) + 1,
+                port + 1
+            );
+            self.run("desk", &format!("council join {name} --name {name} --council {founder} {addresses}"))
+                .success();
+            self.start(name, place);
+        }
+        let requests = "press/press.change court/court.change archive/archive.change";
+        self.run("desk", &format!("council sign {requests} lab")).success();
+        self.run("desk", &format!("council submit {requests}")).success();
     }
 
     fn command(&self, user: &str, line: &str) -> Command {
@@ -241,22 +261,8 @@ fn after_growth_only_the_council_confirms_an_entry_and_its_members_are_spares() 
     // The copy can then take several entries before it outgrows the days of the solo log.
     let digests: Vec<_> = (0..30).map(|number| format!("sha256:{number:064x}")).collect();
     scene.run("desk", &format!("attest {}", digests.join(" "))).success();
+    scene.grow();
     let founder = scene.url(FOUNDER);
-    for (place, name) in (PRESS..).zip(["press", "court", "archive"]) {
-        let port = scene.port(place);
-        let addresses = format!(
-            "--peer-address lab=127.0.0.1:{} --http 127.0.0.1:{port} --peer 127.0.0.1:{}",
-            scene.port(FOUNDER) + 1,
-            port + 1
-        );
-        scene
-            .run("desk", &format!("council join {name} --name {name} --council {founder} {addresses}"))
-            .success();
-        scene.start(name, place);
-    }
-    let requests = "press/press.change court/court.change archive/archive.change";
-    scene.run("desk", &format!("council sign {requests} lab")).success();
-    scene.run("desk", &format!("council submit {requests}")).success();
 
     let receipt = scene.dir.path().join("kept.jurat");
     let first = fs::read(&receipt).unwrap();

@@ -20,7 +20,6 @@ use crate::{
     Failure,
     files::readers_view,
     shared::{
-        client::{council_at, warn_of_other_log},
         confirmation::confirm,
         context::{Context, TIMEOUT},
         files,
@@ -211,13 +210,16 @@ impl Arguments {
 
     fn council(&self, context: &Context, anchor: Option<Anchor>) -> Result<Council, Failure> {
         let Some(anchor) = anchor else {
-            return council_at(context, self.node.as_deref().unwrap_or_default());
+            return context.council(self.node.as_deref().unwrap_or_default(), None);
         };
         let nodes = match &self.node {
             Some(nodes) => nodes.clone(),
             None => first_node_in(&anchor)
                 .map_err(|failure| failure.map(|reason| reason + ": give --node, or run 'jurat use URL'"))?,
         };
+        if self.node.is_none() {
+            context.check_source(nodes.as_ref(), None)?;
+        }
         let client = with_spares(context.client(&nodes, TIMEOUT)?, &anchor)?;
         Ok(Council::at(context.location_of(&client)?, Some(anchor)))
     }
@@ -288,9 +290,6 @@ fn submit(
     let has_screenshot = AtomicBool::new(false);
     let on_event = |event| {
         has_screenshot.fetch_or(matches!(event, Event::Warning(Warning::Screenshot(_))), Ordering::Relaxed);
-        if matches!(event, Event::Sending(_)) {
-            warn_of_other_log(arguments.node.as_deref(), || council.view()?.first().history());
-        }
         printer.print(event);
     };
 

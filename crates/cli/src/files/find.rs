@@ -21,12 +21,11 @@ use jurat_verify::{Anchor, Extent, Found, Query};
 pub(crate) use self::similar::advice as advice_on_copy;
 use crate::{
     Failure,
-    files::verify,
     manifest::NOT_DISCOVERED,
     names,
     shared::{
-        advice::with_flags, context::Context, defaults::Defaults, files, log_source,
-        operation_arguments::federation_id, output::Output, signers,
+        advice::with_flags, context::Context, files, log_source, operation_arguments::federation_id,
+        output::Output, signers, target::Demand,
     },
 };
 
@@ -101,9 +100,6 @@ pub(crate) struct Arguments {
     /// With --similar --json: print findings and possible matches even if no signed photo matches
     #[arg(long, requires = "similar", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     bad_news: bool,
-    /// The logs and signers that a search for photos relies on, which are those of `jurat verify`.
-    #[arg(skip)]
-    reader: Box<verify::Arguments>,
 }
 
 const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
@@ -124,26 +120,23 @@ enum Term {
 }
 
 impl Arguments {
-    /// Adds the user's logs and signers. `added` has the flags that came from those settings, and were not typed.
-    pub(crate) fn use_settings(&mut self, defaults: Defaults, added: &[&str]) {
-        *self.reader = verify::Arguments::default()
-            .with_log(self.policy.clone(), self.council.clone(), self.node.clone())
-            .with_signers(self.attestor.clone(), self.federation.clone());
-        self.reader.use_settings(defaults, added);
+    /// Returns the anchor for the node or the copy that is searched, if one applies.
+    fn anchor(&self, context: &Context) -> Result<Option<Anchor>, Failure> {
+        let typed = signers::read(self.policy.as_deref(), self.council.as_deref(), None)?;
+        context.target(self.log.as_deref().or(self.node.as_deref().map(OsStr::new)), typed, self.demand())
     }
 
-    /// Reads the required signers, if the user named any.
-    fn anchor(&self) -> Result<Option<Anchor>, Failure> {
-        signers::read(self.policy.as_deref(), self.council.as_deref(), None)
+    const fn demand(&self) -> Demand {
+        if self.log.is_some() { Demand::Policy } else { Demand::Witnesses }
     }
 
-    fn query(&self, term: &Term) -> Result<Query, Failure> {
+    fn query(&self, context: &Context, term: &Term) -> Result<Query, Failure> {
         let query = match term {
             Term::File(digest) => Query::file(*digest),
             Term::Attestor(attestor) => Query::key(attestor.clone()),
         };
         let query = query.limit(self.limit).between(self.since, self.until);
-        Ok(self.anchor()?.into_iter().fold(query, Query::anchor))
+        Ok(self.anchor(context)?.into_iter().fold(query, Query::anchor))
     }
 }
 
@@ -182,7 +175,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
 
     let what = read_term(&arguments.what)?;
-    let query = arguments.query(&what)?;
+    let query = arguments.query(context, &what)?;
     let report = |found| print(&found, output);
     let Extent { count, is_cut, has_gap, .. } = match node {
         Some(node) => query.at_node(log_source::node_source(context, node)?, report)?,
@@ -236,8 +229,11 @@ fn prove(
     files::check_place(out, "a proof about this file", is_earlier)?;
 
     // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+    let is_witnessed = |anchor: &Anchor| anchor.witness_policy().is_some() && arguments.size.is_none();
     let mut served = None;
-    if let Some(mut anchor) = arguments.anchor()? {
+    if let Some(mut anchor) = arguments.anchor(context)?
+        && (context.invocation().names_anchor || is_witnessed(&anchor))
+    {
         signers::update(context, &mut anchor, node.as_ref())?;
         served = Some(log_source::LogArguments::latest_of(node).within(context).open(Some(&anchor))?);
     }

@@ -18,6 +18,7 @@ use crate::{
         history::{TypedNetwork, check_network},
         output::Output,
         signers,
+        target::Demand,
     },
 };
 
@@ -76,7 +77,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return Err(Failure::Usage("the name of a pack must end with .zip".into()));
     }
 
-    let anchor = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let typed = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let anchor = context.target(Some(node.as_ref()), typed, Demand::Witnesses)?;
     let history = context.location(node)?.view(anchor.as_ref())?.first().history()?;
     check_network(&history, node.as_ref(), arguments.network)?;
     let anchor = anchor.unwrap_or_else(|| history.clone().into());

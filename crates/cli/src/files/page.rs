@@ -60,7 +60,7 @@ pub(crate) struct Arguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Require this network id, as hex or quoted words
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Pin this vkey or public key file; readers see the label
     #[arg(long, value_name = "[LABEL=]VKEY")]
@@ -104,11 +104,18 @@ struct Written<'a> {
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut trust =
-        signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    if let Some(log) = &arguments.registry {
+        context.check_source(log, None)?;
+    }
+    let mut trust = signers::read_or_default(
+        context,
+        arguments.policy.as_deref(),
+        arguments.council.as_deref(),
+        arguments.network,
+    )?;
     let tables = texts::read(&arguments.texts, arguments.language.as_deref(), output)?;
     let answering = sources::check(&arguments.lookup, trust.as_ref(), output)?;
-    let registry = registry_source(arguments, answering, trust.as_ref());
+    let registry = registry_source(context, arguments, answering, trust.as_ref());
     let lookup = registry.map(|log| replay(context, &log, trust.as_mut())).transpose()?;
     if let Some(lookup) = &lookup {
         warn_if_stale(lookup, output);
@@ -138,7 +145,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         output.say("the page shows every signer as unknown, even those of your own settings: name the ones that its readers \
              should trust with --attestor or --federation");
     }
-    sources::advise(&arguments.lookup, trust.as_ref(), output);
+    sources::advise(context, &arguments.lookup, trust.as_ref(), output);
 
     let page = settings.verify_page();
     files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
@@ -157,6 +164,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
 /// Returns the log from which keys and revocations are read, if any are. `answering` is a `--lookup` that works.
 fn registry_source(
+    context: &Context,
     arguments: &Arguments,
     answering: Option<&str>,
     trust: Option<&Anchor>,
@@ -165,8 +173,10 @@ fn registry_source(
         return arguments.registry.clone();
     }
     let named = arguments.lookup.iter().find(|url| *url != sources::OWN_FOLDER);
-    let node =
-        answering.map(String::from).or_else(|| sources::default_node(trust?)).or_else(|| named.cloned());
+    let node = answering
+        .map(String::from)
+        .or_else(|| sources::default_node(context, trust?))
+        .or_else(|| named.cloned());
     node.map(OsString::from)
 }
 

@@ -25,11 +25,12 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Failed, MAX_RECEIPT_BYTES, Policy, Verified, verify_receipt};
 use jurat_trust::FederationId;
 
+pub(crate) use self::trust::Trust;
 use crate::{
     Failure,
     shared::{
         context::Context, files, history::TypedNetwork, keys::public_key::PublicKey,
-        operation_arguments::federation_id, output::Output,
+        operation_arguments::federation_id, output::Output, target::Demand,
     },
 };
 
@@ -71,7 +72,7 @@ const RECEIPT_FLAGS: [&str; 14] = [
     exits with 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
     A council.json is verified from its genesis: compare the network's id with the one that you know, or\n\
     give --network.")]
-#[command(group = crate::shared::signers::required(), group = clap::ArgGroup::new("asked").multiple(true))]
+#[command(group = clap::ArgGroup::new("asked").multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
@@ -130,7 +131,7 @@ pub(crate) struct Arguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json")]
     council: Option<PathBuf>,
     /// Require this network id, as hex or quoted words
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
@@ -149,8 +150,6 @@ pub(crate) struct Arguments {
     /// Report every check of each receipt (the default when piped)
     #[arg(long)]
     details: bool,
-    #[arg(skip)]
-    settings: trust::Settings,
 }
 
 impl Arguments {
@@ -174,16 +173,18 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if arguments.receipt.is_some() && arguments.files.len() > 1 {
         return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
     }
+    let trust = &Trust::new(context, arguments, Demand::Required);
+    trust.check_usage()?;
     if let (Some(leaf), Some(receipt)) = (&arguments.leaf, &arguments.receipt) {
-        return leaf::run(leaf, receipt, arguments, output);
+        return leaf::run(leaf, receipt, trust, output);
     }
     if let Some(proof) = &arguments.proof {
         let [what] = arguments.files.as_slice() else {
             return Err(Failure::Usage("--proof is for one file".into()));
         };
-        return subject::run(context, what, proof, arguments, output);
+        return subject::run(what, proof, trust, output);
     }
-    paths::run(context, arguments, output)
+    paths::run(trust, output)
 }
 
 /// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.

@@ -13,7 +13,6 @@ use crate::{
     names,
     shared::{
         advice::quoted,
-        client::{council_at, warn_of_other_log},
         confirmation::{ask, can_ask, confirm},
         context::Context,
         files,
@@ -128,9 +127,8 @@ impl StillStanding {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     warn_of_file_name("--reason", &arguments.reason, output);
-    let council = council_at(context, &arguments.node)?;
-    let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council.clone());
-    warn_of_other_log(Some(&arguments.node), || council.view()?.first().history());
+    let council = context.council(&arguments.node, None)?;
+    let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council);
     let (withdrawal, is_offer_taken) = choose(&attester, arguments, output)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;

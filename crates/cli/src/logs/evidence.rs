@@ -55,7 +55,7 @@ pub(crate) struct VerifyArguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
     /// Require this network id, as hex or quoted words
-    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// For a subject map: any copy of the log, all of whose entries are read
     #[arg(long, value_name = "URL|DIR")]
@@ -150,7 +150,8 @@ fn submit(context: &Context, arguments: &SubmitArguments, output: Output) -> Res
 fn verify(context: &Context, arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
     let file = &arguments.file;
     let evidence = read(file)?;
-    let anchor = crate::shared::signers::read(
+    let anchor = crate::shared::signers::read_or_default(
+        context,
         arguments.policy.as_deref(),
         arguments.council.as_deref(),
         arguments.network,

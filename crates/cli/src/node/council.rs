@@ -68,7 +68,7 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
         Command::Sign(arguments) => sign::run(arguments, output),
         Command::Submit(arguments) => submit::run(context, arguments, output),
         Command::Cancel(arguments) => cancel::run(arguments, output),
-        Command::Show(arguments) => show::run(arguments, output),
-        Command::Policy(arguments) => policy::run(arguments, output),
+        Command::Show(arguments) => show::run(context, arguments, output),
+        Command::Policy(arguments) => policy::run(context, arguments, output),
     }
 }

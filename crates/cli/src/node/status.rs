@@ -35,7 +35,11 @@ pub(crate) struct Arguments {
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let url = arguments.place.as_deref().map(url_of).transpose()?.or_else(|| arguments.node.clone());
+    let place = arguments.place.as_deref().map(url_of).transpose()?;
+    if let Some(url) = &place {
+        context.check_source(url.as_ref(), None)?;
+    }
+    let url = place.or_else(|| arguments.node.clone());
     let client = context.client(&url.unwrap_or_default(), TIMEOUT)?;
     // Other commands ask a lagging node last, but here its lag is what the user wants to see.
     let later: Vec<usize> = (1..client.servers().count()).collect();

@@ -1,8 +1,9 @@
-//! The state that the steps of one command share: the nodes that it knows, their health, and its views of their logs.
+//! The state that the steps of one command share: the settings, the nodes that it knows, and its views of their logs.
 
 use std::{
-    ffi::OsStr,
-    sync::{Arc, Mutex, PoisonError},
+    collections::BTreeMap,
+    ffi::{OsStr, OsString},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -16,25 +17,49 @@ use jurat_verify::Location;
 use crate::{
     Failure,
     shared::{
+        defaults::{Defaults, Invocation},
         history::{history_at, read_history},
         network::{tell_once, tell_wait},
+        target::Sighting,
     },
 };
 
 /// Time limit for a connection through a proxy, such as a circuit of Tor.
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// A command's access to nodes. Clones share everything. The default one knows no nodes but those that it is given.
+/// A command's access to nodes. Clones share everything. The default one has no settings, and knows no nodes
+/// but those that it is given.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Context {
+    settings: Arc<Defaults>,
+    invocation: Arc<Invocation>,
+    sightings: Arc<Mutex<BTreeMap<OsString, Sighting>>>,
     known: Arc<KnownNodes>,
     /// One location for each list of nodes. Each polls when its view is first needed.
     locations: Arc<Mutex<Vec<Location>>>,
 }
 
 impl Context {
-    pub(crate) fn new(known: KnownNodes) -> Self {
-        Self { known: known.into(), locations: Arc::default() }
+    pub(crate) fn new(settings: Defaults, invocation: Invocation, known: KnownNodes) -> Self {
+        Self {
+            settings: settings.into(),
+            invocation: invocation.into(),
+            known: known.into(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn settings(&self) -> &Defaults {
+        &self.settings
+    }
+
+    pub(crate) fn invocation(&self) -> &Invocation {
+        &self.invocation
+    }
+
+    /// Returns the sources that were compared with the pins so far.
+    pub(super) fn sightings(&self) -> MutexGuard<'_, BTreeMap<OsString, Sighting>> {
+        self.sightings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns a client of some nodes and their spares. It asks those last that have lagged, failed or been silent.

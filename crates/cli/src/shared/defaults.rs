@@ -1,8 +1,9 @@
-//! Defaults for node, council, keys and federation, from the environment or one file. They are added to the
-//! typed arguments of each command that takes them, unless the user gave another value.
+//! Defaults for node, council, keys and federation, from the environment or one file. Nodes and identities are added
+//! to the typed arguments of each command that takes them. The pins are not: [`super::target`] applies them.
 
 mod completion;
 mod editing;
+mod invocation;
 mod pin;
 pub(crate) mod places;
 mod typed;
@@ -14,10 +15,12 @@ use std::{
 
 use clap::error::ErrorKind;
 use jurat_trust::FederationId;
+use jurat_verify::Anchor;
 use serde::Deserialize;
 
 pub(crate) use self::{
     editing::{ConfigText, List},
+    invocation::{Invocation, Naming},
     pin::Pin,
     places::config_path,
     typed::Typed,
@@ -49,8 +52,9 @@ pub(crate) struct Defaults {
     /// The federations of the pinned council whose attestors it trusts.
     pub(crate) trusted_federations: Vec<FederationId>,
     pub(crate) policy: Option<PathBuf>,
+    /// `JURAT_POLICY`, which goes before every pin.
     #[serde(skip)]
-    pub(crate) has_policy_of_environment: bool,
+    pub(crate) policy_of_environment: Option<PathBuf>,
     /// The key that signs attestations.
     pub(crate) attestor_key: Option<PathBuf>,
     pub(crate) federation: Option<String>,
@@ -67,6 +71,9 @@ pub(crate) struct Defaults {
     pub(crate) names_signers: bool,
     #[serde(skip)]
     pub(crate) file: PathBuf,
+    /// The reason why the command runs without the file.
+    #[serde(skip)]
+    pub(crate) failure: Option<Failure>,
 }
 
 impl Defaults {
@@ -98,7 +105,7 @@ impl Defaults {
             "use" => {}
             _ => Output::new(false).complain(failure.message()),
         }
-        Ok(Self::with_environment(Self::default()))
+        Ok(Self::with_environment(Self { failure: Some(failure), ..Self::default() }))
     }
 
     /// Overrides defaults with those in the environment.
@@ -106,7 +113,7 @@ impl Defaults {
         let text = |name| env::var(name).ok().filter(|value| !value.is_empty());
         let path = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
         defaults.node_of_environment = text("JURAT_NODE");
-        defaults.has_policy_of_environment = path("JURAT_POLICY").is_some();
+        defaults.policy_of_environment = path("JURAT_POLICY");
         defaults.policy = path("JURAT_POLICY").or(defaults.policy);
         defaults.attestor_key = path("JURAT_ATTESTOR_KEY").or(defaults.attestor_key);
         defaults.federation = text("JURAT_FEDERATION").or(defaults.federation);
@@ -150,6 +157,19 @@ impl Defaults {
             )));
         }
         Ok(defaults)
+    }
+
+    /// Returns the pin of the log that an anchor describes, with its position. A pin that can't be read is an error only
+    /// if it `is_needed`.
+    pub(crate) fn pin_of(&self, anchor: &Anchor, is_needed: bool) -> Result<Option<(usize, &Pin)>, Failure> {
+        for (place, pin) in self.pins.iter().enumerate() {
+            match pin.is_log_of(anchor) {
+                Ok(true) => return Ok(Some((place, pin))),
+                Err(failure) if is_needed => return Err(failure),
+                _ => {}
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the settings of the default log.

@@ -29,6 +29,7 @@ use crate::{
         operation_arguments::now,
         output::Output,
         signers::{self, SignerArguments},
+        target::Demand,
     },
 };
 
@@ -62,7 +63,8 @@ pub(crate) struct CheckedLogArguments {
 
 impl CheckedLogArguments {
     pub(crate) fn open(&self, context: &Context) -> Result<OpenedLog, Failure> {
-        self.log.open_signed(context, &self.signers)
+        let demand = if context.invocation().names_copy { Demand::Policy } else { Demand::History };
+        self.log.open_signed(context, context.target(Some(&self.log.log), self.signers.read()?, demand)?)
     }
 }
 
@@ -137,13 +139,12 @@ impl LogArguments {
         Ok(())
     }
 
-    /// Opens the log. The named policy or council must accept its checkpoint.
+    /// Opens the log. An anchor learns the council's later epochs there, and must accept its checkpoint.
     pub(crate) fn open_signed(
         &self,
         context: &Context,
-        signers: &SignerArguments,
+        mut anchor: Option<Anchor>,
     ) -> Result<OpenedLog, Failure> {
-        let mut anchor = signers.read()?;
         anchor.iter_mut().try_for_each(|anchor| signers::update(context, anchor, &self.log))?;
         self.within(context).open(anchor.as_ref())
     }

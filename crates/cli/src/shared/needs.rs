@@ -1,4 +1,4 @@
-//! The prerequisites of each command: nodes, an anchor, and shared flags.
+//! The prerequisites of each command: nodes and shared flags.
 //!
 //! Commands are matched by their words, since these needs decide how the command line is completed and parsed.
 
@@ -6,7 +6,8 @@
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Needs {
     pub(crate) access: Access,
-    pub(crate) anchor: AnchorUse,
+    /// True if it goes on when its remembered node disagrees with the pin.
+    pub(crate) only_warns: bool,
     /// True if it uses a node if there is one, but must also work without a network.
     pub(crate) works_offline: bool,
     /// True if it may ask for confirmation, and so takes `--yes`.
@@ -29,21 +30,6 @@ pub(crate) enum Access {
     Writes,
 }
 
-/// The way in which a command uses the pinned history or policy.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum AnchorUse {
-    /// The history checks the remembered node.
-    #[default]
-    Optional,
-    /// The remembered node must also show the remembered witnesses. A writer's need not: a fresh receipt has none.
-    Witnessed,
-    Required,
-    /// The command reaches no node, and does more with a history.
-    Preferred,
-    /// The history is the command's only argument.
-    Argument,
-}
-
 impl Needs {
     /// Returns the needs of a command such as `log tail`. Words that name no command get the default.
     pub(crate) fn of(path: &str) -> Self {
@@ -60,29 +46,28 @@ impl Needs {
 
         Some(match path.split_once(' ').unwrap_or((path, "")) {
             ("attest" | "withdraw" | "revoke", "") => confirming(writes),
-            ("verify", "") => Self { anchor: AnchorUse::Required, works_offline: true, ..reads },
-            ("find" | "pack", "") => Self { anchor: AnchorUse::Witnessed, ..reads },
-            ("page", "") | ("evidence", "verify") => Self { anchor: AnchorUse::Preferred, ..reads },
+            ("verify", "") => Self { works_offline: true, ..reads },
+            ("find" | "pack" | "page", "") => reads,
+            ("status", "") => Self { only_warns: true, ..one_node },
             ("completions" | "demo" | "doctor" | "hashcash" | "keygen" | "manual" | "run" | "vkey", _) => {
                 local
             }
-            ("backup" | "init" | "passphrase" | "peer" | "status" | "use", _) => one_node,
+            ("backup" | "init" | "passphrase" | "peer" | "use", _) => one_node,
 
             ("council", "rejoin" | "submit") => confirming(writes),
-            ("council", "policy" | "show") => Self { anchor: AnchorUse::Argument, ..reads },
+            ("council", "policy" | "show") => reads,
             (
                 "council",
                 "accept" | "cancel" | "found" | "join" | "leave" | "new" | "prepare" | "replace" | "sign",
             ) => one_node,
 
-            ("log", "consistency" | "entry" | "prove" | "tail") => reads,
-            ("log", "export") | ("registry", "replay") => Self { anchor: AnchorUse::Required, ..reads },
-            ("log", "import") => Self { anchor: AnchorUse::Required, ..writes },
+            ("log", "consistency" | "entry" | "export" | "prove" | "tail") => reads,
+            ("log", "import") => writes,
             ("log", "prune") => confirming(one_node),
             ("log", "fsck" | "withhold") | ("mirror", "add" | "list" | "remove") => one_node,
             ("mirror", "serve" | "sync") => like_node,
             ("evidence", "submit") => writes,
-            ("evidence", "make" | "show") | ("witness", "ask") => reads,
+            ("evidence", "make" | "show" | "verify") | ("witness", "ask") => reads,
             ("witness", "forget" | "keys" | "list" | "trust") => one_node,
 
             ("federation", "dissolve" | "retire-key" | "revoke-key" | "rotate-key")
@@ -99,7 +84,7 @@ impl Needs {
             ("proposal", "check" | "list" | "show") => reads,
             ("trust", "establish" | "record" | "set") => writes,
             ("trust", "graph" | "show" | "status" | "witnesses") => reads,
-            ("pending" | "collusion", _) | ("registry", "show") => reads,
+            ("pending" | "collusion", _) | ("registry", "replay" | "show") => reads,
 
             ("topic", "post") => writes,
             ("topic", "list" | "price" | "query" | "tail") => reads,

@@ -15,41 +15,11 @@ use jurat_verify::internal::Signers;
 
 use crate::shared::{
     client::nodes_in,
-    defaults::{Defaults, Pin, Typed},
+    defaults::{Defaults, Invocation, Naming, Pin, Typed},
     needs::{Access, Needs},
     output::Output,
     signers,
 };
-
-/// The way in which a command got its nodes, which decides the others that it may ask.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Asker {
-    /// No other node may stand in.
-    Particular,
-    /// The nodes come from the settings or the environment.
-    Remembering,
-    /// A reader has typed `--node`, so only a policy that was typed with it adds nodes.
-    NamingReader {
-        has_typed_policy: bool,
-    },
-    Other,
-}
-
-impl Asker {
-    pub(crate) fn of(typed: &Typed<'_>) -> Self {
-        let is_typed = |flag| !typed.values(flag).is_empty() && !typed.added.contains(&flag);
-        let access = typed.needs().access;
-        if !matches!(access, Access::Reads | Access::Writes) {
-            Self::Particular
-        } else if typed.added.contains(&"node") {
-            Self::Remembering
-        } else if is_typed("node") && access == Access::Reads {
-            Self::NamingReader { has_typed_policy: is_typed("policy") }
-        } else {
-            Self::Other
-        }
-    }
-}
 
 /// Adds `--proxy` to a command, or to those below it. `path` has its words.
 pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
@@ -114,27 +84,30 @@ impl clap::builder::TypedValueParser for NodeProxy {
 }
 
 /// Returns the nodes among which the command's clients may fail over.
-pub(crate) fn other_nodes(mut matches: &ArgMatches, defaults: &Defaults, asker: Asker) -> KnownNodes {
+pub(crate) fn other_nodes(
+    mut matches: &ArgMatches,
+    defaults: &Defaults,
+    invocation: &Invocation,
+) -> KnownNodes {
     while let Some((_, below)) = matches.subcommand() {
         matches = below;
     }
     let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
     let mut known = KnownNodes::default();
-    if ["node", "log", "registry"].into_iter().all(|flag| typed(flag).is_none()) {
+    let has_source = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some());
+    if !has_source || !matches!(invocation.needs.access, Access::Reads | Access::Writes) {
         return known;
     }
 
-    known.stand_ins = match asker {
-        Asker::Particular | Asker::NamingReader { has_typed_policy: false } => Vec::new(),
-        Asker::NamingReader { has_typed_policy: true } => {
-            typed("policy").and_then(listed_nodes).unwrap_or_default()
-        }
-        Asker::Remembering | Asker::Other => {
-            let policy = typed("policy").or(defaults.policy.as_deref());
-            known_nodes([policy.or(defaults.council.as_deref()), typed("council")])
-        }
+    known.stand_ins = if invocation.naming == Naming::Typed && invocation.needs.access == Access::Reads {
+        // A reader who names a node may not want the members in the settings to see the request.
+        typed("policy").and_then(listed_nodes).unwrap_or_default()
+    } else {
+        let policy = typed("policy").or(defaults.policy.as_deref());
+        let overrides_pin = typed("policy").is_some() || defaults.policy_of_environment.is_some();
+        known_nodes([policy, typed("council").or(defaults.council.as_deref().filter(|_| !overrides_pin))])
     };
-    if asker == Asker::Remembering {
+    if !matches!(invocation.naming, Naming::Typed | Naming::Absent) {
         let members_of = |pin: &Pin| known_nodes([None, pin.council.as_deref()]);
         known
             .spares

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use clap::{ArgGroup, Args};
+use clap::Args;
 use jurat_client::internal::is_url;
 use jurat_log::{Checkpoint, Note, Policy, TreeSize};
 use jurat_member::MAX_HISTORY_BYTES;
@@ -17,6 +17,7 @@ use crate::{
         context::Context,
         files,
         history::{TypedNetwork, check_network, read_history},
+        target::Demand,
     },
 };
 
@@ -37,9 +38,25 @@ impl SignerArguments {
     }
 }
 
-/// Returns the demand for `--council` or `--policy`.
-pub(crate) fn required() -> ArgGroup {
-    ArgGroup::new("trusted").args(["council", "policy"]).required(true).multiple(true)
+/// Returns the anchor of a command without a source: the typed one, or else the default log's history.
+pub(crate) fn read_or_default(
+    context: &Context,
+    policy: Option<&Path>,
+    council: Option<&Path>,
+    network: Option<TypedNetwork>,
+) -> Result<Option<Anchor>, Failure> {
+    let typed = read(policy, council, network)?;
+    let anchor = context.target(None, typed, Demand::History)?;
+    match anchor.as_ref().and_then(Anchor::history) {
+        Some(history) => check_network(history, "your history".as_ref(), network)?,
+        None if network.is_some() => return Err(network_needs_history()),
+        None => {}
+    }
+    Ok(anchor)
+}
+
+pub(crate) fn network_needs_history() -> Failure {
+    Failure::Usage("--network needs a council's history: give --council".into())
 }
 
 /// Reads `--council`, `--policy`, or a history with a policy's witnesses. A file's content decides which it is.

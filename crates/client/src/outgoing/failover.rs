@@ -182,6 +182,12 @@ impl Servers {
         self.urls == other.urls && self.roles == other.roles
     }
 
+    /// Returns true if both have a server in common, however its URL is spelt.
+    pub fn shares_server_with(&self, other: &Self) -> bool {
+        let theirs: Vec<_> = other.urls.iter().filter_map(|url| normalised(url)).collect();
+        self.urls.iter().filter_map(|url| normalised(url)).any(|url| theirs.contains(&url))
+    }
+
     /// Adds the nodes of a log if one of them was named. A user who names another server, such as a mirror of their
     /// own, may not want the log's nodes to see the request.
     fn add_stand_ins(&mut self, nodes: &[String]) {
@@ -365,6 +371,17 @@ impl Servers {
             (self.notify)(Notice::StandIn(&without_passwords(&self.urls[server])));
         }
     }
+}
+
+/// Returns a URL without its password, and in one spelling of its host, port and path.
+fn normalised(url: &str) -> Option<String> {
+    let url = url::Url::parse(url).ok()?;
+    let host = match url.host_str()?.trim_end_matches('.') {
+        "127.0.0.1" | "[::1]" => "localhost",
+        host => host,
+    };
+    let path = url.path().trim_end_matches('/');
+    Some(format!("{}://{host}:{}{path}", url.scheme(), url.port_or_known_default()?))
 }
 
 impl fmt::Debug for Servers {
@@ -611,6 +628,20 @@ mod tests {
             Servers { lapses: first.lapses.clone(), ..Servers::parse("http://a,http://b").unwrap() };
         assert_eq!(asked_slowly(&first, Delays([999, 0]), Next::Done).await, "ab b 2");
         assert_eq!(asked_slowly(&further, Delays([999, 0]), Next::Done).await, "b b 0");
+    }
+
+    #[test]
+    fn a_server_is_recognised_in_any_spelling() {
+        let pinned = Servers::parse("https://log.example/a,http://127.0.0.1:81").unwrap();
+        for (named, is_shared) in [
+            ("https://me:x@LOG.example.:443/b/../a/#check", true),
+            ("http://other,http://localhost:81/", true),
+            ("https://log.example", false),
+            ("http://log.example/a", false),
+            ("http://127.0.0.1:82", false),
+        ] {
+            assert_eq!(pinned.shares_server_with(&Servers::parse(named).unwrap()), is_shared, "{named}");
+        }
     }
 
     #[test]

@@ -43,10 +43,7 @@ pub(crate) async fn attest_one(
     attestor: &Attestor,
     file: &Path,
 ) -> Result<Attested, Failure> {
-    let attester = Attester::new(
-        attestor.signer.clone(),
-        crate::shared::client::council_at(&Context::default(), &client.nodes())?,
-    );
+    let attester = Attester::new(attestor.signer.clone(), Context::default().council(&client.nodes(), None)?);
     let file = file.to_owned();
     let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain()));
     saved.await.map_err(Failure::unreachable)?.map(Attested::from)

@@ -35,7 +35,7 @@ pub(super) fn run(
     key: &VerifyingKey,
     output: Output,
 ) -> Result<(), Failure> {
-    let anchor = arguments.anchor()?.map_or_else(|| history_of_source(context, place, output), Ok)?;
+    let anchor = arguments.anchor(context)?.map_or_else(|| history_of_source(context, place, output), Ok)?;
     let position = arguments.position.clone().map_or_else(default_position, Ok)?;
     let flush = |file: &Path| {
         if arguments.position.is_none() {

@@ -13,7 +13,9 @@ use jurat_verify::{Anchor, PhotoSearch, Similar};
 
 use super::Arguments;
 use crate::{
-    Failure, names,
+    Failure,
+    files::verify,
+    names,
     shared::{context::Context, log_source, output::Output},
 };
 
@@ -139,7 +141,12 @@ fn search_all(
     };
 
     let mut coverage = Coverage::default();
-    let logs = arguments.reader.searched_logs(arguments.log.is_some(), offered)?;
+    // A search for photos relies on the logs and signers of `jurat verify`.
+    let reader = verify::Arguments::default()
+        .with_log(arguments.policy.clone(), arguments.council.clone())
+        .with_signers(arguments.attestor.clone(), arguments.federation.clone());
+    let logs = verify::Trust::new(context, &reader, arguments.demand())
+        .searched_logs(arguments.log.is_some(), offered)?;
     for (verifier, remembered) in logs {
         if !verifier.trusts_anybody() {
             crate::shared::network::tell_once(ADMITTED);

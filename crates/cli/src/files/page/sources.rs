@@ -10,8 +10,8 @@ use crate::{
     Failure,
     shared::{
         client::{Client, nodes_in},
-        defaults::Defaults,
-        history::{fetch_history, read_history},
+        context::Context,
+        history::fetch_history,
         output::Output,
     },
 };
@@ -97,7 +97,7 @@ async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
 }
 
 /// Says if the page depends on a single source, and offers the members that it doesn't ask.
-pub(super) fn advise(urls: &[String], anchor: Option<&Anchor>, output: Output) {
+pub(super) fn advise(context: &Context, urls: &[String], anchor: Option<&Anchor>, output: Output) {
     let policy = anchor.and_then(|anchor| anchor.present_policy().ok());
     let has_several_members = policy.as_ref().is_some_and(|policy| policy.logs().len() > 1);
     if urls.is_empty() {
@@ -107,7 +107,7 @@ pub(super) fn advise(urls: &[String], anchor: Option<&Anchor>, output: Output) {
     }
 
     // A history has the URLs of the members who joined later, and only the user's settings may have those of the founders.
-    let remembered = anchor.and_then(remembered_nodes).unwrap_or_default();
+    let remembered = anchor.and_then(|anchor| remembered_nodes(context, anchor)).unwrap_or_default();
     let known = policy.iter().flat_map(nodes_in).chain(remembered.split(','));
     let mut offered = Vec::new();
     for url in known.filter_map(|url| lookup_url(url.trim()).ok()) {
@@ -122,18 +122,14 @@ pub(super) fn advise(urls: &[String], anchor: Option<&Anchor>, output: Output) {
 }
 
 /// Returns the node that other commands would ask about this log.
-pub(super) fn default_node(anchor: &Anchor) -> Option<String> {
-    Defaults::read().ok()?.node_of_environment.or_else(|| remembered_nodes(anchor))
+pub(super) fn default_node(context: &Context, anchor: &Anchor) -> Option<String> {
+    context.settings().node_of_environment.clone().or_else(|| remembered_nodes(context, anchor))
 }
 
-/// Returns the URLs from `jurat use`, separated by commas, unless they belong to another network.
-fn remembered_nodes(anchor: &Anchor) -> Option<String> {
-    let defaults = Defaults::read().ok()?;
-    let pinned = read_history(defaults.council?).ok()?;
-    if anchor.history()?.genesis().network() != pinned.genesis().network() {
-        return None;
-    }
-    defaults.node
+/// Returns the URLs that `jurat use` has pinned with this log, separated by commas.
+fn remembered_nodes(context: &Context, anchor: &Anchor) -> Option<String> {
+    let (_, pin) = context.settings().pin_of(anchor, false).ok()??;
+    pin.node.clone()
 }
 
 #[cfg(test)]

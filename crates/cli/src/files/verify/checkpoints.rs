@@ -6,7 +6,7 @@ use jurat_verify::{
     internal::{FailedCheck, checkpoint},
 };
 
-use super::Arguments;
+use super::Trust;
 use crate::{
     Failure,
     shared::{advice::with_flags, keys::secrets::without_values},
@@ -34,11 +34,11 @@ impl Endorsed for VerifiedSubject {
 
 /// Verifies something by the rule that applies to its checkpoint, which is in `note`.
 pub(super) fn check<T: Endorsed>(
-    arguments: &Arguments,
+    trust: &Trust<'_>,
     note: &str,
     verify: impl Fn(&Policy) -> Result<T, Failed>,
 ) -> Result<Checked<T>, Failure> {
-    let mut anchors = match arguments.anchors() {
+    let mut anchors = match trust.anchors() {
         Ok(anchors) => anchors,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => {

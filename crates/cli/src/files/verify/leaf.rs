@@ -9,7 +9,7 @@ use jurat_verify::DatedBy;
 use serde::Serialize;
 
 use super::{
-    Arguments, checkpoints,
+    Trust, checkpoints,
     lines::{complaint, cosigned_by, dated_by, name, no_later_than, ordered},
 };
 use crate::{
@@ -49,17 +49,12 @@ struct LeafVerdict {
     cosigners: Vec<String>,
 }
 
-pub(super) fn run(
-    leaf: &Digest,
-    receipt: &Path,
-    arguments: &Arguments,
-    output: Output,
-) -> Result<(), Failure> {
+pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     let text = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
     let text = files::restore_signed(text, files::is_receipt);
     let parsed = Receipt::parse(&text).ok();
     let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
-    let verified = checkpoints::check(arguments, note, |policy| verify_leaf(&text, leaf, policy))?;
+    let verified = checkpoints::check(trust, note, |policy| verify_leaf(&text, leaf, policy))?;
     let mut verdict = LeafVerdict {
         leaf_hash: leaf.to_string(),
         valid: verified.is_ok(),

@@ -5,17 +5,15 @@ use std::path::PathBuf;
 use indicatif::ProgressBar;
 use jurat_verify::{PinnedLog, Selection, Survey};
 
-use super::{Arguments, pack, printing::Printer};
-use crate::{
-    Failure, names,
-    shared::{context::Context, output::Output},
-};
+use super::{Arguments, Trust, pack, printing::Printer};
+use crate::{Failure, names, shared::output::Output};
 
 /// The limit of checking a folder file by file.
 const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
     receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
 
-pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
+    let arguments = trust.arguments;
     let keys = arguments.keys()?;
     let mut selection = Selection::default();
     selection.checksums.clone_from(&arguments.checksums);
@@ -31,13 +29,13 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
     // A history or a policy that can't be used makes every file unverifiable.
     let give_up = |failure: &Failure| {
-        let mut printer = Printer::new(arguments, output);
+        let mut printer = Printer::new(trust, output);
         for file in packs.iter().map(PathBuf::as_path).chain(survey.paths()) {
             printer.unverifiable(file, failure);
         }
         printer.finish()
     };
-    let logs = match arguments.logs(context, &keys, output) {
+    let logs = match trust.logs(&keys, output) {
         Ok(logs) => logs,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => return give_up(&failure),
@@ -48,7 +46,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return give_up(&failure);
     }
 
-    let mut printer = Printer::new(arguments, output);
+    let mut printer = Printer::new(trust, output);
     for path in &packs {
         let own = if logs.len() > 1 { PinnedLog::of_pack(&logs, path) } else { None };
         let (verifier, log) = own.unwrap_or(&logs[0]).open()?;

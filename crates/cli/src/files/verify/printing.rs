@@ -8,7 +8,7 @@ use std::{
 
 use jurat_verify::{Doubt, Log, Outcome, Question, Tally, Verdict, Verifier, internal::Report};
 
-use super::{Arguments, answer, indirect, total::Total, words};
+use super::{Arguments, Trust, answer, indirect, total::Total, words};
 use crate::{
     Failure, names,
     shared::{advice::with_flags, network::tell_once, output::Output},
@@ -21,6 +21,8 @@ const REPLACED: &str = "a statement was withdrawn, but another one vouches for i
 /// Prints verdicts, and counts them for the exit code.
 pub(super) struct Printer<'a> {
     arguments: &'a Arguments,
+    /// Advice for a signer who is not trusted.
+    advice_on_signer: Option<&'static str>,
     output: Output,
     /// True if each file gets one short answer, and not a report on each receipt.
     is_brief: bool,
@@ -38,12 +40,14 @@ pub(super) struct Printer<'a> {
 }
 
 impl<'a> Printer<'a> {
-    pub(super) fn new(arguments: &'a Arguments, output: Output) -> Self {
+    pub(super) fn new(trust: &Trust<'a>, output: Output) -> Self {
+        let arguments = trust.arguments;
         let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
         let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
         let has_many = arguments.pack || arguments.files.iter().any(|path| path.is_dir());
         Self {
             arguments,
+            advice_on_signer: trust.advice_on_signer(),
             output,
             is_brief,
             log: None,
@@ -80,7 +84,7 @@ impl<'a> Printer<'a> {
             self.advice_on_copy = crate::files::find::advice_on_copy(verdict.path());
         }
 
-        let (is_strict, advice) = (self.arguments.strict, self.arguments.advice_on_signer());
+        let (is_strict, advice) = (self.arguments.strict, self.advice_on_signer);
         let mut lines = verdict.counted_lines();
         for line in &mut lines {
             if let Some(advice) = advice.filter(|_| line.report.failed == Some("attestor") && !self.is_brief)

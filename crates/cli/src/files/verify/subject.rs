@@ -8,14 +8,14 @@ use jurat_verify::{DatedBy, internal::is_proof};
 use serde::Serialize;
 
 use super::{
-    Arguments, absence, checkpoints,
+    Trust, absence, checkpoints,
     lines::{as_of, backers, complaint, cosigned_by, dated_by, name},
 };
 use crate::{
     Failure,
     manifest::NOT_DISCOVERED,
     names,
-    shared::{context::Context, files, output::Output},
+    shared::{files, output::Output},
 };
 
 /// The verdict on a proof about a file, as `--json` prints it.
@@ -55,19 +55,14 @@ struct SubjectVerdict {
     cosigners: Vec<String>,
 }
 
-pub(super) fn run(
-    context: &Context,
-    what: &Path,
-    proof: &Path,
-    arguments: &Arguments,
-    output: Output,
-) -> Result<(), Failure> {
+pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     let sha256 = files::digest_or_hex(what.as_os_str())?;
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
     let parsed = SubjectProof::parse(&text).ok();
     let note = parsed.as_ref().and_then(SubjectProof::checkpoint).unwrap_or_default();
-    let verified = checkpoints::check(arguments, note, |policy| verify_subject(&text, &sha256, policy))?;
+    let arguments = trust.arguments;
+    let verified = checkpoints::check(trust, note, |policy| verify_subject(&text, &sha256, policy))?;
     let mut verdict = SubjectVerdict {
         sha256: sha256.to_string(),
         valid: verified.is_ok(),
@@ -105,7 +100,7 @@ pub(super) fn run(
     let mut is_absent = verified.is_absent();
     if arguments.absent && entries.is_none() && !is_absent {
         if let Err(failure) =
-            absence::confirm(context, what, &endorsement.checkpoint, arguments.log.as_deref())
+            absence::confirm(trust.context, what, &endorsement.checkpoint, arguments.log.as_deref())
         {
             let reason = failure.message().to_owned();
             (verdict.valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));

@@ -4,7 +4,6 @@ mod search;
 
 use std::{ffi::OsStr, time::SystemTime};
 
-use jurat_client::internal::is_url;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Log, PinnedLog, Verifier};
@@ -14,12 +13,13 @@ use crate::{
     Failure,
     shared::{
         context::Context,
-        defaults::{Defaults, Pin},
-        history::anchor::Refresh,
+        defaults::{Defaults, Naming, Pin},
+        history::check_network,
         log_source::{node_source, source_in},
         network::tell_once,
         output::Output,
         signers,
+        target::{Demand, no_anchor},
     },
 };
 
@@ -40,14 +40,11 @@ const ONLY_IN_DEFAULT: &str =
 const NEWER_HISTORY: &str = "the council has changed since your history; 'jurat council show URL --keep council.json' \
     gets a newer one from a node's /api/v1/council";
 
-/// The user's settings, and the flags that override them.
-#[derive(Debug, Default)]
-pub(super) struct Settings {
-    defaults: Defaults,
-    /// True if the command line or the environment names a history or a policy.
-    is_log_named: bool,
-    /// True if the command line names a node.
-    is_node_named: bool,
+/// The flags of a command, and the settings that they override.
+pub(crate) struct Trust<'a> {
+    pub(super) context: &'a Context,
+    pub(super) arguments: &'a Arguments,
+    demand: Demand,
 }
 
 /// A log that the command may use.
@@ -59,31 +56,61 @@ struct Choice<'a> {
     is_default: bool,
 }
 
-impl Arguments {
-    /// Adds the user's logs and signers. `added` has the flags that came from those settings, and were not typed.
-    pub(crate) fn use_settings(&mut self, defaults: Defaults, added: &[&str]) {
-        let names_council = self.council.is_some() && !added.contains(&"council");
-        let names_policy =
-            self.policy.is_some() && (!added.contains(&"policy") || defaults.has_policy_of_environment);
-        let is_node_named = self.node.is_some() && !added.contains(&"node");
-        self.settings = Settings { defaults, is_log_named: names_council || names_policy, is_node_named };
+impl<'a> Trust<'a> {
+    pub(crate) const fn new(context: &'a Context, arguments: &'a Arguments, demand: Demand) -> Self {
+        Self { context, arguments, demand }
+    }
+
+    fn settings(&self) -> &'a Defaults {
+        self.context.settings()
+    }
+
+    /// Returns true if the command line or the environment names a history or a policy.
+    fn is_log_named(&self) -> bool {
+        let has_variable = self.settings().policy_of_environment.is_some() && self.demand >= Demand::Policy;
+        self.context.invocation().names_anchor || has_variable
+    }
+
+    fn is_node_named(&self) -> bool {
+        self.context.invocation().naming == Naming::Typed
     }
 
     fn names_signers(&self) -> bool {
-        !self.attestor.is_empty() || !self.federation.is_empty()
+        !self.arguments.attestor.is_empty() || !self.arguments.federation.is_empty()
     }
 
     /// Returns true if only the signers in the settings may pass.
     fn uses_remembered_signers(&self) -> bool {
-        self.settings.defaults.names_signers && !self.names_signers()
+        self.settings().names_signers && !self.names_signers()
+    }
+
+    /// Fails if there is no log to check by, before any file is read.
+    pub(super) fn check_usage(&self) -> Result<(), Failure> {
+        let default = self.settings().pins.first().filter(|pin| pin.names_log());
+        if !self.is_log_named() && default.is_none() {
+            return Err(no_anchor());
+        }
+        let uses_history =
+            |pin: &Pin| !self.is_log_named() && (pin.policy.is_none() || pin.witnessed().is_some());
+        if self.arguments.network.is_some()
+            && self.arguments.council.is_none()
+            && !default.is_some_and(uses_history)
+        {
+            return Err(signers::network_needs_history());
+        }
+        Ok(())
     }
 
     /// Returns advice for a genuine receipt whose signer is not trusted.
     pub(super) fn advice_on_signer(&self) -> Option<&'static str> {
-        let has_several_logs = !self.settings.is_log_named && self.settings.defaults.pins.len() > 1;
+        let has_several_pins = self.settings().pins.len() > 1;
         if self.uses_remembered_signers() {
-            Some(if self.settings.defaults.pins.len() > 1 { NOT_IN_THIS_LOG } else { NOT_REMEMBERED })
-        } else if self.names_signers() && has_several_logs && self.network.is_none() {
+            Some(if has_several_pins { NOT_IN_THIS_LOG } else { NOT_REMEMBERED })
+        } else if self.names_signers()
+            && has_several_pins
+            && !self.is_log_named()
+            && self.arguments.network.is_none()
+        {
             Some(ONLY_IN_DEFAULT)
         } else {
             None
@@ -96,18 +123,17 @@ impl Arguments {
     }
 
     /// Returns the logs, each with the signers that count there. `keys` are those of `--attestor`.
-    pub(super) fn logs<'a>(
+    pub(super) fn logs(
         &'a self,
-        context: &'a Context,
         keys: &[VerifyingKey],
         output: Output,
     ) -> Result<Vec<PinnedLog<'a>>, Failure> {
+        let Arguments { online, node, registry, .. } = self.arguments;
         let mut logs = Vec::new();
         for choice in self.choices(self.uses_remembered_signers())? {
             let log = PinnedLog::new(self.verifier(&choice, keys, logs.is_empty())?);
-            let is_asked = self.online || self.node.is_some() || self.registry.is_some();
-            logs.push(if is_asked {
-                log.asking(move |verifier| self.ask(context, &choice, verifier, output))
+            logs.push(if *online || node.is_some() || registry.is_some() {
+                log.asking(move |verifier| self.ask(&choice, verifier, output))
             } else {
                 log
             });
@@ -115,43 +141,34 @@ impl Arguments {
         Ok(logs)
     }
 
-    /// With `needs_pin`, the pinned logs must be readable even if the command names its log.
-    fn choices(&self, needs_pin: bool) -> Result<Vec<Choice<'_>>, Failure> {
-        let pins = &self.settings.defaults.pins;
-        let read = |policy, council, network| {
-            signers::read(policy, council, network)?.ok_or_else(|| Failure::Usage("no --policy".into()))
-        };
+    /// Returns the named log, or else all pinned ones, among which each receipt then names its own. With `needs_pin`, the
+    /// pinned logs must be readable even if the command names its log.
+    fn choices(&self, needs_pin: bool) -> Result<Vec<Choice<'a>>, Failure> {
+        let Arguments { policy, council, network, .. } = self.arguments;
+        let pins = &self.settings().pins;
+        if self.is_log_named() {
+            let typed = signers::read(policy.as_deref(), council.as_deref(), *network)?;
+            let anchor = self.context.target(None, typed, self.demand)?.ok_or_else(no_anchor)?;
+            let found = self.settings().pin_of(&anchor, needs_pin)?;
+            // Signers that were named before any log was pinned count in all.
+            let pin = found.map(|(_, pin)| pin).or(pins.first().filter(|pin| !pin.names_log()));
+            return Ok(vec![Choice { anchor, pin, is_default: found.is_none_or(|(place, _)| place == 0) }]);
+        }
 
         let mut choices = Vec::new();
-        for (place, pin) in pins.iter().enumerate().filter(|_| !self.settings.is_log_named) {
-            if let Some(network) = self.network
-                && !pin.history()?.is_some_and(|history| network.is(history.genesis().network()))
-            {
-                continue;
+        let mut refusal = None;
+        for (place, pin) in pins.iter().enumerate() {
+            if network.is_some() {
+                let Some((file, history)) = pin.council.as_ref().zip(pin.history()?) else { continue };
+                if let Err(failure) = check_network(&history, file, *network) {
+                    refusal.get_or_insert(failure);
+                    continue;
+                }
             }
-            let anchor = match pin.witnessed() {
-                Some(anchor) => anchor,
-                // A policy goes first, since it may demand outside witnesses.
-                None if pin.policy.is_some() => read(pin.policy.as_deref(), None, None)?,
-                None => read(None, pin.council.as_deref(), None)?,
-            };
+            let anchor = pin.anchor(Demand::Required)?.ok_or_else(no_anchor)?;
             choices.push(Choice { anchor, pin: Some(pin), is_default: place == 0 });
         }
-        if !choices.is_empty() {
-            return Ok(choices);
-        }
-
-        let anchor = read(self.policy.as_deref(), self.council.as_deref(), self.network)?;
-        for (place, pin) in pins.iter().enumerate() {
-            let is_pinned = match pin.is_log_of(&anchor) {
-                Err(failure) if needs_pin => return Err(failure),
-                is_pinned => is_pinned.unwrap_or(false),
-            };
-            if is_pinned || !pin.names_log() {
-                return Ok(vec![Choice { anchor, pin: Some(pin), is_default: place == 0 }]);
-            }
-        }
-        Ok(vec![Choice { anchor, pin: None, is_default: true }])
+        if choices.is_empty() { Err(refusal.unwrap_or_else(no_anchor)) } else { Ok(choices) }
     }
 
     /// The flags name signers for the first log. In any other, they only narrow those whom the user trusts there.
@@ -164,11 +181,11 @@ impl Arguments {
         let (keys, federations) = if self.uses_remembered_signers() {
             self.remembered(choice)?
         } else if is_first {
-            (named.to_vec(), self.federation.clone())
+            (named.to_vec(), self.arguments.federation.clone())
         } else {
             let (mut keys, mut federations) = self.remembered(choice)?;
             keys.retain(|key| named.contains(key));
-            federations.retain(|id| self.federation.contains(id));
+            federations.retain(|id| self.arguments.federation.contains(id));
             (keys, federations)
         };
 
@@ -178,7 +195,7 @@ impl Arguments {
         }
         let verifier = keys.iter().fold(verifier, Verifier::trust);
         let verifier = federations.into_iter().fold(verifier, Verifier::trust_federation);
-        Ok(self.predicate_type.iter().fold(verifier, Verifier::require_type))
+        Ok(self.arguments.predicate_type.iter().fold(verifier, Verifier::require_type))
     }
 
     fn remembered(&self, choice: &Choice<'_>) -> Result<(Vec<VerifyingKey>, Vec<FederationId>), Failure> {
@@ -186,7 +203,7 @@ impl Arguments {
             tell_once(SIGNERS_UNUSED);
             return Ok((Vec::new(), Vec::new()));
         };
-        let keys = pin.read_keys(&self.settings.defaults.file)?.iter().map(|public| public.key).collect();
+        let keys = pin.read_keys(&self.settings().file)?.iter().map(|public| public.key).collect();
 
         // A federation's id holds in one network only, and a policy may describe another.
         let mut federations = pin.trusted_federations.clone();
@@ -200,19 +217,16 @@ impl Arguments {
     }
 
     /// Opens a log at the source that the flags name, or else at its own nodes.
-    fn ask(
-        &self,
-        context: &Context,
-        choice: &Choice<'_>,
-        verifier: &mut Verifier,
-        output: Output,
-    ) -> Result<Log, Failure> {
+    fn ask(&self, choice: &Choice<'_>, verifier: &mut Verifier, output: Output) -> Result<Log, Failure> {
         let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
-        let node =
-            if self.settings.is_node_named || choice.is_default { self.node.as_deref() } else { remembered };
-        let (place, opened) = match (&self.registry, node) {
-            (Some(log), _) => (log.as_os_str(), source_in(context, log)),
-            (None, Some(node)) => (OsStr::new(node), node_source(context, node)),
+        let node = if self.is_node_named() || choice.is_default {
+            self.arguments.node.as_deref()
+        } else {
+            remembered
+        };
+        let (place, opened) = match (&self.arguments.registry, node) {
+            (Some(log), _) => (log.as_os_str(), source_in(self.context, log)),
+            (None, Some(node)) => (OsStr::new(node), node_source(self.context, node)),
             (None, None) => {
                 return Err(Failure::Usage(
                     "--online needs a node: run 'jurat use URL', or give --node".into(),
@@ -220,18 +234,17 @@ impl Arguments {
             }
         };
 
-        if let Some(file) = choice.pin.and_then(|pin| pin.council.clone())
-            && let Some(url) = place.to_str().filter(|place| is_url(place))
-        {
-            let must_agree = !self.settings.is_node_named && self.registry.is_none() && node == remembered;
-            Refresh { file, node: url.into(), must_agree, polls: true }.run(context, output)?;
+        if choice.pin.is_some() {
+            let is_remembered =
+                !self.is_node_named() && self.arguments.registry.is_none() && node == remembered;
+            self.context.check_source(place, choice.pin.filter(|_| is_remembered))?;
         }
 
         let known = verifier.anchor().epoch();
         let log = match opened {
-            Ok(source) if self.registry.is_some() => verifier.replay(source),
+            Ok(source) if self.arguments.registry.is_some() => verifier.replay(source),
             Ok(source) => verifier.ask(source),
-            Err(failure) => Log::new(Err(failure), self.registry.is_some()),
+            Err(failure) => Log::new(Err(failure), self.arguments.registry.is_some()),
         };
         if let Some(conflict) = log.conflict() {
             return Err(Failure::unreachable(conflict));
@@ -239,7 +252,7 @@ impl Arguments {
         if let Some(failure @ Failure::Usage(_)) = log.failure() {
             return Err(failure.clone());
         }
-        if self.settings.is_log_named && verifier.anchor().epoch() > known {
+        if self.is_log_named() && verifier.anchor().epoch() > known {
             output.complain(NEWER_HISTORY);
         }
         output.complain_of(log.staleness(SystemTime::now()).as_ref().map(ToString::to_string));

@@ -14,8 +14,8 @@ use crate::{
 /// Show one entry, checked against the log's checkpoint
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log entry 5 --log http://127.0.0.1:8100 --policy council.policy\n\
-    With --log, give --council or --policy to verify the checkpoint's signatures. Without --log, the\n\
-    command reads the node from 'jurat use', and verifies them against your pinned history.")]
+    The checkpoint's signatures are verified if you have pinned the log, or give --council or --policy.\n\
+    Without --log, the command reads the node from 'jurat use'.")]
 pub(crate) struct Arguments {
     /// The entry's index, from 0
     index: u64,

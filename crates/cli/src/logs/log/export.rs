@@ -27,7 +27,6 @@ use crate::{
     after_help = "Example: jurat log export log-2026 --log http://127.0.0.1:8100 --policy council.policy\n\
     With --checkpoint FILE, exports the log as of that signed checkpoint or receipt."
 )]
-#[command(group = crate::shared::signers::required())]
 pub(crate) struct Arguments {
     /// The directory to create
     out: PathBuf,
@@ -53,7 +52,8 @@ pub(crate) struct Exported {
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let out = &arguments.out;
-    let log = arguments.log.open_signed(context, &arguments.signers)?;
+    let anchor = context.required_target(&arguments.log.log, arguments.signers.read()?)?;
+    let log = arguments.log.open_signed(context, Some(anchor))?;
     fs::create_dir(out)
         .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output, &|| Ok(())).inspect_err(|_| {

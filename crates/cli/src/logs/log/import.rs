@@ -39,9 +39,6 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     a statement would appear more trustworthy without them, such as one by a stolen key. Name the newest\n\
     copy of the old log, since an older one may lack a revocation."
 )]
-#[command(group = crate::shared::signers::required())]
-#[command(override_usage = "jurat log import [OPTIONS] --log <URL|DIR> --node <URL>\n       \
-    <--council <COUNCIL.json>|--policy <FILE>>")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     source: SourceArguments,
@@ -129,7 +126,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
 impl SourceArguments {
     fn open(&self, context: &Context) -> Result<(OpenedLog, Anchor), Failure> {
-        let mut anchor = self.signers.read()?.ok_or_else(|| Failure::Usage("no --council".into()))?;
+        let mut anchor = context.required_target(&self.log, self.signers.read()?)?;
         signers::update(context, &mut anchor, &self.log)?;
         Ok((LogArguments::latest_of(&self.log).within(context).open(Some(&anchor))?, anchor))
     }

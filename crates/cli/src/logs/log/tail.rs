@@ -27,6 +27,7 @@ use crate::{
         log_source::{OpenedLog, Tiles, tiles},
         output::Output,
         signers::{self, SignerArguments},
+        target::Demand,
     },
 };
 
@@ -225,7 +226,8 @@ struct ShownSubject {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut anchor = arguments.signers.read()?;
+    let mut anchor =
+        context.target(Some(arguments.node.as_ref()), arguments.signers.read()?, Demand::History)?;
     let client = context.client(&arguments.node, TIMEOUT)?;
     let mut source = tiles(context, arguments.node.as_ref())?;
     let runtime = crate::runtime()?;

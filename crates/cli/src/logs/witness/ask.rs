@@ -54,9 +54,9 @@ pub(crate) struct Arguments {
     witnesses: Vec<String>,
     /// Change the receipts only if they satisfy this policy afterwards
     #[arg(short = 'p', long, value_name = "FILE")]
-    policy: PathBuf,
+    policy: Option<PathBuf>,
     /// The council's history, so that the policy applies in every epoch
-    #[arg(short = 'c', long, value_name = "COUNCIL.json")]
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", requires = "policy")]
     council: Option<PathBuf>,
 }
 
@@ -100,8 +100,18 @@ struct Group {
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let anchor = crate::shared::signers::read(Some(&arguments.policy), arguments.council.as_deref(), None)?;
-    let mut anchor = anchor.ok_or_else(|| Failure::Usage("no --policy".into()))?;
+    let typed =
+        crate::shared::signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), None)?;
+    let anchor = context.target(Some(&arguments.log), typed, crate::shared::target::Demand::Policy)?;
+    // A pinned history alone names no witnesses.
+    let names_witnesses = |anchor: &jurat_verify::Anchor| {
+        arguments.policy.is_some() || anchor.history().is_none() || anchor.witness_policy().is_some()
+    };
+    let mut anchor = anchor.filter(names_witnesses).ok_or_else(|| {
+        Failure::Usage(
+            "say which witnesses you need: give --policy FILE, or run 'jurat use --policy FILE'".into(),
+        )
+    })?;
     crate::shared::signers::update(context, &mut anchor, &arguments.log)?;
     let log = LogArguments::latest_of(&arguments.log).within(context).open_certified()?;
     let clients: Vec<Client> = arguments

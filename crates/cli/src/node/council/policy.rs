@@ -1,6 +1,6 @@
 //! `jurat council policy`
 
-use std::{ffi::OsString, path::Path};
+use std::ffi::OsString;
 
 use clap::Args;
 use jurat_log::{Policy, TreeSize};
@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{files, history::read_history, output::Output},
+    shared::{context::Context, files, history::read_history, output::Output},
 };
 
 /// Print a council's current or past policy file
@@ -18,8 +18,8 @@ use crate::{
 #[command(after_help = "Example: jurat council policy council > council.policy\n\
     The default is the latest known epoch.")]
 pub(crate) struct Arguments {
-    /// The council's directory or that of one of its nodes, council.json, or a node's URL
-    source: OsString,
+    /// The council's directory or that of one of its nodes, council.json, or a node's URL [default: your pinned history]
+    source: Option<OsString>,
     /// Print the policy for this log size
     #[arg(long, value_name = "SIZE", conflicts_with = "epoch")]
     at: Option<u64>,
@@ -38,8 +38,12 @@ struct Printed {
     policy: String,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let history = read_history(&arguments.source)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let source = match &arguments.source {
+        Some(source) => source.as_ref(),
+        None => context.default_history()?,
+    };
+    let history = read_history(source)?;
     let epoch = match (arguments.at, arguments.epoch) {
         (Some(size), _) => {
             history.epoch_at(TreeSize::new(size).map_err(|error| Failure::Usage(error.to_string()))?)
@@ -48,7 +52,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (None, None) => history.epoch(),
     };
     // The founder's copy has the founders' URLs. Without it the policy verifies just as well.
-    let first = Path::new(&arguments.source).join("policy");
+    let first = source.join("policy");
     let first = first.exists().then(|| files::read_policy(&first)).transpose()?;
     // The file may be that of another log, or of a later epoch.
     let is_founder = |log: &jurat_log::PolicyLog| {

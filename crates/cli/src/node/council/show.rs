@@ -11,6 +11,7 @@ use serde::Serialize;
 use crate::{
     Failure,
     shared::{
+        context::Context,
         history::{
             TypedNetwork, anchor, read_pinned_history,
             spoken_id::{in_lines, spoken},
@@ -26,8 +27,8 @@ use crate::{
     Example: jurat council show https://log.example --keep council.json\n\
     brings your history up to date. You needn't trust the source: each council signs its successor.")]
 pub(crate) struct Arguments {
-    /// council.json, or the URL or directory of a node or a published copy
-    source: OsString,
+    /// council.json, or the URL or directory of a node or a published copy [default: your pinned history]
+    source: Option<OsString>,
     /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
@@ -97,8 +98,12 @@ struct ShownEpoch {
     members: Vec<String>,
 }
 
-pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut history = read_pinned_history(&arguments.source, arguments.network)?;
+pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let source = match &arguments.source {
+        Some(source) => source.as_ref(),
+        None => context.default_history()?,
+    };
+    let mut history = read_pinned_history(source, arguments.network)?;
     if let Some(file) = &arguments.keep {
         history = anchor::keep(file, history, output)?;
     }

@@ -202,7 +202,7 @@ fn new_requests(
     output: Output,
 ) -> Result<Vec<EnrolmentRequest>, Failure> {
     let client = ask.client(context)?;
-    let network = ask.history(client.as_ref())?.genesis().network();
+    let network = ask.history(context)?.genesis().network();
     let mut requests = BTreeMap::new();
     for (path, file) in files {
         check_addressee(file, network, &by.federation)

@@ -10,7 +10,7 @@ use std::{
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_attest::{Council, Signer, internal::check_receipt_place};
+use jurat_attest::{Signer, internal::check_receipt_place};
 use jurat_client::{
     Refusal,
     registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
@@ -34,15 +34,15 @@ use crate::{
     files::attest::write_receipt,
     names,
     shared::{
-        client::{Client, LoggedReceipt, pinned_anchor, warn_of_other_log},
+        client::{Client, LoggedReceipt},
         context::Context,
-        defaults::Defaults,
         files::directory_of,
         history::{fetch_history, read_history},
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         node_dir::NodeDir,
         output::Output,
         registry::ask_node,
+        target::Demand,
     },
 };
 
@@ -177,11 +177,12 @@ impl AskArguments {
 
     /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
     pub(crate) fn rules(&self, context: &Context) -> Result<u8, Failure> {
-        Ok(match (self.client(context)?, &self.council) {
-            (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
-            (None, Some(council)) => read_history(council)?.genesis().rules_version().number(),
-            (None, None) => RegistryRules::First.number(),
-        })
+        if let Some(client) = self.client(context)? {
+            return Ok(ask_node::<Summary>(&client, &Query::Summary)?.answer.rules);
+        }
+        let history = self.trusted_history(context)?;
+        Ok(history
+            .map_or(RegistryRules::First.number(), |history| history.genesis().rules_version().number()))
     }
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
@@ -206,7 +207,7 @@ impl AskArguments {
         output: Output,
     ) -> Result<(), Failure> {
         let client = self.client(context)?;
-        let network = self.history(client.as_ref())?.genesis().network();
+        let network = self.history(context)?.genesis().network();
         let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
         let mut file = OperationFile { network, signed };
         file.sign(signer)?;
@@ -235,8 +236,16 @@ impl AskArguments {
     }
 
     /// Returns the history of the network that the operation is for.
-    pub(crate) fn history(&self, client: Option<&Client>) -> Result<CouncilHistory, Failure> {
-        history_of(self.council.as_deref(), client)
+    pub(crate) fn history(&self, context: &Context) -> Result<CouncilHistory, Failure> {
+        self.trusted_history(context)?.map_or_else(|| history_of(None, self.client(context)?.as_ref()), Ok)
+    }
+
+    /// Returns the history in `--council`, or else the pinned one that applies.
+    fn trusted_history(&self, context: &Context) -> Result<Option<CouncilHistory>, Failure> {
+        let typed = self.council.as_ref().map(read_history).transpose()?;
+        let anchor =
+            context.target(self.node.as_deref().map(OsStr::new), typed.map(Into::into), Demand::History)?;
+        Ok(anchor.and_then(|anchor| anchor.history().cloned()))
     }
 
     /// Returns the given sequence, or the one after the last.
@@ -298,7 +307,7 @@ pub(crate) fn ask_with_requests(
     output: Output,
 ) -> Result<Digest, Failure> {
     let client = arguments.client(context)?;
-    let network = arguments.history(client.as_ref())?.genesis().network();
+    let network = arguments.history(context)?.genesis().network();
     let sequence = arguments.sequence(client.as_ref(), by, &act)?;
     let operation = Operation { federation: by.clone(), sequence, act };
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -307,7 +316,7 @@ pub(crate) fn ask_with_requests(
         file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
     }
     if arguments.keys.is_empty() {
-        sign_by_default(&mut file, client.as_ref(), &arguments.passphrase, output)?;
+        sign_by_default(context, &mut file, client.as_ref(), &arguments.passphrase, output)?;
     } else {
         sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     }
@@ -354,22 +363,26 @@ fn note_new_admins(signer: &Path, act: &Act) {
 
 /// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
 fn sign_by_default(
+    context: &Context,
     file: &mut OperationFile,
     client: Option<&Client>,
     passphrase: &PassphraseArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    let keys = Defaults::read()?.federation_keys;
+    if let Some(failure) = &context.settings().failure {
+        return Err(failure.clone());
+    }
+    let keys = &context.settings().federation_keys;
     if keys.is_empty() {
         return Ok(());
     }
     let known = known_federation(file, client)?;
     for path in keys {
-        let signer = signer::open(&path, passphrase)?;
+        let signer = signer::open(path, passphrase)?;
         let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
         if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
             file.sign(&signer)?;
-            note_new_admins(&path, &file.operation().act);
+            note_new_admins(path, &file.operation().act);
         }
     }
     if file.signed.signatures().is_empty() {
@@ -478,10 +491,8 @@ pub(super) fn submit(
     let anchor = policy.map(crate::shared::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
     let runtime = crate::runtime()?;
-    let anchor = anchor.or_else(|| pinned_anchor(context, node));
-    let log = Council::at(context.location(node)?, anchor).check(None)?;
+    let log = context.council(node, anchor)?.check(None)?;
     let client = &log.node()?;
-    warn_of_other_log(Some(node), || log.history());
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;

@@ -308,7 +308,7 @@ fn must_reclaim_votes(context: &Context, arguments: &Arguments) -> Result<bool, 
 /// Refuses a price that no node would adopt, and warns if too few of the council are asked to approve it.
 fn check_price(context: &Context, effort: u32, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let client = arguments.ask.client(context)?;
-    let founded = arguments.ask.history(client.as_ref())?.genesis().rules().work;
+    let founded = arguments.ask.history(context)?.genesis().rules().work;
     let possible = WorkJson::new(&WorkRules { bulletins: Effort::new(effort), ..founded }).rules();
     possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
     let Some(client) = client else { return Ok(()) };

@@ -1,111 +1,64 @@
 //! The rules by which a command gets the flags that the user left out.
 
-use std::path::Path;
+use std::{ffi::OsString, mem::take, path::Path};
 
-use clap::{Arg, error::ErrorKind};
+use clap::Arg;
 use jurat_client::internal::{Servers, is_url};
 
-use super::{Defaults, Typed};
-use crate::shared::{
-    history::{anchor::Refresh, read_history},
-    needs::{Access, AnchorUse},
-    node_dir::NodeDir,
-    output::Output,
-};
+use super::{Defaults, Invocation, Naming, Typed};
+use crate::shared::{history::read_history, network::join_nodes, node_dir::NodeDir, output::Output};
 
 const NO_FEDERATION: &str = "found no federation of this node. A member votes without one ('jurat status' lists the votes), \
     but needs one for anything else: docs/registry.md, \"Who votes\"";
 
 impl Defaults {
-    /// Adds the flags that follow from a node's directory and from the defaults. Returns the update of the pinned history
-    /// that is due before the command runs.
-    pub(crate) fn complete(&self, typed: &mut Typed<'_>) -> Option<Refresh> {
-        if typed.needs().anchor == AnchorUse::Argument {
-            return self.add_history(typed);
-        }
+    /// Adds the nodes and identities that follow from a node's directory and from the defaults.
+    pub(crate) fn complete(&self, typed: &mut Typed<'_>) -> Invocation {
         let dirs = node_dirs(typed);
-        let is_pinned = wants_node(typed) && self.add_node(typed, dirs.first());
-        self.add_anchor(typed, is_pinned);
+        let naming = if typed.has("node") {
+            Naming::Typed
+        } else if wants_node(typed) {
+            self.add_node(typed, dirs.first())
+        } else {
+            Naming::Absent
+        };
         self.add_identity(typed, &dirs);
+        typed.words = join_nodes(typed.command, take(&mut typed.words));
 
-        // It updates the history of each log that it asks.
-        if typed.path == "verify" {
-            return None;
+        // A node must not be able to tell the writers of messages apart by their settings. `verify` asks only the logs that
+        // its receipts name.
+        let consults_pins = !typed.path.starts_with("dm ") && typed.path != "verify";
+        let is_log_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--log");
+        Invocation {
+            needs: typed.needs(),
+            nodes: first_url(typed, "node").filter(|_| consults_pins),
+            naming,
+            names_anchor: typed.has_any(&["policy", "council"]),
+            names_copy: typed.words.iter().any(is_log_flag),
         }
-        // A node must not be able to tell the writers of messages apart by their settings.
-        let file = self.council.clone().filter(|_| !typed.path.starts_with("dm "))?;
-        let node = first_url(typed, "node").or_else(|| first_url(typed, "registry"))?;
-        // The status helps to find out what is wrong with a node.
-        Some(Refresh {
-            file,
-            node,
-            must_agree: is_pinned && typed.path != "status",
-            polls: typed.needs().access != Access::OneNode,
-        })
     }
 
-    /// Adds the pinned history as the argument, if none was typed.
-    fn add_history(&self, typed: &mut Typed<'_>) -> Option<Refresh> {
-        let error = crate::command().try_get_matches_from(&typed.words).err()?;
-        let file = self.council.clone().filter(|_| error.kind() == ErrorKind::MissingRequiredArgument)?;
-        typed.words.push(file.clone().into());
-        Some(Refresh { file, node: self.node.clone()?, must_agree: true, polls: true })
-    }
-
-    /// Returns true if the added node is the one that was remembered with the pinned history.
-    fn add_node(&self, typed: &mut Typed<'_>, dir: Option<&NodeDir>) -> bool {
+    fn add_node(&self, typed: &mut Typed<'_>, dir: Option<&NodeDir>) -> Naming {
         let is_foreign = |dir: &NodeDir| {
             let pinned = self.council.as_ref().and_then(|file| read_history(file).ok());
             pinned.zip(dir.history()).is_some_and(|(ours, theirs)| ours.genesis() != theirs.genesis())
         };
         // A default goes first, since the node in the directory may be stopped.
         let remembered = self.node.clone().filter(|_| !dir.is_some_and(is_foreign));
-        let is_pinned = self.node_of_environment.is_none() && remembered.is_some();
-        let mut nodes = self.node_of_environment.clone().or(remembered).or_else(|| dir.map(NodeDir::url));
+        let (naming, mut nodes) = match (&self.node_of_environment, remembered, dir) {
+            (Some(nodes), ..) => (Naming::Variable, nodes.clone()),
+            (None, Some(nodes), _) => (Naming::Remembered, nodes),
+            (None, None, Some(dir)) => (Naming::Implied, dir.url()),
+            (None, None, None) => return Naming::Absent,
+        };
         // Another node's health would hide that the first one is down.
         if typed.path == "status"
-            && let Some(Ok(all)) = nodes.as_deref().map(Servers::parse)
+            && let Ok(all) = Servers::parse(&nodes)
         {
-            nodes = Some(all.preferred().into());
+            nodes = all.preferred().into();
         }
-        typed.add("node", nodes);
-        is_pinned
-    }
-
-    fn add_anchor(&self, typed: &mut Typed<'_>, is_pinned: bool) {
-        if !typed.takes("policy") || typed.has_any(&["policy", "council"]) {
-            return;
-        }
-        let path = typed.path.as_str();
-        let usage = typed.needs().anchor;
-        let reads_log = path != "verify"
-            && typed.takes("node")
-            && typed.words.iter().any(|word| word.to_string_lossy().split('=').next() == Some("--log"));
-        let is_required = usage == AnchorUse::Required || (reads_log && queries_registry(typed));
-
-        let takes_policy = is_required || reads_log || path == "witness ask";
-        let takes_witnesses =
-            takes_policy || (is_pinned && usage == AnchorUse::Witnessed && !typed.has("size"));
-        if takes_witnesses && !self.has_policy_of_environment && self.default_pin().witnessed().is_some() {
-            typed.add("council", self.council.as_ref());
-            return typed.add("policy", self.policy.as_ref());
-        }
-
-        // A policy goes first, since it may demand outside witnesses.
-        let needs_history = path == "verify" && typed.has("network");
-        if self.policy.is_some() && takes_policy {
-            return typed.add("policy", self.policy.as_ref().filter(|_| !needs_history));
-        }
-
-        // Any other node or log may belong to another network.
-        let checks_node = is_pinned && !queries_registry(typed) && !typed.has("prove");
-        let signs_offline = typed.has("sign-only") && !typed.has("node");
-        if is_required || checks_node || signs_offline || usage == AnchorUse::Preferred {
-            // An operation's `--council` only names the network, and its `--policy` checks the receipt.
-            let submits = typed.takes("sign-only") && !typed.has("sign-only");
-            let flag = if typed.takes("council") && !submits { "council" } else { "policy" };
-            typed.add(flag, self.council.as_ref());
-        }
+        typed.add("node", Some(nodes));
+        naming
     }
 
     fn add_identity(&self, typed: &mut Typed<'_>, dirs: &[NodeDir]) {
@@ -178,70 +131,16 @@ mod tests {
         let defaults = Defaults {
             node: Some("NODE".into()),
             policy: Some("POLICY".into()),
+            council: Some("COUNCIL".into()),
             attestor_key: Some("KEY".into()),
             federation: Some("FED".into()),
             team: Some("TEAM".into()),
             ..Defaults::default()
         };
-        complete(&defaults, line).0
-    }
-
-    /// Also returns whether the history is refreshed, and whether the node must agree with it.
-    fn complete(defaults: &Defaults, line: &str) -> (String, Option<bool>) {
         let root = crate::command();
         let mut typed = Typed::new(&root, line.split(' ').map(Into::into).collect());
-        let refresh = defaults.complete(&mut typed);
-        (typed.words.join(" ".as_ref()).into_string().unwrap(), refresh.map(|refresh| refresh.must_agree))
-    }
-
-    fn pinned() -> Defaults {
-        Defaults { node: Some("http://n".into()), council: Some("C".into()), ..Defaults::default() }
-    }
-
-    #[test]
-    fn the_pinned_history_checks_the_remembered_node_and_no_other() {
-        let (node, both) = (" --node http://n", " --node http://n --council C");
-        for (typed, added, must_agree) in [
-            ("verify a", " --council C", None),
-            ("verify a --online", both, None),
-            ("verify a --registry http://x", " --council C", None),
-            ("verify a -p P", "", None),
-            ("attest a -k K", both, Some(true)),
-            ("attest a -k K --print-dsse", "", None),
-            ("attest a -k K -c X", node, Some(true)),
-            ("attest a -k K --node http://x", "", Some(false)),
-            ("find a", both, Some(true)),
-            ("find a --prove -o X", node, Some(true)),
-            ("find a --log X", "", None),
-            ("pack a", both, Some(true)),
-            ("council show --keep X", " C", Some(true)),
-            ("council policy", " C", Some(true)),
-            ("council policy X", "", None),
-            ("page", " --council C", None),
-            ("log entry 0", both, Some(true)),
-            ("log entry 0 --log X", "", None),
-            ("registry show", node, Some(true)),
-            ("registry show --log X", " --council C", None),
-            ("registry show --log X --genesis Y", "", None),
-            ("revoke -k K", " --node http://n --policy C", Some(true)),
-            ("revoke -k K --sign-only X", both, Some(true)),
-            ("operation submit X", " --node http://n --policy C", Some(true)),
-            ("mirror add X -p P", "", None),
-            ("status", node, Some(false)),
-            ("dm address", node, None),
-        ] {
-            let expected = format!("jurat {typed}{added}");
-            assert!(crate::command().try_get_matches_from(expected.split(' ')).is_ok(), "{expected}");
-            assert_eq!(complete(&pinned(), &format!("jurat {typed}")), (expected, must_agree));
-        }
-    }
-
-    #[test]
-    fn a_policy_and_the_environment_go_before_the_pin() {
-        let defaults =
-            Defaults { policy: Some("P".into()), node_of_environment: Some("E".into()), ..pinned() };
-        assert_eq!(complete(&defaults, "jurat verify a").0, "jurat verify a --policy P");
-        assert_eq!(complete(&defaults, "jurat find a").0, "jurat find a --node E");
+        defaults.complete(&mut typed);
+        typed.words.join(" ".as_ref()).into_string().unwrap()
     }
 
     #[test]
@@ -253,17 +152,11 @@ mod tests {
             ("jurat status node-1", ""),
             ("jurat log export copy -c X", " --node NODE"),
             ("jurat status --node=X", ""),
-            ("jurat verify a.pdf", " --policy POLICY"),
-            ("jurat verify a.pdf --council council.json", ""),
-            ("jurat verify a.pdf -c council.json", ""),
-            ("jurat verify a.pdf --network X", ""),
+            ("jurat verify a.pdf", ""),
             ("jurat registry show --at 5", ""),
             ("jurat log prove 3 -p X", " --node NODE"),
-            ("jurat verify a.pdf -p X", ""),
-            ("jurat verify a.pdf -pX", ""),
-            ("jurat verify -rp X reports", ""),
-            ("jurat verify -r reports", " --policy POLICY"),
             ("jurat attest a.pdf -k X", " --node NODE"),
+            ("jurat attest -rk X reports", " --node NODE"),
             ("jurat attest a.pdf -okept", " --node NODE --key KEY"),
             ("jurat registry show --log copy -c council.json", ""),
             ("jurat attest a.pdf", " --node NODE --key KEY"),
@@ -274,9 +167,9 @@ mod tests {
             ("jurat log tail", " --node NODE"),
             ("jurat log prove 3", " --node NODE"),
             ("jurat registry show", " --node NODE"),
-            ("jurat registry show --log copy", " --policy POLICY"),
+            ("jurat registry show --log copy", ""),
             ("jurat registry show --log copy --council council.json", ""),
-            ("jurat registry replay --log copy", " --policy POLICY"),
+            ("jurat registry replay --log copy", ""),
             ("jurat proposal approve 3a5f", " --node NODE --as FED --team TEAM"),
             ("jurat proposal approve 3a5f --as X --team Y", " --node NODE"),
             ("jurat proposal approve 3a5f --sign-only x --council y", " --as FED --team TEAM"),
@@ -287,6 +180,6 @@ mod tests {
         ] {
             assert_eq!(completed(typed), format!("{typed}{added}"));
         }
-        assert_eq!(completed("jurat verify -- -a.pdf"), "jurat verify --policy POLICY -- -a.pdf");
+        assert_eq!(completed("jurat find -- -a.pdf"), "jurat find --node NODE -- -a.pdf");
     }
 }

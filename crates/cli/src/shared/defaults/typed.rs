@@ -13,8 +13,6 @@ pub(crate) struct Typed<'a> {
     /// The command's name, such as `log tail`.
     pub(crate) path: String,
     pub(crate) words: Vec<OsString>,
-    /// The flags that came from the defaults.
-    pub(crate) added: Vec<&'static str>,
 }
 
 impl<'a> Typed<'a> {
@@ -25,7 +23,7 @@ impl<'a> Typed<'a> {
             command = below;
             path.push(below.get_name());
         }
-        Self { command, path: path.join(" "), words, added: Vec::new() }
+        Self { command, path: path.join(" "), words }
     }
 
     pub(crate) fn needs(&self) -> Needs {
@@ -71,11 +69,10 @@ impl<'a> Typed<'a> {
     }
 
     /// Adds a flag, unless the command doesn't take it or the user gave it.
-    pub(super) fn add(&mut self, flag: &'static str, value: Option<impl AsRef<OsStr>>) {
+    pub(super) fn add(&mut self, flag: &str, value: Option<impl AsRef<OsStr>>) {
         if let Some(value) = value.filter(|_| self.takes(flag) && !self.has(flag)) {
             let end = self.end();
             drop(self.words.splice(end..end, [format!("--{flag}").into(), value.as_ref().into()]));
-            self.added.push(flag);
         }
     }
 

@@ -1,9 +1,9 @@
 //! A reader's copy of a council's history. It only grows, because a quorum of retired keys could sign another
 //! continuation of a short one.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use jurat_crypto::{Digest, NetworkId};
+use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
 use jurat_verify::internal::first_conflict;
 
@@ -11,65 +11,20 @@ use super::read_history;
 use crate::{
     Failure, names,
     shared::{
-        context::Context,
         defaults::places::{self, Readers},
         files,
+        network::tell_once,
         output::Output,
     },
 };
 
-/// An update of the pinned history, from the nodes that a command is about to reach.
-pub(crate) struct Refresh {
-    pub(crate) file: PathBuf,
-    pub(crate) node: String,
-    /// True if the command must stop at another network or a conflicting history.
-    pub(crate) must_agree: bool,
-    /// True if the histories come from the poll that opens the command's view.
-    pub(crate) polls: bool,
-}
-
-impl Refresh {
-    pub(crate) fn run(&self, context: &Context, output: Output) -> Result<(), Failure> {
-        match self.update(context, output) {
-            Err(failure @ Failure::False(_)) if self.must_agree => return Err(failure),
-            Err(failure) => output.complain(failure.message()),
-            Ok(()) => {}
-        }
-        Ok(())
+/// Updates a pinned history from a node's, and tells the user if the council has changed.
+pub(crate) fn learn(file: &Path, offered: &CouncilHistory) -> Result<(), Failure> {
+    let _lock = files::lock_directory_of(file);
+    if extend(file, offered)?.is_none() {
+        tell_once(&format!("the council has changed: your history is updated to epoch {}", offered.epoch()));
     }
-
-    fn update(&self, context: &Context, output: Output) -> Result<(), Failure> {
-        // A lost pin is not replaced on a node's word.
-        let known = read_history(&self.file)?;
-        let ours = known.genesis().network();
-        // The command itself reports a node that doesn't answer.
-        let offered = if self.polls {
-            let view = context.location(&self.node).and_then(|location| location.view(Some(&known.into())));
-            view.map(|view| view.histories().to_vec()).unwrap_or_default()
-        } else {
-            Vec::from_iter(context.history(&self.node))
-        };
-        offered.iter().try_for_each(|offered| self.learn(ours, offered, output))
-    }
-
-    fn learn(&self, ours: NetworkId, offered: &CouncilHistory, output: Output) -> Result<(), Failure> {
-        let theirs = offered.genesis().network();
-        if theirs == ours {
-            let _lock = files::lock_directory_of(&self.file);
-            if extend(&self.file, offered)?.is_none() {
-                output.complain(&format!(
-                    "the council has changed: your history is updated to epoch {}",
-                    offered.epoch()
-                ));
-            }
-        } else if self.must_agree {
-            return Err(Failure::False(format!(
-                "the node belongs to network {theirs}, but you have pinned {ours}; nothing was sent. \
-                 'jurat use URL --network ID' changes to another network"
-            )));
-        }
-        Ok(())
-    }
+    Ok(())
 }
 
 /// Like [`extend`], but tells the user what happened, and returns the longer history.

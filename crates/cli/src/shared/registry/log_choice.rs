@@ -19,6 +19,7 @@ use crate::{
         history::{TypedNetwork, check_network},
         log_source::{self, LogArguments},
         signers,
+        target::no_anchor,
     },
 };
 
@@ -48,15 +49,16 @@ impl LogChoice {
     pub(crate) fn replay(&self, context: &Context, log: &OsStr) -> Result<Replayed, Failure> {
         let mut council = signers::read(None, self.council.as_deref().map(Path::new), self.network)?;
         let mut policy = self.policy.as_deref().map(signers::read_file).transpose()?;
+        if council.is_none() && policy.is_none() {
+            let pinned = context.required_target(log, None)?;
+            let is_history_alone = pinned.history().is_some() && pinned.witness_policy().is_none();
+            *(if is_history_alone { &mut council } else { &mut policy }) = Some(pinned);
+        }
         council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(context, anchor, log))?;
         if let Some((council, policy)) = council.as_ref().zip(policy.as_mut()) {
             *policy = signers::beside(council, policy.clone());
         }
-        let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(|| {
-            Failure::Usage(
-                "say who must have signed the log: --policy FILE, or --council council.json".into(),
-            )
-        })?;
+        let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(no_anchor)?;
         let history = history_for(context, council.as_ref().unwrap_or(anchor), log, self.network)?;
 
         let arguments = LogArguments::of(log, self.checkpoint.clone()).within(context);

@@ -15,11 +15,7 @@ use serde_json::Value;
 use super::log_choice::LogChoice;
 use crate::{
     Failure,
-    shared::{
-        client::{Client, pinned_anchor},
-        context::Context,
-        keys::key_names::hex,
-    },
+    shared::{client::Client, context::Context, keys::key_names::hex, target::Demand},
 };
 
 /// Maximum number of pages of one federation's attestors. No federation has room for so many keys.
@@ -58,7 +54,9 @@ impl RegistrySource {
     pub(crate) fn open_if_given(&self, context: &Context) -> Result<Option<OpenRegistry>, Failure> {
         match (&self.node, &self.log) {
             (Some(node), _) => {
-                let view = context.location(node)?.view(pinned_anchor(context, node).as_ref())?;
+                // The anchor only ranks the nodes, so the query does without one that can't be read.
+                let anchor = context.target(Some(node.as_ref()), None, Demand::History).unwrap_or_default();
+                let view = context.location(node)?.view(anchor.as_ref())?;
                 Ok(view.first().client.clone().map(OpenRegistry::Node))
             }
             (None, Some(log)) => {

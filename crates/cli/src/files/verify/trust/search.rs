@@ -5,7 +5,7 @@ use std::{ffi::OsString, path::PathBuf};
 use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Verifier};
 
-use super::{Arguments, Choice};
+use super::{Arguments, Choice, Trust};
 use crate::{
     Failure,
     shared::{defaults::Pin, network::tell_once},
@@ -15,19 +15,16 @@ const UNPINNED: &str =
     "no council is pinned, so the history comes from the source itself; 'jurat use URL' pins one";
 
 impl Arguments {
-    pub(crate) fn with_log(
-        self,
-        policy: Option<PathBuf>,
-        council: Option<PathBuf>,
-        node: Option<String>,
-    ) -> Self {
-        Self { policy, council, node, ..self }
+    pub(crate) fn with_log(self, policy: Option<PathBuf>, council: Option<PathBuf>) -> Self {
+        Self { policy, council, ..self }
     }
 
     pub(crate) fn with_signers(self, attestor: Vec<OsString>, federation: Vec<FederationId>) -> Self {
         Self { attestor, federation, ..self }
     }
+}
 
+impl Trust<'_> {
     /// Returns the logs to search. Each comes with its remembered nodes, unless the command's source is its own.
     ///
     /// `offered` asks that source for its history, and `names_files` is true if the source is `--log`.
@@ -36,16 +33,16 @@ impl Arguments {
         names_files: bool,
         offered: impl FnOnce() -> Result<Anchor, Failure>,
     ) -> Result<Vec<(Verifier, Option<String>)>, Failure> {
-        let keys = self.keys()?;
-        let pins = &self.settings.defaults.pins;
-        if self.policy.is_none() && self.council.is_none() && !pins.iter().any(Pin::names_log) {
+        let keys = self.arguments.keys()?;
+        let pins = &self.settings().pins;
+        if !self.is_log_named() && !pins.iter().any(Pin::names_log) {
             let choice = Choice { anchor: offered()?, pin: pins.first(), is_default: true };
             tell_once(UNPINNED);
             return Ok(vec![(self.verifier(&choice, &keys, true)?, None)]);
         }
 
         let mut choices = self.choices(self.uses_remembered_signers())?;
-        let is_source_named = names_files || self.settings.is_node_named;
+        let is_source_named = names_files || self.is_node_named();
         if is_source_named && choices.len() > 1 {
             let offered = offered()?;
             choices.retain(|choice| choice.anchor.is_of_same_log(&offered));

@@ -1,0 +1,48 @@
+//! The facts about a command line that decide how the pins apply.
+
+use std::ffi::OsStr;
+
+use crate::shared::needs::{Access, Needs};
+
+/// The way in which a command got its nodes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Naming {
+    /// It has no `--node`.
+    #[default]
+    Absent,
+    /// The user typed their URLs or directories.
+    Typed,
+    /// They are those of the default log.
+    Remembered,
+    /// They are in `JURAT_NODE`.
+    Variable,
+    /// They follow from a node's directory that was typed as `--key`.
+    Implied,
+}
+
+/// A command as it was typed and completed.
+#[derive(Debug, Default)]
+pub(crate) struct Invocation {
+    pub(crate) needs: Needs,
+    /// The URLs in `--node`, separated by commas, unless the command consults the pins itself or not at all.
+    pub(crate) nodes: Option<String>,
+    pub(crate) naming: Naming,
+    /// True if `--council` or `--policy` was typed.
+    pub(crate) names_anchor: bool,
+    /// True if the source was typed as `--log`, and not by its alias `--node`.
+    pub(crate) names_copy: bool,
+}
+
+impl Invocation {
+    /// Returns true if a source is the value of `--node`.
+    pub(crate) fn goes_to(&self, source: &OsStr) -> bool {
+        self.nodes.as_deref().is_some_and(|nodes| source == nodes)
+    }
+
+    /// Returns true if the command publishes something at a source. Without `--node`, its anchor has named the source.
+    pub(crate) fn writes_to(&self, source: &OsStr) -> bool {
+        // A command that also works offline only asks its node for advice.
+        let writes = self.needs.access == Access::Writes && !self.needs.works_offline;
+        writes && (self.nodes.is_none() || self.goes_to(source))
+    }
+}
