@@ -7,7 +7,10 @@ use jurat_verify::PLAIN_TYPE;
 
 use crate::{
     first_use::on_terminal,
-    verify::paper::{Claim, Paper},
+    verify::{
+        newsroom::Newsroom,
+        paper::{Claim, Paper},
+    },
 };
 
 #[test]
@@ -115,4 +118,34 @@ fn a_folder_gets_its_exceptions_and_a_total() {
     }
     let piped = finish(verify());
     assert_eq!((shown.code, piped.stdout.matches(": valid").count()), (piped.code, 31));
+}
+
+#[test]
+fn a_yanked_download_is_called_withdrawn_although_its_provenance_stands() {
+    let room = Newsroom::start();
+    room.attest("app", "desk");
+    room.submit("attest app --key namesake.key --type urn:provenance -o provenance");
+    room.submit("withdraw app --reason corrupt --key desk.key");
+    fs::copy(room.path("app"), room.path("renamed")).unwrap();
+    let verify = |line: &str| {
+        let signers = "--attestor desk.pub --attestor namesake.pub";
+        room.command(&format!("verify {line} {signers} --council council.json --node {{node}}"))
+    };
+
+    for line in ["app", "app --strict", "renamed --strict"] {
+        let Some(shown) = on_terminal(&verify(line)) else { return };
+        let first = format!("{}: WITHDRAWN (", line.split(' ').next().unwrap());
+        assert!(shown.stdout.starts_with(&first) && shown.code == Some(1), "{line}: {shown:?}");
+        assert!(shown.stdout.contains("\"corrupt\"") && shown.stdout.contains("urn:provenance"), "{shown:?}");
+        assert!(!shown.stdout.contains("--type"), "{shown:?}");
+    }
+    assert!(!on_terminal(&verify("app --strict --details")).unwrap().stdout.contains("--type"));
+    let piped = finish(verify("app --strict"));
+    assert!(piped.code == Some(1) && piped.stdout.contains("outcome      trusted"), "{piped:?}");
+
+    // A reader who asks for the provenance still gets it, and so does one for whom another plain statement stands.
+    let provenance = on_terminal(&verify("app --strict --receipt provenance --type urn:provenance")).unwrap();
+    assert!(provenance.success().stdout.starts_with("app: trusted"), "{provenance:?}");
+    room.submit("attest app --key namesake.key");
+    assert!(on_terminal(&verify("app --strict")).unwrap().success().stdout.starts_with("app: trusted"));
 }

@@ -84,6 +84,19 @@ impl Verdict {
         Some(withdrawal.describe())
     }
 
+    /// Returns the last plain statement by a trusted key, if all of them were withdrawn while one of another type stands.
+    /// The outcome doesn't show that: a yanked download is still trusted for its provenance.
+    #[doc(hidden)]
+    pub fn yanked(&self) -> Option<&Statement> {
+        let mut plain = self.facts.theirs.iter().filter(|(statement, _)| statement.is_plain());
+        let is_hidden =
+            self.facts.has_pins && matches!(self.outcome(), Outcome::Trusted | Outcome::Unchecked);
+        if !is_hidden || plain.clone().any(|(_, fate)| *fate != Fate::Withdrawn) {
+            return None;
+        }
+        plain.next_back().map(|(statement, _)| statement)
+    }
+
     /// The facts that a reader should know beside the outcome, for people.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();

@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
+use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Tally, Verdict};
 
 use super::lines::{backers, line};
 use crate::{names, shared::advice::with_flags, statement::shortened};
@@ -37,7 +37,13 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         return format!("{file}: CAN'T CHECK\n{}", line("reason", explanation).trim_end());
     }
 
+    let yanked = verdict.yanked().filter(|_| is_refused(verdict, context.is_strict));
     let mut text = match verdict.outcome() {
+        outcome if yanked.is_some() => {
+            let mut text = format!("{file}: WITHDRAWN (only a statement of another kind still stands)\n");
+            text.extend((outcome == Outcome::Unchecked).then(|| line("WARNING", &reason)));
+            text
+        }
         Outcome::Invalid if verdict.is_of_unknown_log() => {
             format!("{file}: UNKNOWN LOG (it is not one that you rely on)\n{}", line("reason", &reason))
         }
@@ -54,7 +60,7 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
         text += &limited(paths.collect());
     } else {
-        text += &account(verdict);
+        text += &account(verdict, yanked);
     }
     text += &warnings(verdict);
 
@@ -64,6 +70,13 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         _ => {}
     }
     text.trim_end().into()
+}
+
+/// Returns true if a file makes the command fail.
+fn is_refused(verdict: &Verdict, is_strict: bool) -> bool {
+    let mut tally = if is_strict { Tally::strict() } else { Tally::of_receipts() };
+    tally.count(verdict);
+    tally.result().is_err()
 }
 
 /// Returns the reason for the outcome, with any finding that it quotes in words.
@@ -123,11 +136,12 @@ fn trusted(verdict: &Verdict, file: &str, is_strict: bool) -> String {
     }
 }
 
-/// Describes the statement that decides, or else one at hand. The rest of the file's account follows, author by author.
-fn account(verdict: &Verdict) -> String {
+/// Describes the statement that was `yanked`, the one that decides, or else one at hand. The rest of the file's account
+/// follows, author by author.
+fn account(verdict: &Verdict, yanked: Option<&Statement>) -> String {
     let Some(account) = verdict.account() else { return String::new() };
     let at_hand = verdict.statements_at_hand();
-    let Some(first) = verdict.statement().or(at_hand.first()) else { return String::new() };
+    let Some(first) = yanked.or(verdict.statement()).or(at_hand.first()) else { return String::new() };
     let author = account.author_of(first);
     let leading = match author.and_then(|author| author.current.as_ref()) {
         Some(current) if first.is_plain() => current,
@@ -136,8 +150,8 @@ fn account(verdict: &Verdict) -> String {
 
     let is_known = verdict.statement().is_some();
     let mut text = line("signed by", &signer(leading, is_known));
-    let is_retracted =
-        verdict.outcome() == Outcome::Withdrawn && author.is_some_and(|it| !it.withdrawals.is_empty());
+    let is_retracted = (yanked.is_some() || verdict.outcome() == Outcome::Withdrawn)
+        && author.is_some_and(|it| !it.withdrawals.is_empty());
     // Withdrawn words appear only below their reason.
     let shown = if is_retracted { None } else { Some(leading) };
     if !is_retracted {
@@ -146,6 +160,13 @@ fn account(verdict: &Verdict) -> String {
     }
     text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
     text.extend(author.map(|author| rest_of(author, shown)));
+    if let (Some(_), Some(standing)) = (yanked, verdict.statement()) {
+        let kind = shortened(standing.predicate_type());
+        text += &line(
+            "still stands",
+            &format!("{kind}, entry {} by {}", standing.index(), signer(standing, true)),
+        );
+    }
 
     if !is_known {
         if at_hand.len() > 1 {

@@ -1,6 +1,9 @@
 //! Verdicts in words.
 
-use std::path::Path;
+use std::{
+    io::{self, IsTerminal as _},
+    path::Path,
+};
 
 use jurat_log::{Verified, internal::fingerprint};
 use jurat_verify::{
@@ -48,6 +51,10 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
     }
     match refused {
         None | Some(NotTrusted::Outcome(..)) => {}
+        // Scripts may rely on the piped lines.
+        Some(_) if verdict.yanked().is_some() && io::stdout().is_terminal() => {
+            ending += &line("REFUSED", "it was WITHDRAWN, and only a statement of another kind still stands");
+        }
         Some(reason @ NotTrusted::NotPlain(_)) => {
             ending += &line("REFUSED", &format!("{reason}; --type accepts it"));
         }
