@@ -232,7 +232,7 @@ impl Unsigned<'_> {
                 Ok(signed) => prepared.extend(signed),
                 Err(failure) if failure.may_pass() => reporter.fail(failure),
                 Err(refusal) if has_photos && matches!(refusal.plain(), Failure::False(_)) => {
-                    reporter.fail(refusal)
+                    reporter.fail(refusal);
                 }
                 Err(failure) => return Err(failure),
             }
