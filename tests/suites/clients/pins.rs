@@ -5,7 +5,7 @@ use std::{fs, thread};
 use jurat_tests::finish;
 use serde_json::Value;
 
-use super::{FOUNDER, GONE, Scene};
+use super::{Conduct, FOUNDER, Front, GONE, Scene};
 
 /// The way in which a command uses a pin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,4 +243,31 @@ fn another_log_is_noticed_only_at_a_pinned_url() {
             (Log::OtherPinned, false, true),
         ],
     );
+    nothing_is_sent_astray(&scene, &default);
+}
+
+/// Neither an anchor that is about something else, nor a further pin or node, opens a pinned URL to another log's entries.
+fn nothing_is_sent_astray(other: &Scene, pinned: &Scene) {
+    let front = Front::start(other.http(FOUNDER), Conduct::Honest);
+    let [replaced, unpinned, own] = [front.url.clone(), other.url(FOUNDER), pinned.url(FOUNDER)];
+    let home = other.dir.path().join("writer.home/jurat");
+    fs::create_dir_all(&home).unwrap();
+    fs::copy(pinned.dir.path().join("pinned.json"), other.dir.path().join("default.json")).unwrap();
+    let pin = |file: &str| format!("council = '../../{file}'\nnode = '{replaced}'\n");
+
+    for settings in [pin("default.json"), format!("{}[[log]]\n{}", pin("default.json"), pin("pinned.json"))] {
+        fs::write(home.join("config.toml"), settings).unwrap();
+        for line in [
+            format!("revoke --key desk.key -c default.json --node {replaced}"),
+            format!("log import --log {own} -c default.json --node {replaced}"),
+            format!("attest kept --key desk.key --node {replaced}"),
+            format!("attest kept --key desk.key --node {replaced},{own}"),
+        ] {
+            let refused = other.run("writer", &line);
+            assert!(refused.code == Some(1) && front.questions().is_empty(), "{line}: {refused:?}");
+        }
+        let listed = other.run("writer", &format!("attest kept --key desk.key --node {unpinned},{own}"));
+        assert!(listed.success().stderr.contains("not to your default"), "{listed:?}");
+    }
+    other.run("writer", &format!("attest kept --key desk.key -c pinned.json --node {replaced}")).success();
 }

@@ -3,16 +3,16 @@
 use std::{ffi::OsStr, path::Path};
 
 use jurat_attest::Council;
-use jurat_client::internal::{Servers, without_passwords};
+use jurat_client::internal::{Lapse, Servers, without_passwords};
 use jurat_member::CouncilHistory;
 use jurat_verify::{Anchor, internal::View};
 
 use crate::{
     Failure,
     shared::{
-        context::Context,
+        context::{Context, TIMEOUT},
         defaults::{Naming, Pin},
-        history::anchor::learn,
+        history::{anchor::learn, read_history},
         log_source::source_in,
         needs::Access,
         network::tell_once,
@@ -139,6 +139,7 @@ impl Context {
         // The status helps to find out what is wrong with a node.
         let must_agree = remembered_by.is_some() && !invocation.needs.only_warns;
         let is_writer = invocation.writes_to(source);
+        let must_stop = must_agree || (is_writer && !invocation.overrides_pin);
         let stop_if = |must_stop: bool, failure: Failure| {
             if must_stop && !failure.may_pass() {
                 return Err(failure);
@@ -156,7 +157,7 @@ impl Context {
                 // A lost pin is not replaced on a node's word.
                 Err(failure) if has_url || place == 0 => {
                     stop_if(must_agree && has_url, failure)?;
-                    lost = lost.or(has_url.then_some(place));
+                    lost = lost.or((has_url && must_stop).then_some(place));
                 }
                 Err(_) => {}
             }
@@ -170,11 +171,19 @@ impl Context {
             return Ok(Sighting { pin, shows_history: false });
         };
 
+        if remembered_by.is_none()
+            && let Some(first) = self.foreign_first_node(source, &likeliest.history, &shown)
+        {
+            return self.compare(first.as_ref(), None);
+        }
+
         let found = pins.iter().find(|known| known.history.genesis() == shown.genesis());
-        if likeliest.has_url && !found.is_some_and(|known| known.has_url) {
-            if must_agree || (is_writer && !invocation.names_anchor) {
+        // The default log's URL must show the default log, even if another pin has that URL too.
+        let owns_url = |known: &Known<'_>| known.has_url && (known.place == 0) == (likeliest.place == 0);
+        if likeliest.has_url && !found.is_some_and(owns_url) {
+            if must_stop {
                 return Err(Failure::False(other_network(&likeliest.history, &shown, "; nothing was sent")));
-            } else if !invocation.names_anchor {
+            } else if !invocation.overrides_pin {
                 tell_once(&format!("warning: {}", other_network(&likeliest.history, &shown, " at its URL")));
             }
         }
@@ -190,7 +199,7 @@ impl Context {
             offered
                 .iter()
                 .try_for_each(|offered| learn(file, offered))
-                .or_else(|failure| stop_if(must_agree, failure))?;
+                .or_else(|failure| stop_if(must_stop, failure))?;
         }
         Ok(Sighting { pin: Some(found.place), shows_history: true })
     }
@@ -204,6 +213,23 @@ impl Context {
         // The command's view begins with this poll, which so costs no round trip.
         let view = source_in(self, source).and_then(|source| View::of(source, Some(&known.clone().into())));
         view.map(|view| view.histories().to_vec()).unwrap_or_default()
+    }
+
+    /// Returns the first of several nodes if it has another log than the known one. The user's first choice decides which log
+    /// a list means, and a later node must not draw the command to a pinned one.
+    fn foreign_first_node(
+        &self,
+        source: &OsStr,
+        known: &CouncilHistory,
+        shown: &CouncilHistory,
+    ) -> Option<String> {
+        let client = self.client(source.to_str()?, TIMEOUT).ok()?;
+        let [first, _, ..] = client.servers().named() else { return None };
+        // The poll has marked a node of another log as failed, unless none had the known log.
+        let is_suspect =
+            client.servers().lapse(0) == Some(Lapse::Failed) || shown.genesis() != known.genesis();
+        let is_foreign = is_suspect && read_history(first).ok()?.genesis() != known.genesis();
+        is_foreign.then(|| first.clone())
     }
 
     fn tell_of_other_log(&self, default: &CouncilHistory, shown: &CouncilHistory) {

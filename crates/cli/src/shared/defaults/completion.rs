@@ -29,11 +29,16 @@ impl Defaults {
         // its receipts name.
         let consults_pins = !typed.path.starts_with("dm ") && typed.path != "verify";
         let is_log_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--log");
+        let names_anchor = typed.has_any(&["policy", "council"]);
+        // An import's anchor is that of the old log, and a submitted operation's `--council` only names its network.
+        let submits_operation = typed.takes("sign-only") && !typed.has("sign-only");
+        let is_about_node = typed.path != "log import" && (!submits_operation || typed.has("policy"));
         Invocation {
             needs: typed.needs(),
             nodes: first_url(typed, "node").filter(|_| consults_pins),
             naming,
-            names_anchor: typed.has_any(&["policy", "council"]),
+            names_anchor,
+            overrides_pin: names_anchor && is_about_node,
             names_copy: typed.words.iter().any(is_log_flag),
         }
     }

@@ -2,6 +2,8 @@
 
 use std::ffi::OsStr;
 
+use jurat_client::internal::Servers;
+
 use crate::shared::needs::{Access, Needs};
 
 /// The way in which a command got its nodes.
@@ -29,14 +31,17 @@ pub(crate) struct Invocation {
     pub(crate) naming: Naming,
     /// True if `--council` or `--policy` was typed.
     pub(crate) names_anchor: bool,
+    /// True if the command checks its node against that anchor, in place of a pin.
+    pub(crate) overrides_pin: bool,
     /// True if the source was typed as `--log`, and not by its alias `--node`.
     pub(crate) names_copy: bool,
 }
 
 impl Invocation {
-    /// Returns true if a source is the value of `--node`.
+    /// Returns true if a source is the value of `--node`, or the first node in it.
     pub(crate) fn goes_to(&self, source: &OsStr) -> bool {
-        self.nodes.as_deref().is_some_and(|nodes| source == nodes)
+        let is_first = |nodes| Servers::parse(nodes).is_ok_and(|nodes| source == nodes.preferred());
+        self.nodes.as_deref().is_some_and(|nodes| source == nodes || is_first(nodes))
     }
 
     /// Returns true if the command publishes something at a source. Without `--node`, its anchor has named the source.
