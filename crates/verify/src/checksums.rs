@@ -1,6 +1,6 @@
 //! Digests in place of files: typed ones, and lists such as `SHA256SUMS`.
 
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use jurat_crypto::Digest;
 
@@ -8,6 +8,8 @@ use crate::{Failure, files, manifest::paths, names};
 
 /// Maximum size of a list, in bytes.
 const MAX_BYTES: usize = 64 << 20;
+
+const EXPECTED: &str = "expected a SHA-256 digest of 64 hex digits and a name, as sha256sum prints them";
 
 /// Returns the digest that was typed in place of a file. Bare hex digits mean a file if there is one.
 pub fn typed(path: &Path) -> Option<Digest> {
@@ -17,18 +19,37 @@ pub fn typed(path: &Path) -> Option<Digest> {
 /// Reads a list as `sha256sum`, BSD's `sha256` or OpenSSL writes it. The paths stay inside the list's directory.
 pub fn read(path: &Path) -> Result<Vec<(PathBuf, Digest)>, Failure> {
     let bytes = files::read_content(path, MAX_BYTES, "list of checksums")?;
-    parse(&bytes).map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))
+    parse_beside(&bytes, |name| path.with_file_name(name).symlink_metadata().is_ok())
+        .map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))
 }
 
-/// Parses a list. Every line that `sha256sum -c` would read is either returned or refused.
+/// Parses a list whose files are elsewhere. Every line that `sha256sum -c` would read is either returned or refused.
 pub fn parse(bytes: &[u8]) -> Result<Vec<(PathBuf, Digest)>, String> {
-    let text = files::decode(bytes)?;
-    if !bytes.ends_with(text.as_bytes()) && has_digest(bytes) {
+    parse_beside(bytes, |_| false)
+}
+
+/// Blanks around a name, or bytes that aren't UTF-8, may be an editor's doing. They belong to the name if such a file `exists`.
+fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(PathBuf, Digest)>, String> {
+    let is_utf16 = matches!(bytes, [0 | 0xfe | 0xff, ..] | [_, 0, ..]);
+    let text = match files::decode(bytes) {
+        Ok(text) => text.into_bytes(),
+        Err(reason) if is_utf16 => return Err(reason),
+        Err(_) => bytes.to_vec(),
+    };
+    if is_utf16 && has_digest(bytes) {
         return Err("it mixes UTF-16 with other lines; save it in one encoding".into());
     }
 
-    let line_end = if text.contains('\n') { '\n' } else { '\r' };
-    let lines = text.split(line_end).map(str::trim_ascii);
+    // `sha256sum --zero` ends each line with NUL, and escapes nothing.
+    if let Some(lines) = text.strip_suffix(b"\0") {
+        let entry = |line| exact_entry(line).ok_or(EXPECTED.into()).and_then(below_list);
+        let numbered = (1_usize..).zip(lines.split(|byte| *byte == 0));
+        return numbered
+            .map(|(number, line)| entry(line).map_err(|reason| format!("line {number}: {reason}")))
+            .collect();
+    }
+
+    let line_end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
     let is_remark = |line: &str| {
         line.is_empty()
             || ["#", "-----BEGIN PGP SIGNED", "Hash: "].iter().any(|start| line.starts_with(start))
@@ -36,14 +57,74 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<(PathBuf, Digest)>, String> {
 
     let mut listed = Vec::new();
     let mut in_signature = false;
-    for (number, line) in (1_usize..).zip(lines) {
+    for (number, bytes) in (1_usize..).zip(text.split(|byte| *byte == line_end)) {
+        let line = &*String::from_utf8_lossy(bytes.trim_ascii());
         if line.starts_with("-----") && line.ends_with(" PGP SIGNATURE-----") {
             in_signature = line.starts_with("-----BEGIN");
         } else if !is_remark(line) && (!in_signature || may_be_entry(line)) {
-            listed.push(parse_line(line).map_err(|reason| format!("line {number}: {reason}"))?);
+            listed.push(entry(bytes, &exists).map_err(|reason| format!("line {number}: {reason}"))?);
         }
     }
     Ok(listed)
+}
+
+fn entry(line: &[u8], exists: impl Fn(&Path) -> bool) -> Result<(PathBuf, Digest), String> {
+    let without_return = line.strip_suffix(b"\r").unwrap_or(line);
+    if let Some(escaped) = without_return.strip_prefix(b"\\") {
+        return below_list(exact_entry(&unescaped(escaped).ok_or(EXPECTED)?).ok_or(EXPECTED)?);
+    }
+    let text =
+        str::from_utf8(line.trim_ascii()).map_err(|_| "it is not UTF-8; save it in that encoding".into());
+    let tidied = text.and_then(parse_line);
+    // Before version 9, `sha256sum` doesn't escape a carriage return.
+    let mut readings =
+        [line, without_return].into_iter().filter_map(|line| below_list(exact_entry(line)?).ok());
+    readings.find(|exact| tidied.as_ref() != Ok(exact) && exists(&exact.0)).map_or(tidied, Ok)
+}
+
+/// Splits a line in one of the two forms that `sha256sum` writes, and keeps every byte of the name.
+fn exact_entry(line: &[u8]) -> Option<(&[u8], Digest)> {
+    let (hex, name) = if let Some(rest) = line.strip_prefix(b"SHA256 (") {
+        let (name, hex) = rest.split_last_chunk::<64>()?;
+        (hex, name.strip_suffix(b") = ")?)
+    } else {
+        let (hex, name) = line.split_first_chunk::<64>()?;
+        (hex, name.strip_prefix(b"  ").or_else(|| name.strip_prefix(b" *"))?)
+    };
+    Some((name, files::parse_digest(str::from_utf8(hex).ok()?).ok()?))
+}
+
+/// Undoes the escapes of a line that begins with a backslash.
+fn unescaped(line: &[u8]) -> Option<Vec<u8>> {
+    let mut bytes = line.iter().copied();
+    let mut plain = Vec::with_capacity(line.len());
+    while let Some(byte) = bytes.next() {
+        plain.push(if byte == b'\\' {
+            match bytes.next()? {
+                b'n' => b'\n',
+                b'r' => b'\r',
+                b'\\' => b'\\',
+                _ => return None,
+            }
+        } else {
+            byte
+        });
+    }
+    Some(plain)
+}
+
+/// Turns a name into a path, unless it may lead out of the list's directory.
+fn below_list((name, digest): (&[u8], Digest)) -> Result<(PathBuf, Digest), String> {
+    #[cfg(unix)]
+    let path = Path::new(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
+    #[cfg(not(unix))]
+    let path = Path::new(str::from_utf8(name).map_err(|_| "the name is not UTF-8")?);
+
+    let below: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+    if below.file_name().is_none() || !below.components().all(|part| matches!(part, Component::Normal(_))) {
+        return Err(format!("{} is not below the list's directory", names::shown(path)));
+    }
+    Ok((below, digest))
 }
 
 /// Returns false for the headers and the base64 of a PGP signature. `sha256sum` knows no armour, and reads the rest.
@@ -55,8 +136,8 @@ fn has_digest(bytes: &[u8]) -> bool {
     bytes.split(|byte| !byte.is_ascii_hexdigit()).any(|digits| digits.len() >= 64)
 }
 
+/// Parses a line as any common tool, system or editor may have left it.
 fn parse_line(line: &str) -> Result<(PathBuf, Digest), String> {
-    const EXPECTED: &str = "expected a SHA-256 digest of 64 hex digits and a name, as sha256sum prints them";
     let tagged = || {
         let rest = line.strip_prefix("SHA256").or_else(|| line.strip_prefix("SHA2-256"))?;
         let (name, hex) = rest.trim_start().strip_prefix('(')?.rsplit_once('=')?;
@@ -94,10 +175,44 @@ mod tests {
         ] {
             assert_eq!(parse(text.as_bytes()), Ok(vec![("bin/my app".into(), hex)]), "{text}");
         }
-        for line in
-            [format!("{hex}  ../app"), format!("{hex}  /app"), format!("{hex}{hex}  app"), hex.to_string()]
-        {
+        for line in [
+            format!("{hex}  ../app"),
+            format!("\\{hex}  ../a\\nb"),
+            format!("\\{hex}  a\\b"),
+            format!("{hex}  /app"),
+            format!("{hex}{hex}  app"),
+            hex.to_string(),
+        ] {
             assert!(parse(format!("\n{line}").as_bytes()).unwrap_err().starts_with("line 2: "), "{line}");
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn every_line_that_sha256sum_writes_names_its_file() {
+        use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt as _, process::Command};
+
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("sub")).unwrap();
+        let mut names = vec![b"sub//a".to_vec(), b"./sub/./b".to_vec(), b"c:d".to_vec(), b"a) = b".to_vec()];
+        for byte in (1..=u8::MAX).filter(|byte| *byte != b'/') {
+            names.extend([vec![byte, b'x'], vec![b'y', byte], vec![b'z', byte, b'z']]);
+        }
+        let names: Vec<&OsStr> = names.iter().map(|name| OsStr::from_bytes(name)).collect();
+        let mut expected = Vec::new();
+        for name in &names {
+            fs::write(dir.path().join(name), name.as_bytes()).unwrap();
+            expected.push((dir.path().join(name), Digest::of(name.as_bytes())));
+        }
+
+        for options in [&["--text"][..], &["--binary"], &["--tag"], &["--zero"], &["--tag", "--zero"]] {
+            let written =
+                Command::new("sha256sum").args(options).arg("--").args(&names).current_dir(&dir).output();
+            let list = dir.path().join("SUMS");
+            fs::write(&list, written.unwrap().stdout).unwrap();
+            let listed =
+                read(&list).unwrap().into_iter().map(|(name, digest)| (dir.path().join(name), digest));
+            assert!(listed.eq(expected.iter().cloned()), "{options:?}");
         }
     }
 

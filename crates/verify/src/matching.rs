@@ -30,7 +30,7 @@ use crate::{
     },
     names,
     report::Report,
-    targets::Target,
+    targets::{Listed, Target},
 };
 
 impl Verifier {
@@ -141,6 +141,18 @@ impl<'a> Matcher<'a> {
         if let Some(problem) = &target.problem {
             return Err(Failure::Unreachable(problem.clone()));
         }
+        if let (Some(listed), Some(Listed::Compared)) = (target.digest, target.listed) {
+            let present = self.hashes.file(file)?;
+            if present != listed {
+                let reason = format!(
+                    "the file differs from its line in the list: its digest is {present}, not {listed}"
+                );
+                return Ok((
+                    Some(present),
+                    vec![Assessment::failed(Report::bad(file, "subject", reason), file)],
+                ));
+            }
+        }
         let (digest, mut assessments) = match target.digest {
             Some(digest) => (Some(digest), self.file(target, digest)),
             None if !named.manifests.is_empty() && file.is_dir() => (None, self.folder(target)?),
@@ -159,6 +171,11 @@ impl<'a> Matcher<'a> {
         }
         if assessments.is_empty() {
             assessments.push(Assessment::absent(file, no_receipt(file)));
+        }
+        if let Some(Listed::Unread(reason)) = target.listed {
+            for Assessment { report, .. } in &mut assessments {
+                report.notes.push(("NOT READ", format!("only the digest in the list was checked; {reason}")));
+            }
         }
         Ok((digest, assessments))
     }

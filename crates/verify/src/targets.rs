@@ -3,6 +3,7 @@
 use std::{
     collections::{HashMap, HashSet},
     fs,
+    io::ErrorKind,
     path::{Path, PathBuf},
 };
 
@@ -26,6 +27,8 @@ pub struct Request<'a> {
     pub paths: &'a [PathBuf],
     /// A list whose digests stand for files.
     pub checksums: Option<&'a Path>,
+    /// Compares the files below the list's directory with their digests in it.
+    pub reads_listed: bool,
     pub exclude: &'a [String],
     /// The directory with the evidence, if it doesn't lie beside the files.
     pub store: Option<&'a Path>,
@@ -43,11 +46,37 @@ pub struct Target {
     pub file: PathBuf,
     /// The digest, if the file need not be read.
     pub digest: Option<Digest>,
+    /// Only if that digest is from a list: whether the file is compared with it.
+    pub listed: Option<Listed>,
     pub named: Named,
     /// True if all its evidence is wanted. Naming a receipt or a manifest selects only that one.
     pub is_open: bool,
     /// The reason why the file's receipts are not known, or why it can't have any.
     pub problem: Option<String>,
+}
+
+/// The treatment of a file in a list of checksums.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Listed {
+    /// It must have the digest in the list.
+    Compared,
+    /// Only its digest in the list is judged, for this reason.
+    Unread(&'static str),
+}
+
+impl Listed {
+    /// `dir` is the real path of the list's directory. A link must not make a stranger's list read the reader's other files.
+    fn of(file: &Path, dir: Option<&Path>) -> Self {
+        match file.canonicalize() {
+            Err(error) if error.kind() == ErrorKind::NotFound => Self::Unread("there is no such file"),
+            Ok(real) if dir.is_some_and(|dir| !real.starts_with(dir)) => {
+                Self::Unread("a link leads out of the list's directory")
+            }
+            Ok(real) if !real.is_file() => Self::Unread("it is not a regular file"),
+            // A file that can't be reached gets its error when it is read.
+            _ => Self::Compared,
+        }
+    }
 }
 
 /// Targets in the order in which they are named, without duplicates.
@@ -99,7 +128,7 @@ impl Targets {
             targets.name(path, request);
         }
         if let Some(list) = request.checksums {
-            targets.listed(list)?;
+            targets.listed(list, request.reads_listed)?;
         }
 
         let stored = targets.evidence.stored()?;
@@ -136,14 +165,20 @@ impl Targets {
         }
     }
 
-    fn listed(&mut self, list: &Path) -> Result<(), Failure> {
+    fn listed(&mut self, list: &Path, reads_files: bool) -> Result<(), Failure> {
+        let real_dir = files::directory_of(list).canonicalize().ok();
         let root = Root::of(files::directory_of(list));
         for (name, digest) in checksums::read(list)? {
             if self.omissions.cover(&root, &name) {
                 self.left_out.add(&name, "excluded");
             } else {
                 let target = Target::of(&list.with_file_name(&name), parent(&name), &mut self.evidence);
-                self.add(Target { digest: Some(digest), ..target });
+                let listed = if reads_files {
+                    Listed::of(&target.file, real_dir.as_deref())
+                } else {
+                    Listed::Unread("the file may differ")
+                };
+                self.add(Target { digest: Some(digest), listed: Some(listed), ..target });
             }
         }
         Ok(())

@@ -129,6 +129,40 @@ fn every_digest_of_a_name_in_a_list_is_checked() {
 }
 
 #[test]
+fn a_list_never_vouches_for_a_file_that_differs() {
+    let solo = Solo::start();
+    solo.files("dist/app dist/gone dist/inner dist/outer");
+    let line = |name: &str| format!("{}  {name}\n", Digest::of(format!("dist/{name}").as_bytes()));
+    solo.write("dist/SUMS", ["app", "gone", "inner", "outer"].map(line).concat());
+    solo.attest("--checksums dist/SUMS").success();
+    solo.remove("dist/gone");
+    for (link, real) in [("dist/inner", "dist/real"), ("dist/outer", "real")] {
+        solo.rename(link, real);
+        std::os::unix::fs::symlink(solo.path().join(real), solo.path().join(link)).unwrap();
+    }
+    let verify = |flags: &str| {
+        solo.run(&format!("verify --checksums dist/SUMS -c council/genesis.json --attestor ana.key {flags}"))
+    };
+    let count_unread = |run: &jurat_tests::Finished| run.success().stdout.matches("NOT READ").count();
+    assert_eq!(
+        ["", "--strict", "--strict --node {node}"].map(|flags| count_unread(&verify(flags))),
+        [4, 2, 2]
+    );
+
+    for altered in ["dist/app", "dist/real"] {
+        solo.write(altered, "altered");
+    }
+    // A receipt for the present content doesn't make the list true.
+    solo.attest("dist/app").success();
+    for flags in ["--strict --json", "--strict --json --node {node}"] {
+        let refused = verify(flags);
+        let outcomes: Vec<_> = refused.json_lines().iter().map(|line| line["outcome"].clone()).collect();
+        assert_eq!(outcomes, ["invalid", "trusted", "invalid", "trusted"], "{refused:?}");
+        assert_says(&refused, 1, "differs from its line in the list");
+    }
+}
+
+#[test]
 fn a_store_tells_a_folder_from_its_subfolder_of_the_same_name() {
     let solo = Solo::start();
     solo.files("top/x top/app/x top/app/app/x");

@@ -11,7 +11,10 @@ use std::{
 
 use jurat_crypto::Digest;
 
-use crate::{files, targets::Target};
+use crate::{
+    files,
+    targets::{Listed, Target},
+};
 
 /// Runs `judge` with a function that returns the digest of the target at a position, if that is a readable regular file.
 pub(super) fn with_digests<T>(
@@ -43,8 +46,8 @@ pub(super) fn with_digests<T>(
 
 /// Leaves pipes, links and errors to the matcher, which knows whether to read them and how to report them.
 fn hash(target: &Target) -> Option<Digest> {
-    if target.digest.is_some() || target.problem.is_some() || !target.file.symlink_metadata().ok()?.is_file()
-    {
+    let is_known = target.digest.is_some() && target.listed != Some(Listed::Compared);
+    if is_known || target.problem.is_some() || !target.file.symlink_metadata().ok()?.is_file() {
         return None;
     }
     files::digest(&target.file).ok()

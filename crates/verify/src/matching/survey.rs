@@ -33,6 +33,8 @@ pub struct Selection {
     pub paths: Vec<PathBuf>,
     /// A list such as `SHA256SUMS`, whose digests stand for files.
     pub checksums: Option<PathBuf>,
+    /// Reads each listed regular file below that list's directory, and fails one that differs, as `jurat verify --strict` does.
+    pub reads_listed: bool,
     /// Names such as `*.tmp`, or paths, to leave out.
     pub exclude: Vec<String>,
     /// The directory with the evidence, as `jurat attest -o` wrote it.
@@ -89,6 +91,7 @@ impl Survey {
         let targets = Targets::of(&Request {
             paths: &selection.paths,
             checksums: selection.checksums.as_deref(),
+            reads_listed: selection.reads_listed,
             exclude: &selection.exclude,
             store: selection.receipts.as_deref(),
             receipt: selection.receipt.as_deref(),

@@ -21,6 +21,7 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     selection.receipts.clone_from(&arguments.receipts);
     selection.receipt.clone_from(&arguments.receipt);
     selection.manifest.clone_from(&arguments.manifest);
+    selection.reads_listed = arguments.strict;
     selection.skips_clutter = !arguments.strict;
     let (packs, paths) = find_packs(arguments, &selection, output);
     selection.paths = paths;
@@ -106,7 +107,9 @@ fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
             output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");
         }
     }
-    if arguments.checksums.is_some() {
-        output.complain("only the listed digests were checked; 'sha256sum -c' compares them with the files");
+    if arguments.checksums.is_some() && !arguments.strict {
+        output.complain(
+            "only the listed digests were checked; --strict or 'sha256sum -c' compares them with the files",
+        );
     }
 }
