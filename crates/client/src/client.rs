@@ -378,10 +378,8 @@ impl Client {
         if self.nodes.count() > 1 {
             reason += &format!(" (all {} known nodes were tried)", self.nodes.count());
         }
-        ClientError::Unreachable {
-            node: without_passwords(node),
-            reason: format!("{reason}; {}", error.question()),
-        }
+        reason.extend(error.question.map(|question| format!("; {question}")));
+        ClientError::Unreachable { node: without_passwords(node), reason }
     }
 }
 

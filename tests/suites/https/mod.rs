@@ -77,14 +77,19 @@ fn a_server_that_is_not_the_one_asked_for_is_named() {
         ("future.pem", "root.pem", "the certificate of localhost is not valid yet"),
         ("other-name.pem", "root.pem", "the certificate of localhost is for another name"),
         ("valid.pem", "other-root.pem", "the certificate of localhost is not signed by a trusted authority"),
-        ("valid.pem", "server.key", "this machine has no root certificates for https"),
+        ("authority.pem", "authority.pem", "it is marked as an authority"),
+        ("valid.pem", "server.key", "server.key holds no root certificates"),
+        ("valid.pem", "missing.pem", "missing.pem: No such file"),
     ] {
         let url = format!("https://localhost:{}", front::start(name, nobody));
         let entry = ["log", "entry", "0", "--log", &url, "--policy", path(&policy)];
         for arguments in [&["status", "--node", &url][..], &entry] {
             let refused = jurat_with(roots, arguments);
             assert_eq!(refused.code, Some(3), "{refused:?}");
-            assert!(refused.stderr.contains(said), "{name}: {refused:?}");
+            assert!(
+                refused.stderr.contains(said) && !refused.stderr.contains("running?"),
+                "{name}: {refused:?}"
+            );
         }
     }
 }

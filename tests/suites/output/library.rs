@@ -289,4 +289,7 @@ fn a_wrong_key_is_called_what_it_is() {
             assert_says(&run(&format!("{command} --key {key}")), 3, words);
         }
     }
+    for (attestor, words) in [("desk.pub", "can't read desk.pub: No such file"), ("words", "; words")] {
+        assert_says(&run(&format!("verify words --policy none --attestor {attestor}")), 2, words);
+    }
 }

@@ -103,7 +103,7 @@ pub(crate) struct Arguments {
     /// The manifest that lists the file or folder, if it is not in FILE.jurat.json
     #[arg(long, value_name = "FILE", conflicts_with_all = ["leaf", "proof"])]
     manifest: Option<PathBuf>,
-    /// Check the digests in a list such as SHA256SUMS, without reading the files
+    /// Check the digests in a list such as SHA256SUMS; --strict also compares the files below its directory with them
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "manifest", "leaf", "proof"])]
     checksums: Option<PathBuf>,
     /// Skip a name such as '*.tmp', or a path relative to the given or current directory; a manifest has its own signed
@@ -187,11 +187,20 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     paths::run(trust, output)
 }
 
-/// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.
+/// Reads a typed key, or one in a file. The typed text is repeated only if it is a file's name, and so no private key.
 pub(crate) fn public_key(flag: &str, key: &OsStr) -> Result<PublicKey, Failure> {
-    PublicKey::read(key).map_err(|_| {
+    PublicKey::read(key).map_err(|failure| {
+        let path = Path::new(key);
+        // Keys have a plus sign or no dot, and tokens a long end.
+        let is_file_name =
+            path.extension().is_some_and(|end| end.len() <= 8) && !key.as_encoded_bytes().contains(&b'+');
+        let cause = match path.metadata() {
+            Ok(_) => format!("; {failure}"),
+            Err(error) if is_file_name => format!("; {}", files::unreadable(path, &error)),
+            Err(_) => "; there is no such file".into(),
+        };
         Failure::Usage(format!(
-            "{flag} takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one"
+            "{flag} takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one{cause}"
         ))
     })
 }

@@ -24,6 +24,10 @@ use super::{
 /// Maximum number of redirects that one request follows.
 pub(super) const MAX_REDIRECTS: usize = 5;
 
+const IS_IT_RUNNING: &str = "is it running?";
+/// The question about a port whose program hangs up, or speaks another protocol.
+const IS_IT_HTTP: &str = "is this the address of its HTTP port?";
+
 /// The reason why a request has no answer.
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}")]
@@ -32,30 +36,28 @@ pub struct SendError {
     pub reason: String,
     /// The prospects of another attempt.
     pub next: Next,
-    /// True if a program listens at the port, but has hung up or speaks another protocol.
-    has_listener: bool,
+    /// The question that most likely leads to the cause, unless the reason names it.
+    pub(crate) question: Option<&'static str>,
 }
 
 impl SendError {
     /// Creates an error that another attempt would not mend.
     pub fn down(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into(), next: Next::Down, has_listener: false }
+        Self { reason: reason.into(), next: Next::Down, question: Some(IS_IT_RUNNING) }
     }
 
     /// Creates the error of a connection that broke.
     pub fn broken(error: &dyn std::error::Error) -> Self {
-        Self { reason: root_cause(error), next: Next::Again, has_listener: true }
+        Self { reason: root_cause(error), next: Next::Again, question: Some(IS_IT_HTTP) }
     }
 
     fn of_connection(error: &dyn std::error::Error) -> Self {
-        let cause = error.source().and_then(|cause| cause.downcast_ref());
-        let has_listener = matches!(cause, Some(ConnectError::Tls(TlsError::Handshake { .. })));
-        Self { has_listener, ..Self::down(root_cause(error)) }
-    }
-
-    /// Returns the question that most likely leads to the cause.
-    pub(crate) const fn question(&self) -> &'static str {
-        if self.has_listener { "is this the address of its HTTP port?" } else { "is it running?" }
+        let question = match error.source().and_then(|cause| cause.downcast_ref()) {
+            Some(ConnectError::Tls(TlsError::Handshake { .. })) => Some(IS_IT_HTTP),
+            Some(ConnectError::Tls(_)) => None,
+            _ => Some(IS_IT_RUNNING),
+        };
+        Self { question, ..Self::down(root_cause(error)) }
     }
 }
 

@@ -4,7 +4,7 @@
 //! eavesdroppers, and detects a server other than the requested one.
 
 use std::{
-    fmt,
+    env, fmt,
     fs::File,
     io::{self, Read as _},
     path::{Path, PathBuf},
@@ -12,9 +12,12 @@ use std::{
 };
 
 use rustls::{
-    CertificateError, ClientConfig, Error, RootCertStore,
+    AlertDescription, CertificateError, ClientConfig, Error, RootCertStore,
     crypto::ring,
-    pki_types::{CertificateDer, ServerName, pem::PemObject},
+    pki_types::{
+        CertificateDer, ServerName,
+        pem::{self, PemObject},
+    },
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsConnector, client::TlsStream};
@@ -23,6 +26,9 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 const MAX_ROOTS: usize = 4096;
 /// Maximum size of a file of roots in bytes.
 const MAX_ROOTS_BYTES: u64 = 8 << 20;
+
+const UNUSUAL_CERTIFICATE: &str =
+    "it or its chain breaks a rule for servers' certificates; 'openssl s_client' shows them";
 
 /// An error establishing a TLS connection. Servers are named as in the URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -139,7 +145,9 @@ impl Tls {
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         roots.add_parsable_certificates(self.own_roots.iter().cloned());
         if roots.is_empty() {
-            return Err(TlsError::NoRoots);
+            // That variable replaces the machine's roots, so its file is to blame.
+            let named = env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
+            return Err(named.and_then(|file| read_roots(file.as_ref()).err()).unwrap_or(TlsError::NoRoots));
         }
         let provider = Arc::new(ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
@@ -156,13 +164,7 @@ impl TlsError {
         let known = error.get_ref().and_then(|error| error.downcast_ref::<Error>());
         let fault = match known {
             Some(Error::InvalidCertificate(fault)) => CertificateFault::of(fault),
-            Some(Error::InvalidMessage(_)) => {
-                return Self::Handshake {
-                    host,
-                    reason: "the server speaks something else, perhaps http://".into(),
-                };
-            }
-            Some(error) => return Self::Handshake { host, reason: error.to_string() },
+            Some(error) => return Self::Handshake { host, reason: handshake_in_words(error).into() },
             None => return Self::Handshake { host, reason: error.to_string() },
         };
         Self::Certificate { host, fault }
@@ -177,8 +179,55 @@ impl CertificateFault {
             E::NotValidYet | E::NotValidYetContext { .. } => Self::NotYetValid,
             E::NotValidForName | E::NotValidForNameContext { .. } => Self::OtherName,
             E::UnknownIssuer => Self::UnknownIssuer,
-            other => Self::Other(other.to_string()),
+            other => Self::Other(certificate_in_words(other).into()),
         }
+    }
+}
+
+/// The library prints these errors by their names in its source.
+fn certificate_in_words(error: &CertificateError) -> &'static str {
+    use CertificateError as E;
+    match error {
+        E::BadEncoding => "it is malformed",
+        E::BadSignature => "its signature is not that of the trusted authority with its issuer's name",
+        E::Revoked => "it was revoked",
+        E::InvalidPurpose | E::InvalidPurposeContext { .. } => "it is not meant for servers",
+        E::UnsupportedSignatureAlgorithmContext { .. }
+        | E::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "it is signed with an unsupported algorithm, such as SHA-1"
+        }
+        E::Other(other) => match other.0.downcast_ref() {
+            Some(webpki::Error::CaUsedAsEndEntity) => {
+                "it is marked as an authority, as self-signed certificates often are, so it can't be a server's own. Make it with \
+                 'openssl req -x509 -addext basicConstraints=critical,CA:FALSE'"
+            }
+            Some(webpki::Error::EndEntityUsedAsCa) => "its issuer is not marked as an authority",
+            Some(webpki::Error::UnsupportedCertVersion) => "it is not of X.509 version 3",
+            Some(webpki::Error::NameConstraintViolation) => {
+                "its authority may not issue certificates for this name"
+            }
+            _ => UNUSUAL_CERTIFICATE,
+        },
+        _ => UNUSUAL_CERTIFICATE,
+    }
+}
+
+fn handshake_in_words(error: &Error) -> &'static str {
+    use AlertDescription as Alert;
+    match error {
+        Error::InvalidMessage(_) => "the server speaks something else, perhaps http://",
+        Error::PeerIncompatible(_)
+        | Error::AlertReceived(
+            Alert::ProtocolVersion | Alert::HandshakeFailure | Alert::InsufficientSecurity,
+        ) => "the server agrees to no cipher of TLS 1.2 or 1.3, or has no certificate for this name",
+        Error::AlertReceived(Alert::UnrecognisedName) => "the server doesn't serve this name",
+        Error::AlertReceived(Alert::CertificateRequired) => "the server demands a client certificate",
+        Error::NoApplicationProtocol | Error::AlertReceived(Alert::NoApplicationProtocol) => {
+            "the server doesn't speak HTTP/1.1"
+        }
+        Error::AlertReceived(_) => "the server has broken off the handshake",
+        Error::NoCertificatesPresented => "the server shows no certificate",
+        _ => "the server doesn't follow the protocol",
     }
 }
 
@@ -192,7 +241,10 @@ fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     }
 
     let roots = CertificateDer::pem_slice_iter(&text).take(MAX_ROOTS + 1);
-    let roots = roots.collect::<Result<Vec<_>, _>>().map_err(|error| refused(&error))?;
+    let roots = roots.collect::<Result<Vec<_>, _>>().map_err(|error| match error {
+        pem::Error::MissingSectionEnd { .. } => refused(&"it is cut off in the middle of a certificate"),
+        _ => refused(&"it is not valid PEM"),
+    })?;
     let (usable, _) = RootCertStore::empty().add_parsable_certificates(roots.iter().cloned());
     if usable == 0 || usable > MAX_ROOTS { Err(TlsError::RootCount(path.into())) } else { Ok(roots) }
 }
