@@ -236,7 +236,7 @@ impl Place {
                             update(&hidden, &older, &known, anchor)?;
                         }
                     }
-                    new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
+                    files::replace(new.into_temp_path(), &path).map_err(|error| cant_write(&path, &error))?;
                     return Ok(Kept { path, earlier: Some(hidden) });
                 }
             }

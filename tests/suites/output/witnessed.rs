@@ -1,5 +1,10 @@
 //! Outside witnesses on top of a history: demanding one never proves less.
 
+use std::{
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt as _,
+};
+
 use jurat_tests::{Finished, Node, Ports, finish, until_true};
 use jurat_verify::{Anchor, Digest, Outcome, Verifier};
 use serde_json::Value;
@@ -93,7 +98,10 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
     let logged_by = time(solo.run("verify report.txt --council council.json --json"));
     assert!(logged_by.is_string());
     assert_says(&solo.run(&format!("verify report.txt {BOTH}")), 1, "jurat witness ask");
+    let receipt = solo.path().join("report.txt.jurat");
+    fs::set_permissions(&receipt, Permissions::from_mode(0o604)).unwrap();
     solo.run(&format!("witness ask report.txt.jurat --log {{node}} --witness {partner} {BOTH}")).success();
+    assert_eq!(receipt.metadata().unwrap().permissions().mode() & 0o777, 0o604);
     assert_eq!(time(solo.run(&format!("verify report.txt {BOTH} --json"))), logged_by);
     assert_eq!(time(solo.run("verify report.txt --policy both.policy --json")), Value::Null);
     assert_says(

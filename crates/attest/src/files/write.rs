@@ -29,12 +29,23 @@ pub fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
         Ok(there) if !there.is_file() && !there.is_dir() => {
             File::options().write(true).open(path).and_then(|mut special| special.write_all(content))
         }
-        Ok(_) => path
-            .canonicalize()
-            .and_then(|path| temporary(&path, content)?.persist(path).map(drop).map_err(Into::into)),
+        Ok(_) => {
+            path.canonicalize().and_then(|path| replace(temporary(&path, content)?.into_temp_path(), &path))
+        }
         Err(_) => temporary(path, content).and_then(|file| file.persist(path).map(drop).map_err(Into::into)),
     };
     written.map_err(|error| unwritable(path, &error))
+}
+
+/// Puts a file in the place of another, whose mode it takes over: a web server may have to read it, or nobody may.
+pub(crate) fn replace(new: TempPath, path: &Path) -> io::Result<()> {
+    if cfg!(unix)
+        && let Ok(old) = path.metadata()
+    {
+        // Some file systems have no modes.
+        let _ = std::fs::set_permissions(&new, old.permissions());
+    }
+    Ok(new.persist(path)?)
 }
 
 /// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
