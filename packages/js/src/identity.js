@@ -18,7 +18,8 @@ const STANDINGS = ["unknown", "in-use", "in-grace", "revoked"];
 
 /** The text is not quoted, because it may be a private key. @param {string} text */
 export function publicKey(text) {
-  const vkey = parseVkey(text.trim());
+  // `trim` also removes U+FEFF, which may be a file's byte-order mark or the start of the name. The key's id tells which.
+  const vkey = parseVkey(text.trim()) ?? parseVkey(text.trimEnd().replace(/^\p{White_Space}+/u, ""));
   const key = vkey?.type === LOG ? vkey.key : parseHexHash(text.trim().toLowerCase());
   if (!key) throw new TypeError("an attestor is a public key: NAME+ID+KEY, or 64 hex digits");
   return key;

@@ -108,7 +108,7 @@ function setQuorum(policy, words) {
 }
 
 const isTaken = (named, name) => name === "none" || named.has(name);
-const display = (word) => new TextDecoder().decode(fromOctets(word));
+const display = (word) => new TextDecoder("utf-8", { ignoreBOM: true }).decode(fromOctets(word));
 
 function readVkey(word) {
   const text = fromUtf8(fromOctets(word));

@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import {
   attest,
+  describePolicy,
   fetchFederation,
   find,
   generateKey,
@@ -63,6 +64,24 @@ describe("with a node", { skip }, () => {
     const verdict = await online(new File(["release"], "app-2.0.tar"), receipt);
     assertHas(verdict, { valid: true, renamed: true, pinned: false, predicate: { note: "سلام" } });
     assertHas(verdict, programSays(`app-2.0.tar --node ${log.url}`));
+  });
+
+  test("U+FEFF at the start of a name belongs to it", async () => {
+    const marked = generateKey("\ufeffdesk");
+    const receipt = await signed("marked", marked);
+    log.write("marked", "marked");
+    log.write("marked.jurat", receipt);
+    const options = { node: log.url, attestors: [marked.vkey] };
+    const program = programSays(`marked --node ${log.url} --attestor ${marked.vkey}`);
+    assertHas(await verify("marked", receipt, log.anchor, options), { ...program, outcome: "trusted" });
+    assertHas(await verify("marked", receipt, log.anchor, { attestors: [`\ufeff${desk.vkey}\n`] }), { pinned: false });
+
+    const { policy } = log.run("council policy council.json");
+    const relabelled = policy.replace(/(?<=^(witness|group council \S+) )/gm, "\ufeff");
+    log.write("marked.policy", relabelled);
+    const { cosigners } = log.run("verify marked --policy marked.policy");
+    assertHas(await verify("marked", receipt, relabelled), { valid: true, cosigners });
+    assert.match(describePolicy(relabelled).witnesses[0], /^\ufeff/);
   });
 
   test("a withheld entry is not absent, and its neighbour is found", async (t) => {

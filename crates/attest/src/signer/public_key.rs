@@ -84,12 +84,19 @@ impl PublicKey {
         if let Ok(info) = content.try_into() {
             return Self::der(&info);
         }
+        if let Ok(text) = str::from_utf8(content)
+            && text.trim().parse::<Vkey>().is_ok()
+        {
+            return Self::parse_text(text);
+        }
         Self::parse_text(str::from_utf8(&restore_text(content)).map_err(|_| NO_KEY)?)
     }
 
     /// Parses a key in text form.
     fn parse_text(text: &str) -> Result<Self, Refusal> {
-        let text = text.trim_start_matches('\u{feff}').trim();
+        // U+FEFF is a byte-order mark, unless the key's id shows that its name begins so.
+        let is_vkey = text.trim().parse::<Vkey>().is_ok();
+        let text = if is_vkey { text } else { text.trim_start_matches('\u{feff}') }.trim();
         if is_secret(text.as_bytes()) {
             return Self::of_secret(text);
         }
