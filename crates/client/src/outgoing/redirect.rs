@@ -12,8 +12,8 @@ use jurat_link::internal::is_onion;
 use url::Url;
 
 use super::{
-    Outgoing,
-    connector::port_of,
+    Outgoing, TlsError,
+    connector::{ConnectError, port_of},
     failover::Next,
     password,
     proxy::{address_of, is_loopback},
@@ -24,6 +24,10 @@ use super::{
 /// Maximum number of redirects that one request follows.
 pub(super) const MAX_REDIRECTS: usize = 5;
 
+const IS_IT_RUNNING: &str = "is it running?";
+/// The question about a port whose program hangs up, or speaks another protocol.
+const IS_IT_HTTP: &str = "is this the address of its HTTP port?";
+
 /// The reason why a request has no answer.
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}")]
@@ -32,17 +36,28 @@ pub struct SendError {
     pub reason: String,
     /// The prospects of another attempt.
     pub next: Next,
+    /// The question that most likely leads to the cause, unless the reason names it.
+    pub(crate) question: Option<&'static str>,
 }
 
 impl SendError {
     /// Creates an error that another attempt would not mend.
     pub fn down(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into(), next: Next::Down }
+        Self { reason: reason.into(), next: Next::Down, question: Some(IS_IT_RUNNING) }
     }
 
     /// Creates the error of a connection that broke.
     pub fn broken(error: &dyn std::error::Error) -> Self {
-        Self { reason: root_cause(error), next: Next::Again }
+        Self { reason: root_cause(error), next: Next::Again, question: Some(IS_IT_HTTP) }
+    }
+
+    fn of_connection(error: &dyn std::error::Error) -> Self {
+        let question = match error.source().and_then(|cause| cause.downcast_ref()) {
+            Some(ConnectError::Tls(TlsError::Handshake { .. })) => Some(IS_IT_HTTP),
+            Some(ConnectError::Tls(_)) => None,
+            _ => Some(IS_IT_RUNNING),
+        };
+        Self { question, ..Self::down(root_cause(error)) }
     }
 }
 
@@ -53,11 +68,7 @@ impl Outgoing {
         password::move_to_header(&mut request);
         for _ in 0..=MAX_REDIRECTS {
             let answer = self.request(request.clone()).await.map_err(|error| {
-                if error.is_connect() {
-                    SendError::down(root_cause(&error))
-                } else {
-                    SendError::broken(&error)
-                }
+                if error.is_connect() { SendError::of_connection(&error) } else { SendError::broken(&error) }
             })?;
             let Some(to) = target(request.uri(), &answer) else { return Ok(answer) };
 

@@ -10,8 +10,11 @@ use std::{
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_attest::{Council, Signer, internal::check_receipt_place};
-use jurat_client::registry_json::{AsOf, FederationShown, Query, Sequences, Summary};
+use jurat_attest::{Signer, internal::check_receipt_place};
+use jurat_client::{
+    Refusal,
+    registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
+};
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
 use jurat_server::internal::KnownAdmins;
@@ -31,15 +34,15 @@ use crate::{
     files::attest::write_receipt,
     names,
     shared::{
-        client::{Client, LoggedReceipt, pinned_anchor, warn_of_other_log},
+        client::{Client, LoggedReceipt},
         context::Context,
-        defaults::Defaults,
         files::directory_of,
         history::{fetch_history, read_history},
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         node_dir::NodeDir,
         output::Output,
         registry::ask_node,
+        target::Demand,
     },
 };
 
@@ -174,11 +177,12 @@ impl AskArguments {
 
     /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
     pub(crate) fn rules(&self, context: &Context) -> Result<u8, Failure> {
-        Ok(match (self.client(context)?, &self.council) {
-            (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
-            (None, Some(council)) => read_history(council)?.genesis().rules_version().number(),
-            (None, None) => RegistryRules::First.number(),
-        })
+        if let Some(client) = self.client(context)? {
+            return Ok(ask_node::<Summary>(&client, &Query::Summary)?.answer.rules);
+        }
+        let history = self.trusted_history(context)?;
+        Ok(history
+            .map_or(RegistryRules::First.number(), |history| history.genesis().rules_version().number()))
     }
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
@@ -203,7 +207,7 @@ impl AskArguments {
         output: Output,
     ) -> Result<(), Failure> {
         let client = self.client(context)?;
-        let network = self.history(client.as_ref())?.genesis().network();
+        let network = self.history(context)?.genesis().network();
         let signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
         let mut file = OperationFile { network, signed };
         file.sign(signer)?;
@@ -232,8 +236,16 @@ impl AskArguments {
     }
 
     /// Returns the history of the network that the operation is for.
-    pub(crate) fn history(&self, client: Option<&Client>) -> Result<CouncilHistory, Failure> {
-        history_of(self.council.as_deref(), client)
+    pub(crate) fn history(&self, context: &Context) -> Result<CouncilHistory, Failure> {
+        self.trusted_history(context)?.map_or_else(|| history_of(None, self.client(context)?.as_ref()), Ok)
+    }
+
+    /// Returns the history in `--council`, or else the pinned one that applies.
+    fn trusted_history(&self, context: &Context) -> Result<Option<CouncilHistory>, Failure> {
+        let typed = self.council.as_ref().map(read_history).transpose()?;
+        let anchor =
+            context.target(self.node.as_deref().map(OsStr::new), typed.map(Into::into), Demand::History)?;
+        Ok(anchor.and_then(|anchor| anchor.history().cloned()))
     }
 
     /// Returns the given sequence, or the one after the last.
@@ -295,7 +307,7 @@ pub(crate) fn ask_with_requests(
     output: Output,
 ) -> Result<Digest, Failure> {
     let client = arguments.client(context)?;
-    let network = arguments.history(client.as_ref())?.genesis().network();
+    let network = arguments.history(context)?.genesis().network();
     let sequence = arguments.sequence(client.as_ref(), by, &act)?;
     let operation = Operation { federation: by.clone(), sequence, act };
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -304,7 +316,7 @@ pub(crate) fn ask_with_requests(
         file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
     }
     if arguments.keys.is_empty() {
-        sign_by_default(&mut file, client.as_ref(), &arguments.passphrase, output)?;
+        sign_by_default(context, &mut file, client.as_ref(), &arguments.passphrase, output)?;
     } else {
         sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     }
@@ -351,22 +363,26 @@ fn note_new_admins(signer: &Path, act: &Act) {
 
 /// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
 fn sign_by_default(
+    context: &Context,
     file: &mut OperationFile,
     client: Option<&Client>,
     passphrase: &PassphraseArguments,
     output: Output,
 ) -> Result<(), Failure> {
-    let keys = Defaults::read()?.federation_keys;
+    if let Some(failure) = &context.settings().failure {
+        return Err(failure.clone());
+    }
+    let keys = &context.settings().federation_keys;
     if keys.is_empty() {
         return Ok(());
     }
     let known = known_federation(file, client)?;
     for path in keys {
-        let signer = signer::open(&path, passphrase)?;
+        let signer = signer::open(path, passphrase)?;
         let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
         if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
             file.sign(&signer)?;
-            note_new_admins(&path, &file.operation().act);
+            note_new_admins(path, &file.operation().act);
         }
     }
     if file.signed.signatures().is_empty() {
@@ -431,21 +447,35 @@ file.key_names().describe(key),
     Ok(())
 }
 
-/// Adds the commands that help to a refusal, and describes its keys for people.
-fn with_remedy(file: &OperationFile, mut refusal: String) -> String {
-    if matches!(file.operation().act, Act::Propose(_)) && refusal.contains("is not registered") {
-        refusal += "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\"";
+/// Returns advice on an operation that the registry has refused. It follows from the federation's present state.
+fn remedy(file: &OperationFile, node: &Client) -> &'static str {
+    let known = known_federation(file, Some(node)).ok().flatten();
+    let needs = needs(file, known.as_ref());
+    let is_needed = |key: &String| needs.iter().any(|need| need.has(key));
+    match (&file.operation().act, &known) {
+        (Act::AddAttestors { keys }, _) if keys.iter().any(|key| !file.signers().contains(&hex(key))) => {
+            ", or its holder sends you a request ('jurat federation enrol')"
+        }
+        (Act::Propose(_), Some(_)) if !file.signers().iter().all(is_needed) => {
+            "; a member without a federation can vote, but needs one to propose: docs/registry.md, \"Who votes\""
+        }
+        (Act::Propose(_) | Act::Approve { .. } | Act::Witness { .. }, Some(known)) if !known.operational => {
+            "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'"
+        }
+        _ => "",
     }
-    if matches!(file.operation().act, Act::AddAttestors { .. }) && refusal.contains("must sign too") {
-        refusal += ", or its holder sends you a request ('jurat federation enrol')";
-    }
+}
+
+/// Describes a node's refusal of an operation for people.
+fn describe_refusal(file: &OperationFile, node: &Client, refusal: &Refusal) -> String {
+    let mut text = refusal.to_string();
     if file.operation().as_ballot().is_some() {
-        refusal = refusal.replace("federation - ", "this member ");
+        text = text.replace("federation - ", "this member ");
     }
-    if refusal.contains("is not operational") {
-        refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
+    if refusal.title() == "refused by the registry" {
+        text += remedy(file, node);
     }
-    file.with_fingerprints(refusal)
+    file.with_fingerprints(text)
 }
 
 /// Submits an operation and waits for its receipt. Advice on further steps names the key files in `admins`.
@@ -461,10 +491,8 @@ pub(super) fn submit(
     let anchor = policy.map(crate::shared::signers::read_file).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
     let runtime = crate::runtime()?;
-    let anchor = anchor.or_else(|| pinned_anchor(context, node));
-    let log = Council::at(context.location(node)?, anchor).check(None)?;
+    let log = context.council(node, anchor)?.check(None)?;
     let client = &log.node()?;
-    warn_of_other_log(Some(node), || log.history());
     let Operation { federation, sequence, act } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
@@ -483,10 +511,10 @@ pub(super) fn submit(
         line.check(&leaf, None).map_err(Failure::False).map(|()| line)
     };
     let line = log.submit(|node| {
-        let answer = runtime.block_on(node.post(path, "application/octet-stream", body.clone()))?;
-        let accepted = answer
-            .success()
-            .map_err(|error| Failure::from(error).map(|refusal| with_remedy(file, refusal)))?;
+        let reply = runtime.block_on(node.post_reply(path, "application/octet-stream", body.clone()))?;
+        let accepted = reply.success().map_err(|refusal| {
+            Failure::from(refusal.problem().clone()).map(|_| describe_refusal(file, node, &refusal))
+        })?;
         Ok(receipt_in(&accepted))
     })?;
     if let Some(path) = receipt {
